@@ -1,1 +1,1 @@
-"""Results for people and for machines."""
+"""Render results as text, JSON, HTML, Markdown, CI formats and trace formats."""

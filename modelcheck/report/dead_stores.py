@@ -31,16 +31,16 @@ def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
     """
     if outcome.declared is not None:
         return ()
-    found = [
+    candidates = [
         (source, function, target)
         for source in outcome.sources.values()
         for function in _functions(source)
         for target in dead_targets(function)
     ]
-    used = _used_functions(outcome.module) if found else set[tuple[str, int]]()
+    used = _used_functions(outcome.module) if candidates else set[tuple[str, int]]()
     return tuple(
         DeadStore(target.id, span=source.span(target))
-        for source, function, target in found
+        for source, function, target in candidates
         if (source.path, function.lineno) in used
     )
 

@@ -11,25 +11,25 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 _SURROGATES: Final = re.compile("[\ud800-\udfff]")
-"""Halves of pairs of UTF-16: Python has one for each byte of a file's name that is not text."""
+"""Lone surrogates, which Python uses for the undecodable bytes of a file name."""
 
 
 def json_line(report: dict[str, Json]) -> str:
-    r"""Give an object as one line of JSON, without an end of line.
+    r"""Serialize an object as one line of JSON, without a trailing newline.
 
-    A half of a pair, which many programs do not read, stands there as text: `\udce9`.
+    Many parsers reject lone surrogates, so they are written as literal text: `\udce9`.
     """
     text = json.dumps(report, ensure_ascii=False)
-    return _SURROGATES.sub(lambda half: f"\\\\u{ord(half[0]):04x}", text)
+    return _SURROGATES.sub(lambda surrogate: f"\\\\u{ord(surrogate[0]):04x}", text)
 
 
-def diagnostic_json(found: Diagnostic) -> dict[str, Json]:
-    """Give a finding with its code, what it says, and its place, where it has one."""
-    span = found.span
+def diagnostic_json(diagnostic: Diagnostic) -> dict[str, Json]:
+    """Return the JSON object of a diagnostic; an unknown location is `null`."""
+    span = diagnostic.span
     return {
-        "code": found.code,
-        "message": found.message,
-        "help": found.help,
+        "code": diagnostic.code,
+        "message": diagnostic.message,
+        "help": diagnostic.help,
         "path": span.path or None,
         "line": span.line or None,
         "column": span.column or None,

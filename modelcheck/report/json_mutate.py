@@ -16,29 +16,29 @@ if TYPE_CHECKING:
     from modelcheck.report.results.mutants import Mutant, MutationResult
 
 
-def mutants_json(mutated: MutationResult) -> str:
-    """Give the mutants as one line of JSON; only `seconds` differs between runs."""
+def mutants_json(result: MutationResult) -> str:
+    """Return the report as one line of JSON; only `seconds` is nondeterministic."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
-        "mutate": mutated.spec,
-        "exit_code": mutated.exit_code,
-        "score": mutated.score,
-        "floor": mutated.floor,
-        "counts": {each.value: len(mutated.having(each)) for each in MutantStatus},
-        "mutants": [_mutant(mutated, each) for each in mutated.mutants],
-        "seconds": {"total": round(mutated.seconds, 3)},
+        "mutate": result.spec,
+        "exit_code": result.exit_code,
+        "score": result.score,
+        "floor": result.floor,
+        "counts": {each.value: len(result.having(each)) for each in MutantStatus},
+        "mutants": [_mutant(result, each) for each in result.mutants],
+        "seconds": {"total": round(result.seconds, 3)},
     }
     return json_line(report)
 
 
-def no_verdict_mutants_json(found: NoVerdict) -> str:
-    """Give the line of JSON of a spec whose mutants were not tried."""
-    return json_line({**no_verdict_object(found, "mutate"), "mutants": []})
+def no_verdict_mutants_json(no_verdict: NoVerdict) -> str:
+    """Return the JSON line for a spec whose mutants were not checked."""
+    return json_line({**no_verdict_object(no_verdict, "mutate"), "mutants": []})
 
 
-def _mutant(mutated: MutationResult, mutant: Mutant) -> Json:
-    change, run = mutant.change, mutant.run
-    before, after = diff_lines(mutated.source, change.span, change.text)
+def _mutant(result: MutationResult, mutant: Mutant) -> Json:
+    change, trace = mutant.change, mutant.run
+    before, after = diff_lines(result.source, change.span, change.text)
     return {
         "change": change.kind.value,
         "path": change.span.path,
@@ -49,5 +49,5 @@ def _mutant(mutated: MutationResult, mutant: Mutant) -> Json:
         "fate": mutant.fate.value,
         "by": list(mutant.by),
         "lacks": mutant.lacks,
-        "trace": None if run is None else trace_json(run, mutated.module),
+        "trace": None if trace is None else trace_json(trace, result.module),
     }

@@ -36,12 +36,12 @@ SCHEMA = "modelcheck/1"
 
 
 def json_report(outcome: Outcome) -> str:
-    """Give the report as one line of JSON, without an end of line."""
+    """Return the report as one line of JSON, without a trailing newline."""
     return json_line(report_object(outcome))
 
 
 def report_object(outcome: Outcome) -> dict[str, Json]:
-    """Give the report as an object: more keys may be added, none is ever renamed."""
+    """Return the report as a JSON object. Keys may be added, but are never renamed."""
     result, module = outcome.result, outcome.module
     report: dict[str, Json] = {
         "schema": SCHEMA,
@@ -93,8 +93,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
     return report
 
 
-def _untested(found: Untested, outcome: Outcome) -> Json:
-    entry, trace = vacuity_json(found, outcome.module, outcome.sources), vacuity_trace(found)
+def _untested(untested: Untested, outcome: Outcome) -> Json:
+    entry, trace = vacuity_json(untested, outcome.module, outcome.sources), vacuity_trace(untested)
     return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}
 
 
@@ -137,17 +137,17 @@ def _extras(result: Result, declared: ExpectedViolations | None) -> dict[str, Js
     return extras
 
 
-def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
+def _property(claim_result: PropertyResult, module: Typed) -> dict[str, Json]:
     entry: dict[str, Json] = {
-        "name": found.name,
-        "kind": found.kind.value,
+        "name": claim_result.name,
+        "kind": claim_result.kind.value,
         "verdict": "",
         "depth": None,
         "binding": {},
         "loop": None,
         "trace": None,
     }
-    match found.verdict:
+    match claim_result.verdict:
         case Holds(completeness, fair, needs, within):
             word = "holds within" if within else "holds"
             held: dict[str, Json] = {"verdict": word, "method": completeness.method.value}
@@ -160,67 +160,67 @@ def _property(found: PropertyResult, module: Typed) -> dict[str, Json]:
                 entry["needs"] = [_fair_need(each, module) for each in needs]
             return entry
         case Violated(trace, binding, message, raiser, unmatched, loop):
-            shown: dict[str, Json] = {
+            counterexample: dict[str, Json] = {
                 "verdict": "violated",
                 "depth": trace.depth,
                 "binding": _binding(binding),
                 "trace": trace_json(trace, module),
             }
-            said: dict[str, Json] = {} if message is None else {"message": message}
+            details: dict[str, Json] = {} if message is None else {"message": message}
             if loop is not None:
-                said |= {"loop": loop.start, "fair": [_fair(each) for each in loop.fair]}
+                details |= {"loop": loop.start, "fair": [_fair(each) for each in loop.fair]}
                 if loop.missing or loop.is_lost:
-                    said["missing"] = None if loop.is_lost else dict(loop.missing)
+                    details["missing"] = None if loop.is_lost else dict(loop.missing)
                 if loop.is_missing_vacuous:
-                    said["missing_is_vacuous"] = True
+                    details["missing_is_vacuous"] = True
             if unmatched is not None:
-                said |= _unmatched(unmatched, module.refinement(found.name).abstract)
-            return entry | shown | said | ({} if raiser is None else {"claim": raiser})
+                details |= _unmatched(unmatched, module.refinement(claim_result.name).abstract)
+            return entry | counterexample | details | ({} if raiser is None else {"claim": raiser})
         case _:
-            assert_never(found.verdict)
+            assert_never(claim_result.verdict)
 
 
-def _fair(steps: FairnessWitness) -> Json:
+def _fair(witness: FairnessWitness) -> Json:
     return {
-        "name": steps.name,
-        "binding": _binding(steps.binding),
-        "taken": steps.taken,
-        "impossible": steps.impossible,
+        "name": witness.name,
+        "binding": _binding(witness.binding),
+        "taken": witness.taken,
+        "impossible": witness.impossible,
     }
 
 
 def _fair_need(need: RequiredFairness, module: Typed) -> Json:
-    """Give the fairness that a claim needs, and a run that breaks it without."""
-    broken = need.broken
+    """Encode a required fairness condition and the counterexample without it."""
+    violation = need.broken
     return {
         "name": need.name,
         "kind": need.kind,
-        "binding": _binding(broken.binding),
-        "loop": None if broken.loop is None else broken.loop.start,
-        "trace": trace_json(broken.trace, module),
+        "binding": _binding(violation.binding),
+        "loop": None if violation.loop is None else violation.loop.start,
+        "trace": trace_json(violation.trace, module),
     }
 
 
 def _proof(name: str, result: Result, module: Typed) -> dict[str, Json]:
-    """Give how a claim was proved, or what stands in the way; nothing where no proof was tried."""
-    found = next((each for each in result.proofs if each.name == name), None)
-    if found is None:
+    """Encode the claim's proof or CTI; the result is empty if no proof was attempted."""
+    claim_proof = next((each for each in result.proofs if each.name == name), None)
+    if claim_proof is None:
         return {}
-    obstacle = found.obstacle
-    proof: dict[str, Json] = {"k": found.k, "lemmas": list(found.lemmas)}
-    if obstacle is not None:
+    cti = claim_proof.obstacle
+    proof: dict[str, Json] = {"k": claim_proof.k, "lemmas": list(claim_proof.lemmas)}
+    if cti is not None:
         proof["counterexample_to_induction"] = {
-            "reachable": obstacle.is_reachable,
-            "values": _binding(obstacle.values),
-            "trace": trace_json(obstacle.trace, module),
-            **({} if obstacle.lemma is None else {"lemma": obstacle.lemma}),
+            "reachable": cti.is_reachable,
+            "values": _binding(cti.values),
+            "trace": trace_json(cti.trace, module),
+            **({} if cti.lemma is None else {"lemma": cti.lemma}),
         }
-    if found.says:
-        proof["says"] = found.says
-    if found.needs:
-        proof["assumptions"] = [_need(each, module) for each in found.needs]
-    if found.found:
-        proof["invariant"] = list(found.found)
+    if claim_proof.says:
+        proof["says"] = claim_proof.says
+    if claim_proof.needs:
+        proof["assumptions"] = [_need(each, module) for each in claim_proof.needs]
+    if claim_proof.found:
+        proof["invariant"] = list(claim_proof.found)
     return {"proof": proof}
 
 
@@ -230,13 +230,13 @@ def _need(need: AssumptionNecessity, module: Typed) -> Json:
         "condition": need.text,
         "needed": need.is_needed,
     }
-    shown = need.shown_by
-    if shown is not None:
+    counterexample = need.shown_by
+    if counterexample is not None:
         entry["counterexample"] = {
-            "instead": shown.instead,
-            "values": _binding(shown.values),
-            "depth": shown.trace.depth,
-            "trace": trace_json(shown.trace, module),
+            "instead": counterexample.instead,
+            "values": _binding(counterexample.values),
+            "depth": counterexample.trace.depth,
+            "trace": trace_json(counterexample.trace, module),
         }
     return entry
 
@@ -264,24 +264,24 @@ def _matched(matched: AbstractActionCoverage) -> Json:
     }
 
 
-def _cover(found: CoverResult, module: Typed) -> Json:
+def _cover(cover: CoverResult, module: Typed) -> Json:
     return {
-        "name": found.name,
-        "reached": found.witness is not None,
-        "depth": None if found.witness is None else found.witness.depth,
-        "binding": _binding(found.binding),
-        "trace": None if found.witness is None else trace_json(found.witness, module),
+        "name": cover.name,
+        "reached": cover.witness is not None,
+        "depth": None if cover.witness is None else cover.witness.depth,
+        "binding": _binding(cover.binding),
+        "trace": None if cover.witness is None else trace_json(cover.witness, module),
     }
 
 
 def trace_json(trace: Trace, module: Typed) -> list[Json]:
-    """Give the steps of a run of `module`."""
+    """Encode a trace of `module` as a list of steps."""
     fields = [field.name for field in module.fields]
     steps = [_step(number, step, fields) for number, step in enumerate(trace.steps)]
     if any(step.choices for step in trace.steps):
-        chooser = ChoiceLabeler(module)
+        labeler = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):
-            chosen = chooser.choices(None if before is None else before.state, step)
+            chosen = labeler.choices(None if before is None else before.state, step)
             if chosen:
                 entry["chosen_for"] = [each.name for each in chosen]
     return [*steps]

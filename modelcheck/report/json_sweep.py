@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def sweep_json(sweep: Sweep) -> str:
-    """Give the sweep as one line of JSON; only `seconds` differs between runs."""
+    """Return the report as one line of JSON; only `seconds` is nondeterministic."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
         "sweep": sweep.spec,
@@ -33,13 +33,13 @@ def sweep_json(sweep: Sweep) -> str:
     return json_line(report)
 
 
-def no_verdict_sweep_json(found: NoVerdict) -> str:
-    """Give the line of JSON of a sweep without a verdict: it has no cell."""
-    return json_line({**no_verdict_object(found, "sweep"), "cells": []})
+def no_verdict_sweep_json(no_verdict: NoVerdict) -> str:
+    """Return the JSON line for a sweep without a verdict, which has no cells."""
+    return json_line({**no_verdict_object(no_verdict, "sweep"), "cells": []})
 
 
 def _cell(cell: Cell) -> Json:
-    figures = cell.figures
+    statistics = cell.figures
     return {
         "at": dict(cell.point),
         "verdict": cell.kind.value,
@@ -48,9 +48,9 @@ def _cell(cell: Cell) -> Json:
         "violated": dict(cell.violated),
         "unreached": list(cell.unreached),
         "outside": list(cell.outside),
-        "distinct": None if figures is None else figures.distinct,
-        "generated": None if figures is None else figures.generated,
-        "depth": None if figures is None else figures.depth,
+        "distinct": None if statistics is None else statistics.distinct,
+        "generated": None if statistics is None else statistics.generated,
+        "depth": None if statistics is None else statistics.depth,
         "findings": [diagnostic_json(each) for each in cell.findings],
         "seconds": {"total": round(cell.seconds, 3)},
     }

@@ -46,11 +46,11 @@ Json: TypeAlias = None | bool | int | float | str | list["Json"] | dict[str, "Js
 
 
 class DecodeError(ValueError):
-    """A piece of JSON is not of the type that is expected; the text says which and where."""
+    """A JSON value does not have the expected type; the message names its path."""
 
 
 def encode(value: Value) -> Json:
-    """Give `value` as JSON; equal values give equal JSON, in the same order."""
+    """Return `value` as JSON. Equal values produce identical JSON, including order."""
     match value:
         case None | bool() | int():
             return value
@@ -91,11 +91,11 @@ def _key_name(key: Value) -> str | None:
             return None
 
 
-def decode(json: object, type_: Type, place: str = "the value") -> Value:
-    """Give the value of `type_` that `json` stands for; the inverse of `encode`.
+def decode(json: object, type_: Type, path: str = "the value") -> Value:
+    """Return the value of `type_` that `json` encodes; the inverse of `encode`.
 
-    Bounds are not looked at: a saved run may end in a state that leaves one.
-    Raises: `DecodeError`, which names `place` or what is inside it.
+    Bounds are not checked, because a saved trace may end in an out-of-bounds state.
+    Raises: `DecodeError`, whose message names `path` or a part of it.
     """
     match type_:
         case BoolType():
@@ -108,44 +108,44 @@ def decode(json: object, type_: Type, place: str = "the value") -> Value:
             if json is None:
                 return None
         case EnumType(name, members):
-            return _atom(json, name, members, place)
+            return _atom(json, name, members, path)
         case SortType(name, size, _):
-            return _atom(json, name, [f"{name}{n}" for n in range(1, size + 1)], place)
+            return _atom(json, name, [f"{name}{n}" for n in range(1, size + 1)], path)
         case RecordType(name, fields) if is_tuple(name):
-            return tuple_of(_tuple(json, tuple(each for _, each in fields), type_, place))
+            return tuple_of(_tuple(json, tuple(each for _, each in fields), type_, path))
         case RecordType():
-            return _record(json, type_, place)
+            return _record(json, type_, path)
         case UnionType(options):
-            return _decode_union(json, options, type_, place)
+            return _decode_union(json, options, type_, path)
         case SetType(element):
-            return frozenset(_elements(json, element, type_, place))
+            return frozenset(_elements(json, element, type_, path))
         case ListType(element) | IterableType(element):
-            return tuple(_elements(json, element, type_, place))
+            return tuple(_elements(json, element, type_, path))
         case TupleType(items):
-            return _tuple(json, items, type_, place)
+            return _tuple(json, items, type_, path)
         case MapType(key, item):
-            pairs = _pairs(json, key, type_, place)
+            pairs = _pairs(json, key, type_, path)
             return MapValue(
-                (at, decode(each, item, f"{place}[{name}]")) for at, each, name in pairs
+                (raw_key, decode(each, item, f"{path}[{name}]")) for raw_key, each, name in pairs
             )
         case BagType(element):
             return BagValue(
-                (at, _count(each, f"{place}[{name}]"))
-                for at, each, name in _pairs(json, element, type_, place)
+                (raw_key, _count(each, f"{path}[{name}]"))
+                for raw_key, each, name in _pairs(json, element, type_, path)
             )
         case NeverType():
             pass
         case _:
             assert_never(type_)
-    raise _decode_error(json, type_, place)
+    raise _decode_error(json, type_, path)
 
 
-def _decode_error(json: object, type_: Type, place: str) -> DecodeError:
-    return DecodeError(f"{place} is {describe_json(json)}, which is not of type {show_type(type_)}")
+def _decode_error(json: object, type_: Type, path: str) -> DecodeError:
+    return DecodeError(f"{path} is {describe_json(json)}, which is not of type {show_type(type_)}")
 
 
 def describe_json(json: object) -> str:
-    """Say what stands in the file: a short value itself, otherwise of which kind it is."""
+    """Describe a JSON value for an error message: verbatim if short, else by its shape."""
     text = dumps(json, ensure_ascii=False)
     if len(text) <= _SHOWN:
         return text
@@ -164,80 +164,81 @@ def describe_json(json: object) -> str:
 _SHOWN, _NAMES = 40, 3
 
 
-def _atom(json: object, type_name: str, names: Sequence[str], place: str) -> Value:
+def _atom(json: object, type_name: str, names: Sequence[str], path: str) -> Value:
     if isinstance(json, str) and json in names:
         return Atom(type_name, json, names.index(json))
-    message = f"{place} is {describe_json(json)}, which is not of type {type_name}"
+    message = f"{path} is {describe_json(json)}, which is not of type {type_name}"
     raise DecodeError(message)
 
 
-def _record(json: object, type_: RecordType, place: str) -> Value:
+def _record(json: object, type_: RecordType, path: str) -> Value:
     if not _is_object(json) or json.get("is") != type_.name:
-        raise _decode_error(json, type_, place)
+        raise _decode_error(json, type_, path)
     expected = [name for name, _ in type_.fields]
     for name in json:
         if name not in (*expected, "is"):
-            message = f"{place} has a field {name!r}, which {type_.name} does not have"
+            message = f"{path} has a field {name!r}, which {type_.name} does not have"
             raise DecodeError(message)
     for name in expected:
         if name not in json:
-            message = f"{place} lacks the field {name!r} of {type_.name}"
+            message = f"{path} lacks the field {name!r} of {type_.name}"
             raise DecodeError(message)
-    values = tuple(decode(json[name], kind, f"{place}.{name}") for name, kind in type_.fields)
+    values = tuple(decode(json[name], kind, f"{path}.{name}") for name, kind in type_.fields)
     return Record(type_.name, tuple(expected), values)
 
 
-def _decode_union(json: object, options: Iterable[Type], type_: Type, place: str) -> Value:
-    found: list[Value] = []
-    faults: list[DecodeError] = []
-    for option in options:
+def _decode_union(json: object, members: Iterable[Type], type_: Type, path: str) -> Value:
+    matches: list[Value] = []
+    errors: list[DecodeError] = []
+    for member in members:
         try:
-            found.append(decode(json, option, place))
-        except DecodeError as fault:
-            faults.append(fault)
-    if len(found) == 1:
-        return found[0]
-    if found:
-        said = describe_json(json)
-        message = f"{place} is {said}, which matches several members of {show_type(type_)}"
+            matches.append(decode(json, member, path))
+        except DecodeError as error:
+            errors.append(error)
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
+        description = describe_json(json)
+        message = f"{path} is {description}, which matches several members of {show_type(type_)}"
         raise DecodeError(message)
-    raise _decode_error(json, type_, place)
+    raise _decode_error(json, type_, path)
 
 
-def _elements(json: object, element: Type, type_: Type, place: str) -> list[Value]:
+def _elements(json: object, element: Type, type_: Type, path: str) -> list[Value]:
     if not _is_list(json):
-        raise _decode_error(json, type_, place)
-    return [decode(each, element, f"{place}[{n}]") for n, each in enumerate(json)]
+        raise _decode_error(json, type_, path)
+    return [decode(each, element, f"{path}[{n}]") for n, each in enumerate(json)]
 
 
-def _tuple(json: object, items: Sequence[Type], type_: Type, place: str) -> tuple[Value, ...]:
+def _tuple(json: object, items: Sequence[Type], type_: Type, path: str) -> tuple[Value, ...]:
     if not _is_list(json) or len(json) != len(items):
-        raise _decode_error(json, type_, place)
+        raise _decode_error(json, type_, path)
     pairs = enumerate(zip(json, items, strict=True))
-    return tuple(decode(each, item, f"{place}[{n}]") for n, (each, item) in pairs)
+    return tuple(decode(each, item, f"{path}[{n}]") for n, (each, item) in pairs)
 
 
-def _pairs(json: object, key: Type, type_: Type, place: str) -> list[tuple[Value, object, str]]:
-    """Give the keys, what stands under them, and how they were written."""
+def _pairs(json: object, key: Type, type_: Type, path: str) -> list[tuple[Value, object, str]]:
+    """Return each entry's decoded key, raw value, and key as written."""
     if _is_object(json):
-        return [(_named_key(name, key, place), each, name) for name, each in json.items()]
+        return [(_named_key(name, key, path), each, name) for name, each in json.items()]
     if _is_list(json):
-        found = [_pair(each, type_, place) for each in json]
+        entries = [_pair(each, type_, path) for each in json]
         return [
-            (decode(at, key, f"a key of {place}"), each, describe_json(at)) for at, each in found
+            (decode(raw_key, key, f"a key of {path}"), each, describe_json(raw_key))
+            for raw_key, each in entries
         ]
-    raise _decode_error(json, type_, place)
+    raise _decode_error(json, type_, path)
 
 
-def _pair(json: object, type_: Type, place: str) -> tuple[object, object]:
+def _pair(json: object, type_: Type, path: str) -> tuple[object, object]:
     if _is_list(json) and len(json) == 2:  # noqa: PLR2004  # a pair
         return json[0], json[1]
-    message = f"{place} has {describe_json(json)} where {show_type(type_)} needs a key and a value"
+    message = f"{path} has {describe_json(json)} where {show_type(type_)} needs a key and a value"
     raise DecodeError(message)
 
 
-def _named_key(name: str, key: Type, place: str) -> Value:
-    """Give the key that an object's name stands for."""
+def _named_key(name: str, key: Type, path: str) -> Value:
+    """Decode a map key from the name of a JSON object's member."""
     keys: list[object] = [name]
     if name in {"true", "false"}:
         keys.append(name == "true")
@@ -245,20 +246,20 @@ def _named_key(name: str, key: Type, place: str) -> Value:
         keys.append(int(name))
     for each in keys:
         try:
-            return decode(each, key, f"a key of {place}")
+            return decode(each, key, f"a key of {path}")
         except DecodeError:
             continue
-    raise _decode_error(name, key, f"a key of {place}")
+    raise _decode_error(name, key, f"a key of {path}")
 
 
-def _count(json: object, place: str) -> int:
+def _count(json: object, path: str) -> int:
     if isinstance(json, int) and not isinstance(json, bool):
         return json
-    message = f"{place} is {describe_json(json)}, which is not a count"
+    message = f"{path} is {describe_json(json)}, which is not a count"
     raise DecodeError(message)
 
 
-# JSON comes untyped from a file; these two say what its containers hold.
+# Type guards for untyped JSON.
 def _is_object(json: object) -> TypeGuard[dict[str, object]]:
     return isinstance(json, dict)
 

@@ -14,18 +14,18 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Step
 
 
-def why_json(spec: str, explained: TraceAnalysis, exit_code: int) -> str:
-    """Give what is known of a run of `spec` as one line of JSON."""
+def why_json(spec: str, analysis: TraceAnalysis, exit_code: int) -> str:
+    """Return the analysis of a trace of `spec` as one line of JSON."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
         "why": spec,
-        "property": explained.found.name,
-        "kind": explained.found.kind.value,
+        "property": analysis.found.name,
+        "kind": analysis.found.kind.value,
         "exit_code": exit_code,
-        "complete": explained.is_complete,
-        "steps": explained.whole,
-        "needed": [{"step": each.number, "missed": each.missed} for each in explained.kept],
-        "lost": None if explained.lost is None else _point_of_no_return(explained.lost),
+        "complete": analysis.is_complete,
+        "steps": analysis.whole,
+        "needed": [{"step": each.number, "missed": each.missed} for each in analysis.kept],
+        "lost": None if analysis.lost is None else _point_of_no_return(analysis.lost),
         "never_taken": [
             {
                 "action": each.action,
@@ -33,15 +33,15 @@ def why_json(spec: str, explained: TraceAnalysis, exit_code: int) -> str:
                 "possible": each.possible,
                 "impossible": each.impossible,
             }
-            for each in explained.idle
+            for each in analysis.idle
         ],
     }
     return json_line(report)
 
 
-def _point_of_no_return(lost: PointOfNoReturn) -> Json:
-    ways: list[Json] = [[_call(step) for step in way] for way in lost.instead]
-    return {"step": lost.number, "first": lost.is_first, "instead": ways}
+def _point_of_no_return(point: PointOfNoReturn) -> Json:
+    alternatives: list[Json] = [[_call(step) for step in steps] for steps in point.instead]
+    return {"step": point.number, "first": point.is_first, "instead": alternatives}
 
 
 def _call(step: Step) -> Json:

@@ -1,6 +1,6 @@
 """Reports for checks without a verdict: rejected, interrupted or crashed.
 
-Whoever reads a report, and not the exit code, learns from it that nothing was established.
+They tell a reader who does not see the exit code that nothing was established.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ class NoVerdictReason(Enum):
     """Why there is no verdict."""
 
     REFUSED = "refused"
-    """The spec, or the call, is wrong."""
+    """The spec or the command line is invalid."""
     INTERRUPTED = "interrupted"
     UNFINISHED = "unfinished"
-    """The run goes on, or was killed."""
+    """The command is still running, or was killed."""
     BUG = "bug"
 
 
 @dataclass(frozen=True)
 class NoVerdict:
-    """What was asked for, why it has no verdict, and what was found instead; at least one.
+    """A command that produced no verdict, with at least one diagnostic.
 
-    `subject` is the spec or folder as it was typed; a run that goes on has no exit code yet.
+    `subject` is the spec or folder as typed. `exit_code` is `None` while the command is running.
     """
 
     subject: str | None
@@ -46,24 +46,24 @@ class NoVerdict:
     findings: tuple[Diagnostic, ...]
 
 
-def no_verdict_json(found: NoVerdict, kind: str = "spec") -> str:
-    """Give one line of JSON, in which the subject stands under `kind`."""
-    return json_line(no_verdict_object(found, kind))
+def no_verdict_json(no_verdict: NoVerdict, subject_key: str = "spec") -> str:
+    """Return `no_verdict_object` as one line of JSON."""
+    return json_line(no_verdict_object(no_verdict, subject_key))
 
 
-def no_verdict_object(found: NoVerdict, kind: str) -> dict[str, Json]:
-    """Give the object that stands where the report would: with `"verdict": null`."""
+def no_verdict_object(no_verdict: NoVerdict, subject_key: str) -> dict[str, Json]:
+    """Return the report object with `"verdict": null` and the subject under `subject_key`."""
     return {
         "schema": SCHEMA,
-        kind: found.subject,
+        subject_key: no_verdict.subject,
         "verdict": None,
-        "reason": found.why.value,
-        "exit_code": found.exit_code,
-        "findings": [diagnostic_json(each) for each in found.findings],
+        "reason": no_verdict.why.value,
+        "exit_code": no_verdict.exit_code,
+        "findings": [diagnostic_json(each) for each in no_verdict.findings],
     }
 
 
-def no_verdict_text(found: NoVerdict, sources: Mapping[str, SourceFile]) -> str:
-    """Give the text that stands where the report would: no verdict, and the findings."""
-    what = "" if found.subject is None else f"{escape_controls(found.subject)}: "
-    return f"{what}no verdict ({found.why.value})\n\n{render(found.findings, sources)}"
+def no_verdict_text(no_verdict: NoVerdict, sources: Mapping[str, SourceFile]) -> str:
+    """Return a "no verdict" heading, a blank line and the diagnostics."""
+    what = "" if no_verdict.subject is None else f"{escape_controls(no_verdict.subject)}: "
+    return f"{what}no verdict ({no_verdict.why.value})\n\n{render(no_verdict.findings, sources)}"

@@ -19,27 +19,27 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
 
 
-def violation_title(found: PropertyResult) -> str:
-    """Give the claim that a finding is about."""
-    raiser = found.verdict.raiser if isinstance(found.verdict, Violated) else None
-    return found.name if raiser is None else f"{found.name} of {raiser}"
+def violation_title(claim_result: PropertyResult) -> str:
+    """Return the claim's name; for an evaluation error, also the claim that raised it."""
+    raiser = claim_result.verdict.raiser if isinstance(claim_result.verdict, Violated) else None
+    return claim_result.name if raiser is None else f"{claim_result.name} of {raiser}"
 
 
-def claim_location(outcome: Outcome, found: PropertyResult) -> str:
-    """Give the line of the claim, or of the action that failed."""
-    places = {name: each.span for name, each in outcome.module.evaluated_claims().items()}
-    name = found.name
-    if isinstance(found.verdict, Violated) and found.kind is ClaimKind.EVALUATION:
-        last = found.verdict.trace.steps[-1].action
+def claim_location(outcome: Outcome, claim_result: PropertyResult) -> str:
+    """Return `path:line` of the claim or of the action that failed; "" if there is none."""
+    spans = {name: each.span for name, each in outcome.module.evaluated_claims().items()}
+    name = claim_result.name
+    if isinstance(claim_result.verdict, Violated) and claim_result.kind is ClaimKind.EVALUATION:
+        last = claim_result.verdict.trace.steps[-1].action
         body = outcome.module.init if last is None else outcome.module.action(last).function
-        places["evaluation"] = body.span
-        name = found.verdict.raiser or name
-    span = places.get(name)
+        spans["evaluation"] = body.span
+        name = claim_result.verdict.raiser or name
+    span = spans.get(name)
     return f"{escape_controls(span.path)}:{span.line}" if span is not None and span.line else ""
 
 
 def model_text(outcome: Outcome) -> str:
-    """Give the sizes and constants that the states depend on, and what is assumed of them."""
+    """Describe the sizes and constants that the states depend on, and the assumptions."""
     module = outcome.module
     shown = [(name, value) for name, value in module.parameters if name not in module.idle]
     parameters = "  ".join(f"{name}={_typed(value)}" for name, value in (*shown, *module.fixed))
@@ -52,7 +52,7 @@ def model_text(outcome: Outcome) -> str:
 
 
 def _typed(value: Value) -> str:
-    """Give a parameter as it is typed after `-p NAME=`."""
+    """Format a value as it is typed after `-p NAME=`."""
     match value:
         case tuple():
             return ",".join(map(_typed, value)) + ("," if len(value) == 1 else "")
@@ -65,7 +65,7 @@ def _typed(value: Value) -> str:
 
 
 def length_text(outcome: Outcome, trace: Trace) -> str:
-    """Say how long a run is, and how it was chosen."""
+    """Describe a trace's length, and whether it is a shortest or a random one."""
     if not trace.depth:
         return "an initial state"
     steps = steps_text(trace.depth)
@@ -74,7 +74,6 @@ def length_text(outcome: Outcome, trace: Trace) -> str:
 
 
 def inconclusive_reason_text(reason: Reason) -> str:
-    """Say why nothing is known."""
     match reason:
         case Reason.TIME:
             return "time limit reached"
@@ -107,21 +106,20 @@ def inconclusive_reason_text(reason: Reason) -> str:
 
 
 def steps_text(number: int) -> str:
-    """Give a number of steps in words."""
     return "1 step" if number == 1 else f"{number} steps"
 
 
 def debug_command_lines(outcome: Outcome, name: str, step: int) -> list[str]:
-    """Give the call that opens this very run, as a shell takes it, and what comes before it."""
-    place = f"--property {name} --step {step}"
+    """Return the shell command that debugs this trace, after any preparation it needs."""
+    selector = f"--property {name} --step {step}"
     if not _is_reproducible(outcome):
         saved = "save the trace with `--report json -o run.json`, then run:"
-        return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {place}"]
-    return [f"mc debug {_call(outcome)} {place}"]
+        return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {selector}"]
+    return [f"mc debug {_call(outcome)} {selector}"]
 
 
 def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
-    """Say how to see the runs to the covers `names`, of which there is one at least."""
+    """Return a hint on how to see the traces to the covers `names`, which must not be empty."""
     first, *others = names
     if not _is_reproducible(outcome):
         return [f"add `--property {first}` to see that cover's trace"]
@@ -130,15 +128,15 @@ def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
 
 
 def _is_reproducible(outcome: Outcome) -> bool:
-    """Whether a search of every state finds the same run."""
+    """Return whether an exhaustive search would find the same trace."""
     return outcome.result.method not in {Method.SIMULATION, Method.BOUNDED}
 
 
 def _call(outcome: Outcome) -> str:
-    """Give the spec with the options under which it was searched, as a shell takes them."""
+    """Return the shell-quoted spec and the options that reproduce the search."""
     options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.given)
     sorts = (each.type for each in outcome.module.named)
-    # A search of every state may find another run, as short.
+    # With symmetry reduction, the search may find a different trace of the same length.
     if outcome.result.symmetry.group_order == 1 and any(
         isinstance(each, SortType) and each.symmetric for each in sorts
     ):

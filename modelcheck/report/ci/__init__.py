@@ -1,1 +1,1 @@
-"""Reports for where a team looks: code scanning, pull requests, dashboards."""
+"""CI report formats: JUnit XML, SARIF, GitHub annotations and Markdown summaries."""

@@ -23,53 +23,50 @@ if TYPE_CHECKING:
 _UNKNOWN = -1
 
 
-def gate_github(gated: GateResult) -> str:
-    """Give an `error` command for each place and code: GitHub shows it at the line it is about.
-
-    A `notice` says what was not run.
-    """
-    notices = map(notice, (*gated.notes, *skipped_line(gated)))
-    return join_annotations([*map(annotation, _problems(gated)), *notices])
+def gate_github(gate: GateResult) -> str:
+    """Return an annotation per location and code, and notices for what was skipped."""
+    notices = map(notice, (*gate.notes, *skipped_line(gate)))
+    return join_annotations([*map(annotation, _problems(gate)), *notices])
 
 
-def gate_sarif(gated: GateResult) -> str:
-    """Give what is not as declared in SARIF."""
-    found = _problems(gated)
-    placed = [each for each in found if each.span.line]
-    rest = [each.message for each in found if not each.span.line]
-    return sarif([sarif_fragment(placed), *(sarif_fragment((), each) for each in rest)])
+def gate_sarif(gate: GateResult) -> str:
+    """Return the gate's diagnostics as a SARIF log."""
+    problems = _problems(gate)
+    located = [each for each in problems if each.span.line]
+    rest = [each.message for each in problems if not each.span.line]
+    return sarif([sarif_fragment(located), *(sarif_fragment((), each) for each in rest)])
 
 
-def _problems(gated: GateResult) -> list[Problem]:
-    return [problem_from_diagnostic(row.title, each) for row in gated.rows for each in row.findings]
+def _problems(gate: GateResult) -> list[Problem]:
+    return [problem_from_diagnostic(row.title, each) for row in gate.rows for each in row.findings]
 
 
-def gate_json(gated: GateResult) -> str:
-    """Give one object on one line: all runs, what is not as declared, and what was not run."""
+def gate_json(gate: GateResult) -> str:
+    """Return the gate's jobs, diagnostics and skipped models as one line of JSON."""
     report: dict[str, Json] = {
         "schema": SCHEMA,
-        "gate": gated.path,
-        "exit_code": gated.exit_code,
-        "as_declared": not gated.red,
-        "runs": [_run(row) for row in gated.rows],
-        "not_run": [{"spec": each.spec, "model": each.model} for each in gated.not_run],
-        "notes": list(gated.notes),
-        "seconds": {"total": round(gated.seconds, 3)},
+        "gate": gate.path,
+        "exit_code": gate.exit_code,
+        "as_declared": not gate.red,
+        "runs": [_run(row) for row in gate.rows],
+        "not_run": [{"spec": each.spec, "model": each.model} for each in gate.not_run],
+        "notes": list(gate.notes),
+        "seconds": {"total": round(gate.seconds, 3)},
     }
     return json_line(report)
 
 
 def _run(row: GateRow) -> Json:
-    figures = row.figures
+    statistics = row.figures
     return {
         "spec": row.spec,
         "model": row.model,
         "result": row.result,
         "reason": _reason(row),
         "exit_code": row.exit_code,
-        "distinct": None if figures is None else figures.distinct,
-        "generated": None if figures is None else figures.generated,
-        "depth": None if figures is None else figures.depth,
+        "distinct": None if statistics is None else statistics.distinct,
+        "generated": None if statistics is None else statistics.generated,
+        "depth": None if statistics is None else statistics.depth,
         "orbits": row.orbits,
         "known": row.is_remembered,
         "findings": [_diagnostic(each) for each in row.findings],
@@ -78,25 +75,25 @@ def _run(row: GateRow) -> Json:
 
 
 def _reason(row: GateRow) -> str | None:
-    """Say why there is no result."""
+    """Return why the job has no result, or `None` if it has one."""
     if row.stopped is not None:
         return row.stopped.value
     return NoVerdictReason.REFUSED.value if row.result is None else None
 
 
-def _diagnostic(found: Diagnostic) -> Json:
-    entry = diagnostic_json(found)
+def _diagnostic(diagnostic: Diagnostic) -> Json:
+    entry = diagnostic_json(diagnostic)
     return {**entry, "file": entry["path"]}
 
 
-def no_verdict_gate_report(found: NoVerdict, form: str, done: tuple[GateRow, ...] = ()) -> str:
-    """Give the report, for machines, of a gate that has no result: as of one more red run."""
+def no_verdict_gate_report(no_verdict: NoVerdict, form: str, done: tuple[GateRow, ...] = ()) -> str:
+    """Return the report of an aborted gate: the jobs `done` so far, plus one that failed."""
     if form == "json":
         rest: dict[str, Json] = {"as_declared": False, "runs": [_run(each) for each in done]}
-        return json_line({**no_verdict_object(found, "gate"), **rest})
-    name = found.subject or "mc gate"
-    code = _UNKNOWN if found.exit_code is None else found.exit_code
-    row = GateRow(name, None, None, None, None, 0.0, found.findings, code)
-    gated = GateResult(name, (*done, row), 0.0, code)
+        return json_line({**no_verdict_object(no_verdict, "gate"), **rest})
+    name = no_verdict.subject or "mc gate"
+    code = _UNKNOWN if no_verdict.exit_code is None else no_verdict.exit_code
+    row = GateRow(name, None, None, None, None, 0.0, no_verdict.findings, code)
+    gate = GateResult(name, (*done, row), 0.0, code)
     forms = {"junit": gate_junit, "sarif": gate_sarif, "markdown": gate_markdown}
-    return forms.get(form, gate_github)(gated)
+    return forms.get(form, gate_github)(gate)

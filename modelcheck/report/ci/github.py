@@ -12,52 +12,52 @@ if TYPE_CHECKING:
     from modelcheck.report.ci.problems import Problem
 
 _MAX_ANNOTATIONS: Final = 10
-"""How many errors GitHub shows of a step, and how many warnings."""
+"""GitHub shows this many errors per step, and as many warnings."""
 
 
 def annotation(problem: Problem) -> str:
-    """Give the command for a problem, on a line."""
+    """Return the `::error` or `::warning` command for a problem."""
     span = problem.span
-    named = {"file": span.path or problem.spec.partition("::")[0]}
+    properties = {"file": span.path or problem.spec.partition("::")[0]}
     if span.line:
-        named |= {
+        properties |= {
             "line": str(span.line),
             "col": str(span.column),
             "endLine": str(span.end_line),
             "endColumn": str(span.end_column),
         }
-    named["title"] = f"{problem.code} in {escape_controls(problem.spec)}"
+    properties["title"] = f"{problem.code} in {escape_controls(problem.spec)}"
     escaped = (
         f"{name}={_escaped(text).replace(':', '%3A').replace(',', '%2C')}"
-        for name, text in named.items()
+        for name, text in properties.items()
     )
     kind = "warning" if problem.is_open else "error"
     return f"::{kind} {','.join(escaped)}::{_escaped(problem.message)}"
 
 
 def notice(text: str) -> str:
-    """Give the command for a text that is about no line."""
+    """Return a `::notice` command without a location."""
     return f"::notice::{_escaped(text)}"
 
 
 def join_annotations(lines: Iterable[str]) -> str:
-    """Join commands: of errors and of warnings, one for each place and code, ten at most."""
-    found: dict[str, dict[str, str]] = {"error": {}, "warning": {}}
+    """Join commands, dropping duplicates by location and code and those over GitHub's limit."""
+    by_level: dict[str, dict[str, str]] = {"error": {}, "warning": {}}
     others: list[str] = []
     for each in lines:
         kind, _, rest = each.removeprefix("::").partition(" ")
-        if kind in found:
+        if kind in by_level:
             place, _, title = rest.partition("::")[0].partition(",title=")
-            found[kind].setdefault(f"{place} {title.partition(' in ')[0]}", each)
+            by_level[kind].setdefault(f"{place} {title.partition(' in ')[0]}", each)
         else:
             others.append(each)
-    for kind, each in found.items():
+    for kind, each in by_level.items():
         if len(each) > _MAX_ANNOTATIONS:
             rest = f"{len(each) - _MAX_ANNOTATIONS} more {kind}s are in the job summary"
             others.append(notice(rest))
     return "\n".join(
         [
-            *(line for each in found.values() for line in [*each.values()][:_MAX_ANNOTATIONS]),
+            *(line for each in by_level.values() for line in [*each.values()][:_MAX_ANNOTATIONS]),
             *others,
         ]
     )

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
 
 _PASSED_PREFIX: Final = "- "
-"""How a part begins that is a line."""
+"""The start of a passing spec's section, which is a list item."""
 _REPORT_LIMIT: Final = 25_000
 """The most characters of one spec's text report that are shown."""
 _MESSAGE_LIMIT: Final = 1_000
@@ -35,18 +35,18 @@ _SUMMARY_LIMIT: Final = 8_000
 _NOTE_ROOM: Final = 200
 """The characters reserved for the line that says what was left out."""
 _MAX_DIAGRAM_LENGTH: Final = 15_000
-"""How long a diagram may be that somebody can still look at."""
+"""Longer diagrams are unreadable, and are omitted."""
 
 
 def markdown_section(outcome: Outcome, text: str) -> str:
-    """Give a line for a spec that is well; otherwise what is wrong, and the first run as a diagram.
+    """Return a list item for a passing spec, or else its problems and a trace diagram.
 
-    `text` is its report as text.
+    `text` is the spec's text report.
     """
     name, verdict = code_span(outcome.spec), outcome.verdict.value
     if outcome.declared is not None and not outcome.exit_code:
-        broken = ", ".join(map(code_span, outcome.declared.breaks))
-        return f"{_PASSED_PREFIX}{name}: violates {broken}, as declared"
+        violated = ", ".join(map(code_span, outcome.declared.breaks))
+        return f"{_PASSED_PREFIX}{name}: violates {violated}, as declared"
     if not outcome.exit_code:
         result = outcome.result
         counted = f"{result.figures.distinct:,} states"
@@ -57,16 +57,18 @@ def markdown_section(outcome: Outcome, text: str) -> str:
         return f"{_PASSED_PREFIX}{name}: {verdict}, {how}{untested}"
     lines = [f"### {name}: {'not as declared' if outcome.declared else verdict}", ""]
     lines += [f"- {_message(each)}" for each in collect_problems(outcome)]
-    run = select_trace(outcome)
-    if run is not None and any(isinstance(e.verdict, Violated) for e in outcome.result.properties):
-        drawn = mermaid(run)
-        if len(drawn) <= _MAX_DIAGRAM_LENGTH:
-            lines += ["", "```mermaid", drawn, "```"]
+    selected = select_trace(outcome)
+    if selected is not None and any(
+        isinstance(e.verdict, Violated) for e in outcome.result.properties
+    ):
+        diagram = mermaid(selected)
+        if len(diagram) <= _MAX_DIAGRAM_LENGTH:
+            lines += ["", "```mermaid", diagram, "```"]
     return "\n".join([*lines, "", *_details_block("Full report", text)])
 
 
 def markdown_error_section(spec: str, text: str) -> str:
-    """Give what is said of what has no verdict."""
+    """Return the section of a spec without a verdict."""
     return "\n".join([f"### {code_span(spec)}: no verdict", "", _fenced(text)])
 
 
@@ -78,22 +80,22 @@ def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
     """
     passing = [each for each in parts if each.startswith(_PASSED_PREFIX)]
     failures = [each for each in parts if not each.startswith(_PASSED_PREFIX)]
-    room = limit - _NOTE_ROOM
+    budget = limit - _NOTE_ROOM
     blocks: list[str] = []
     omitted: list[str] = []
     shortened = 0
     for is_violation in (True, False):
         group = [each for each in failures if _is_violation(each) == is_violation]
-        summaries = fitting_prefix(map(_summary, group), room)
-        room -= sum(len(each) + 2 for each in summaries)
+        summaries = fitting_prefix(map(_summary, group), budget)
+        budget -= sum(len(each) + 2 for each in summaries)
         for summary, full in zip(summaries, group, strict=False):
-            fits = len(full) - len(summary) <= room
+            fits = len(full) - len(summary) <= budget
             blocks.append(full if fits else summary)
-            room -= len(blocks[-1]) - len(summary)
+            budget -= len(blocks[-1]) - len(summary)
             shortened += not fits
         if count := len(group) - len(summaries):
             omitted.append(f"{count:,} more {'violated' if is_violation else 'failing'}")
-    if lines := fitting_prefix(passing, room):
+    if lines := fitting_prefix(passing, budget):
         blocks.append("\n".join(lines))
     if len(lines) < len(passing):
         omitted.append(f"{len(passing) - len(lines):,} more passing")

@@ -32,7 +32,7 @@ _NAMED: Final = re.compile("`([^`]*)`")
 
 @dataclass(frozen=True)
 class FlowStep:
-    """A step on the way to a problem, and the action that took it."""
+    """A step of a counterexample, located at its action."""
 
     span: Span
     text: str
@@ -40,10 +40,10 @@ class FlowStep:
 
 @dataclass(frozen=True)
 class Problem:
-    """Something about `spec` that is not as it should be.
+    """An error or warning about `spec`.
 
-    `code` is a code of an error, or the kind of claim; `name` tells those of one code apart.  One
-    that `is_open` may be none: it is for a person to judge.  `rule` describes a diagnostic's code.
+    `code` is a diagnostic code or a claim kind, and `name` distinguishes problems with the same
+    code. `rule` describes a diagnostic code.
     """
 
     spec: str
@@ -56,20 +56,22 @@ class Problem:
     rule: str = ""
 
 
-def problem_from_diagnostic(spec: str, found: Diagnostic) -> Problem:
-    """Give what a finding says; the first thing that it names tells it from others of its code."""
-    message = f"{found.message}; {found.help}" if found.help else found.message
-    named = _NAMED.search(found.message)
-    name = named[1] if named else found.message
-    rule = first_paragraph(type(found).__doc__ or "")
-    is_warning = found.severity == "warning"
-    return Problem(spec, found.code, name, message, found.span, is_open=is_warning, rule=rule)
+def problem_from_diagnostic(spec: str, diagnostic: Diagnostic) -> Problem:
+    """Convert a diagnostic; the first name that its message quotes identifies the problem."""
+    message = f"{diagnostic.message}; {diagnostic.help}" if diagnostic.help else diagnostic.message
+    named = _NAMED.search(diagnostic.message)
+    name = named[1] if named else diagnostic.message
+    rule = first_paragraph(type(diagnostic).__doc__ or "")
+    is_warning = diagnostic.severity == "warning"
+    return Problem(
+        spec, diagnostic.code, name, message, diagnostic.span, is_open=is_warning, rule=rule
+    )
 
 
 def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
-    """Give what is not well with a spec, or with a twin that is not as declared.
+    """Return the failures of a spec, or the mismatch of a variant, followed by warnings.
 
-    Where a spec is well, that is what no state puts to the test.  Warnings come last.
+    A passing spec has only warnings, about vacuous claims and dead stores.
     """
     warnings = (problem_from_diagnostic(outcome.spec, each) for each in dead_stores(outcome))
     return (*_verdict_problems(outcome), *warnings)
@@ -82,23 +84,23 @@ def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     if outcome.declared is not None:
         message = f"the variant is not as declared: {outcome.reason}"
         others = (each for each in _claims(outcome) if each.name in outcome.declared.undeclared)
-        run = next((each.run for each in others), ())
-        return (Problem(outcome.spec, "variant", module.name, message, module.span, run),)
-    found = [*_claims(outcome), *_covers(outcome)]
-    if not found:
+        flow = next((each.run for each in others), ())
+        return (Problem(outcome.spec, "variant", module.name, message, module.span, flow),)
+    problems = [*_claims(outcome), *_covers(outcome)]
+    if not problems:
         why = next((each for each in Reason if each.value == outcome.reason), None)
-        said = outcome.reason or "" if why is None else inconclusive_reason_text(why)
-        message = f"{module.name} is not verified: {said}"
+        reason = outcome.reason or "" if why is None else inconclusive_reason_text(why)
+        message = f"{module.name} is not verified: {reason}"
         code = "inconclusive" if outcome.result.stopped else "refinement"
-        found = [Problem(outcome.spec, code, module.name, message, module.span, is_open=True)]
-    return tuple(found)
+        problems = [Problem(outcome.spec, code, module.name, message, module.span, is_open=True)]
+    return tuple(problems)
 
 
 def _untested(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.untested:
-        place = vacuity_span(each, outcome.module)
+        span = vacuity_span(each, outcome.module)
         message = untested_message(each, outcome.module, outcome.sources)
-        yield Problem(outcome.spec, "untested", each.name, message, place, is_open=True)
+        yield Problem(outcome.spec, "untested", each.name, message, span, is_open=True)
 
 
 def _claims(outcome: Outcome) -> Iterator[Problem]:
@@ -109,15 +111,17 @@ def _claims(outcome: Outcome) -> Iterator[Problem]:
                 length = (
                     f"after {steps_text(trace.depth)}" if start is None else "by an infinite trace"
                 )
-                given = ", ".join(f"{name} = {format_value(value)}" for name, value in binding)
-                said = [f"`{violation_title(each)}` is violated {length}"]
-                said += [f"with {given}"] if given else []
+                binding_text = ", ".join(
+                    f"{name} = {format_value(value)}" for name, value in binding
+                )
+                parts = [f"`{violation_title(each)}` is violated {length}"]
+                parts += [f"with {binding_text}"] if binding_text else []
                 claimed = message or claim_description(outcome, each)
                 yield Problem(
                     outcome.spec,
                     each.kind.value,
                     each.name,
-                    f"{', '.join(said)}: {claimed}",
+                    f"{', '.join(parts)}: {claimed}",
                     _place(outcome, each),
                     _run(outcome.module_of(each.name), trace, start),
                 )
@@ -131,39 +135,39 @@ def _covers(outcome: Outcome) -> Iterator[Problem]:
     module = outcome.module
     for each in outcome.result.covers:
         if each.witness is None and outcome.result.is_answered:
-            says = claim_docstring(module, each.name)
-            message = f"`{each.name}` is not reached, so the claims may be vacuous: {says}"
+            description = claim_docstring(module, each.name)
+            message = f"`{each.name}` is not reached, so the claims may be vacuous: {description}"
             span = module.evaluated_claims()[each.name].span
             yield Problem(outcome.spec, "cover", each.name, message.rstrip(": "), span)
 
 
-def _place(outcome: Outcome, found: PropertyResult) -> Span:
-    """Give where a claim stands, or the action that raised; else where the spec begins."""
+def _place(outcome: Outcome, claim_result: PropertyResult) -> Span:
+    """Return the span of the claim, of the action that raised, or else of the spec."""
     module = outcome.module
-    claim = module.evaluated_claims().get(found.name)
+    claim = module.evaluated_claims().get(claim_result.name)
     if claim is not None:
         return claim.span
-    if found.kind is ClaimKind.EVALUATION and isinstance(found.verdict, Violated):
-        last = found.verdict.trace.steps[-1].action
+    if claim_result.kind is ClaimKind.EVALUATION and isinstance(claim_result.verdict, Violated):
+        last = claim_result.verdict.trace.steps[-1].action
         return module.init.span if last is None else module.action(last).function.span
     return module.span
 
 
 def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
     names = [each.name for each in module.fields]
-    stops = [FlowStep(module.init.span, "start")]
+    flow = [FlowStep(module.init.span, "start")]
     for number, step in enumerate(trace.steps[1:], start=1):
         before = trace.steps[number - 1].state
-        said = [] if step.error is None else [f"error: {step.error}"]
+        changes = [] if step.error is None else [f"error: {step.error}"]
         if before is not None and step.state is not None:
-            said += map(str, diff_states(names, before, step.state))
-        text = f"{number}. {format_step(module, step)}: {'; '.join(said) or 'nothing changes'}"
-        stops.append(FlowStep(_action(module, step.action), text))
+            changes += map(str, diff_states(names, before, step.state))
+        text = f"{number}. {format_step(module, step)}: {'; '.join(changes) or 'nothing changes'}"
+        flow.append(FlowStep(_action(module, step.action), text))
     if loop is not None:
         last = f"steps {loop + 1} to {trace.depth} repeat forever"
         ended = "the last state stutters forever"
-        stops.append(FlowStep(stops[-1].span, last if loop < trace.depth else ended))
-    return tuple(stops)
+        flow.append(FlowStep(flow[-1].span, last if loop < trace.depth else ended))
+    return tuple(flow)
 
 
 def _action(module: Module, name: str | None) -> Span:

@@ -48,26 +48,30 @@ _RULES: Final[Mapping[str, str]] = {
     "untested": "A claim holds vacuously: no reachable state exercises it.",
     "inconclusive": "The check did not finish.",
 }
-"""What each kind of problem is; those with a code have their own pages."""
+"""Descriptions of the rules that have no diagnostic code."""
 
 
-def sarif_fragment(found: Sequence[Problem], failure: str | None = None) -> str:
-    """Give the problems of one spec as a line that `sarif` reads; a `failure` left no result."""
+def sarif_fragment(problems: Sequence[Problem], failure: str | None = None) -> str:
+    """Serialize one spec's problems for `sarif_log`; `failure` says why there is no result."""
     root = _repository_root()
     part: dict[str, Json] = {
-        "results": [_result(each, root) for each in found],
-        "rules": {each.code: _rule(each) for each in found},
+        "results": [_result(each, root) for each in problems],
+        "rules": {each.code: _rule(each) for each in problems},
         "failure": failure,
     }
     return json_line(part)
 
 
 def sarif(parts: Sequence[str]) -> str:
-    """Give the whole log for parts that `sarif_fragment` made, cut down to GitHub's limits."""
-    read: list[dict[str, Any]] = [json.loads(each) for each in parts]  # Any: see `sarif_part`
-    results: list[dict[str, Json]] = [result for each in read for result in each["results"]]
-    rules: dict[str, Json] = {code: rule for each in read for code, rule in each["rules"].items()}
-    failures: list[str] = [each["failure"] for each in read if each["failure"] is not None]
+    """Merge the results of `sarif_fragment` into one log, cut down to GitHub's limits."""
+    fragments: list[dict[str, Any]] = [
+        json.loads(each) for each in parts
+    ]  # # Any: see `sarif_fragment`
+    results: list[dict[str, Json]] = [result for each in fragments for result in each["results"]]
+    rules: dict[str, Json] = {
+        code: rule for each in fragments for code, rule in each["rules"].items()
+    }
+    failures: list[str] = [each["failure"] for each in fragments if each["failure"] is not None]
     errors_first = sorted(results, key=lambda each: each["level"] != "error")
     count = traced = min(len(results), _MAX_RESULTS)
     kept = results if count == len(results) else errors_first[:count]
@@ -120,16 +124,16 @@ def _log(
 def _rule(problem: Problem) -> Json:
     if problem.code in _RULES:
         description = _RULES[problem.code]
-        advice = "Run `mc check` on the spec for the full report."
+        hint = "Run `mc check` on the spec for the full report."
     else:
         description = problem.rule or f"Diagnostic {problem.code}."
-        advice = f"Run `mc explain {problem.code}` for an example and its fix."
+        hint = f"Run `mc explain {problem.code}` for an example and its fix."
     text: Json = {"text": _escape(description)[:_MAX_DESCRIPTION]}
     return {
         "id": problem.code,
         "shortDescription": text,
         "fullDescription": text,
-        "help": {"text": advice},
+        "help": {"text": hint},
     }
 
 
@@ -174,19 +178,19 @@ def _shortened(steps: Sequence[FlowStep]) -> Sequence[FlowStep]:
 
 
 def _fingerprint(problem: Problem) -> str:
-    """Give what stays the same when lines move, or the run becomes another one."""
-    known = "\0".join((problem.spec.replace("\\", "/"), problem.code, problem.name))
-    return hashlib.sha256(known.encode(errors="surrogatepass")).hexdigest()[:32]
+    """Return an identifier that is stable when lines move or the trace changes."""
+    identity = "\0".join((problem.spec.replace("\\", "/"), problem.code, problem.name))
+    return hashlib.sha256(identity.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
 def _location(span: Span, spec: str, root: Path) -> dict[str, Json]:
     bounds = (span.line, span.column, span.end_line, span.end_column) if span.line else (1, 1, 1, 1)
     keys = ("startLine", "startColumn", "endLine", "endColumn")
-    place: dict[str, Json] = {
+    location: dict[str, Json] = {
         "artifactLocation": {"uri": _uri(span.path or spec.partition("::")[0], root)},
         "region": dict[str, "Json"](zip(keys, bounds, strict=True)),
     }
-    return {"physicalLocation": place}
+    return {"physicalLocation": location}
 
 
 def _repository_root() -> Path:

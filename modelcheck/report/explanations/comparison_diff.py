@@ -23,14 +23,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 _MAX_SIZE_WITHOUT_DIFF: Final = 2
-"""Values of so many parts are as quickly compared by a reader."""
+"""Smaller collections are easy to compare by eye."""
 
 
-def leaf_clauses(found: Explanation) -> Iterator[Fact]:
-    """Give the clauses that an explanation comes down to."""
-    match found:
+def leaf_clauses(explanation: Explanation) -> Iterator[Fact]:
+    """Yield the leaves of an explanation tree."""
+    match explanation:
         case Fact():
-            yield found
+            yield explanation
         case AllOperands(parts=parts):
             for each in parts:
                 yield from leaf_clauses(each)
@@ -43,13 +43,13 @@ def leaf_clauses(found: Explanation) -> Iterator[Fact]:
             for each in (*tests, *(() if taken is None else (taken,))):
                 yield from leaf_clauses(each)
         case _:
-            assert_never(found)
+            assert_never(explanation)
 
 
 def diff_operands(fact: Fact) -> tuple[str, ...]:
-    """Say by which elements the two sides of a comparison differ that is false.
+    """Describe the elements in which the operands of a false comparison differ.
 
-    Nothing of values that are small, or of no parts.
+    The result is empty for scalars and small collections.
     """
     if not isinstance(fact.expr, Compare) or len(fact.values) != 2:  # noqa: PLR2004  # two sides
         return ()
@@ -89,9 +89,9 @@ def _differences(left: Value, right: Value) -> Iterator[str]:
             yield from _only_in(sorted_canonically(left - right), sorted_canonically(right - left))
         case tuple(), tuple():
             pairs = enumerate(zip(left, right, strict=False))
-            for at, (one, other) in pairs:
+            for index, (one, other) in pairs:
                 if one != other:
-                    yield f"at {at}: {format_value(one)} and {format_value(other)}"
+                    yield f"at {index}: {format_value(one)} and {format_value(other)}"
                     return
             shorter = min(len(left), len(right))
             yield from _only_in(left[shorter:], right[shorter:])

@@ -15,11 +15,10 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
 
 _MAX_ACTIONS_SHOWN: Final = 4
-"""How many actions of a loop are named."""
 
 
 def lasso_length_text(trace: Trace, start: int) -> str:
-    """Say how long a run is, and which of its steps are taken again and again."""
+    """Describe a lasso's length and its loop, which begins after step `start`."""
     steps = "1 step" if trace.depth == 1 else f"{trace.depth} steps"
     if start == trace.depth:
         return (
@@ -33,21 +32,21 @@ def lasso_length_text(trace: Trace, start: int) -> str:
 
 
 def fairness_lines(module: Module, loop: LassoLoop, trace: Trace) -> Iterator[str]:
-    """Say of each fair set that could object why it does not; and what lets a run merely stop."""
+    """Yield how the lasso satisfies each fairness condition, and why it may stutter."""
     for each in loop.fair:
         yield f"{_steps(each)}: {_why(each)}"
     if loop.start == trace.depth:
-        is_any = bool(module.fair) or any(each.fair for each in module.actions)
+        has_fairness = bool(module.fair) or any(each.fair for each in module.actions)
         yield (
             "stuttering: no fair action is enabled in the last state"
-            if is_any
+            if has_fairness
             else ("stuttering: no action has a fairness condition")
         )
 
 
-def required_fairness_lines(name: str, holds: Holds | Inconclusive) -> Iterator[str]:
-    """Say which fairness a claim needs, each with what would be taken for ever without it."""
-    for each in holds.needs:
+def required_fairness_lines(name: str, verdict: Holds | Inconclusive) -> Iterator[str]:
+    """Yield each fairness condition that a claim needs, and what may repeat without it."""
+    for each in verdict.needs:
         yield (
             f"{name} needs {each.kind} fairness of {each.name}; "
             f"otherwise {_loop_actions_text(each.broken)}"
@@ -55,7 +54,7 @@ def required_fairness_lines(name: str, holds: Holds | Inconclusive) -> Iterator[
 
 
 def missing_fairness_text(loop: LassoLoop) -> str:
-    """Say by which fairness a broken claim would hold."""
+    """Describe the fairness conditions under which a violated claim would hold."""
     if loop.is_lost:
         return "no fairness condition on actions would make the claim hold"
     wanted = " and ".join(f"{name} were {kind}ly fair" for name, kind in loop.missing)
@@ -64,9 +63,8 @@ def missing_fairness_text(loop: LassoLoop) -> str:
     return f"it would hold if {wanted}"
 
 
-def _loop_actions_text(broken: Violated) -> str:
-    """Say what a run does in the end."""
-    steps = broken.trace.steps[(broken.loop or LassoLoop(0)).start + 1 :]
+def _loop_actions_text(violation: Violated) -> str:
+    steps = violation.trace.steps[(violation.loop or LassoLoop(0)).start + 1 :]
     names = [*dict.fromkeys(each.action for each in steps if each.action is not None)]
     if not names:
         return "the system may stutter forever"
@@ -76,16 +74,16 @@ def _loop_actions_text(broken: Violated) -> str:
     return f"{shown} may repeat forever"
 
 
-def _steps(steps: FairnessWitness) -> str:
-    given = ", ".join(format_value(value) for _, value in steps.binding)
-    return f"{steps.name}({given})" if given else steps.name
+def _steps(witness: FairnessWitness) -> str:
+    arguments = ", ".join(format_value(value) for _, value in witness.binding)
+    return f"{witness.name}({arguments})" if arguments else witness.name
 
 
-def _why(steps: FairnessWitness) -> str:
-    if steps.taken is not None:
-        return f"taken in step {steps.taken}"
+def _why(witness: FairnessWitness) -> str:
+    if witness.taken is not None:
+        return f"taken in step {witness.taken}"
     return (
-        f"disabled after step {steps.impossible}"
-        if steps.impossible
+        f"disabled after step {witness.impossible}"
+        if witness.impossible
         else ("disabled in the initial state")
     )

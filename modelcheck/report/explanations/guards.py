@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 LABEL_WIDTH: Final = 13
-"""How far a reason is indented."""
+"""The indentation of an explanation."""
 
 
 def explain_false_guard(
@@ -41,11 +41,11 @@ def explain_false_guard(
     state: State,
     width: int,
 ) -> list[str]:
-    """Give the lines that say which guard keeps `step` from being taken in the state.
+    """Return lines that explain which guard disables `step` in `state`.
 
-    `width` is that of the report, in which they are indented.  There are none where no guard does,
-    or not all arguments are there.
-    Requires: the step is of an action, and has no other arguments.
+    `width` includes the label column. The result is empty if no guard is false or arguments are
+    missing.
+    Requires: `step` names an action and has no surplus arguments.
     """
     function = module.action(step.action or "").function
     arguments = step.arguments
@@ -64,23 +64,24 @@ def explain_false_guard(
         return []
     else:
         return []
-    place = f"{guard.span.path}:{guard.span.line}" if guard.span.line else function.name
-    given = f", with {format_binding(arguments)}" if arguments else ""
+    location = f"{guard.span.path}:{guard.span.line}" if guard.span.line else function.name
+    binding_text = f", with {format_binding(arguments)}" if arguments else ""
     writer = _Writer(sources, width - LABEL_WIDTH)
     text = truncate(source_text(guard.test, sources), width - LABEL_WIDTH - len("  require()"))
-    lines = [Line(0, f"the guard at {place} is false{given}:"), Line(2, f"require({text})")]
+    lines = [
+        Line(0, f"the guard at {location} is false{binding_text}:"),
+        Line(2, f"require({text})"),
+    ]
     return writer.aligned([*lines, *writer.told(explain_expr(guard.test, env), "since ")])
 
 
 class _PreferredChoices(ChoiceSequence):
-    """The choices of a step where they are offered, and otherwise the first option."""
+    """Replay the given choices where they are available, and otherwise take the first option."""
 
     def __init__(self, wanted: Sequence[Value]) -> None:
-        """Take the options, in order."""
         super().__init__()
         self._left = iter(wanted)
 
     def choose(self, options: Sequence[Value]) -> Value:
-        """Take the next one if it is offered."""
         wanted = next(self._left, options[0])
         return wanted if wanted in options else options[0]

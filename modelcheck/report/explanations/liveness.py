@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 def explain_liveness_violation(
     module: Module, sources: Mapping[str, SourceFile], name: str, violated: Violated
 ) -> list[str]:
-    """Give the lines that say why the claim `name` is false of a run."""
+    """Return lines that explain why the trace violates the temporal claim `name`."""
     (claim,) = [each for each in module.temporal if each.name == name]
     ground, loop = grounded(claim, violated.binding), violated.loop
     start = violated.trace.depth if loop is None else loop.start
@@ -48,15 +48,15 @@ def explain_liveness_violation(
         lasso = lasso_of(module, ground, violated.trace, start)
     except EvaluationError:
         return []
-    teller = _LassoExplainer(sources, ground, lasso, violated.binding, is_prefix=loop is None)
-    given = ", ".join(f"{each} = {format_value(value)}" for each, value in violated.binding)
-    first, *others = teller.why_false(ground.formula, 0)
-    return [f"with {given}, {first}" if given else first, *others]
+    explainer = _LassoExplainer(sources, ground, lasso, violated.binding, is_prefix=loop is None)
+    binding_text = ", ".join(f"{each} = {format_value(value)}" for each, value in violated.binding)
+    first, *others = explainer.why_false(ground.formula, 0)
+    return [f"with {binding_text}, {first}" if binding_text else first, *others]
 
 
 @dataclass(frozen=True)
 class _LassoExplainer:
-    """Tells what is so of a run, moment by moment."""
+    """Explains the value of a temporal formula at the positions of a lasso."""
 
     sources: Mapping[str, SourceFile]
     ground: GroundFormula
@@ -65,68 +65,68 @@ class _LassoExplainer:
     is_prefix: bool
     """Whether the trace is a bad prefix, so that nothing follows from its last position."""
 
-    def why_false(self, formula: Formula, at: int) -> Iterator[str]:
-        """Give what makes a formula false at a moment."""
+    def why_false(self, formula: Formula, position: int) -> Iterator[str]:
+        """Yield lines that explain why `formula` is false at `position`."""
         match formula:
             case Proposition():
-                yield f"{self._when(at)}this is false:"
+                yield f"{self._when(position)}this is false:"
                 yield from self._text(formula)
             case Always(of=of):
-                yield from self.why_false(of, self._first_false(of, at))
+                yield from self.why_false(of, self._first_false(of, position))
             case Eventually(of=Always(of=Proposition() as of)):
                 yield "this is false infinitely often:"
                 yield from self._text(of)
             case Eventually(of=of):
-                yield f"{self._since(at)}this is never true:"
+                yield f"{self._since(position)}this is never true:"
                 yield from self._text(of)
             case Implies(first=first, then=then):
-                yield f"{self._when(at)}this is true:"
+                yield f"{self._when(position)}this is true:"
                 yield from self._text(first)
-                inner = self.why_false(then, at)
+                inner = self.why_false(then, position)
                 yield f"and {next(inner)}"
                 yield from inner
             case Conjunction(of=parts):
-                part = next(each for each in parts if self._is_false(each, at))
-                yield from self.why_false(part, at)
+                part = next(each for each in parts if self._is_false(each, position))
+                yield from self.why_false(part, position)
             case Disjunction(of=parts):
                 if not parts:
                     yield "the disjunction is empty"
                 for number, each in enumerate(parts):
-                    inner = self.why_false(each, at)
+                    inner = self.why_false(each, position)
                     yield f"{'and ' if number else ''}{next(inner)}"
                     yield from inner
 
-    def _is_false(self, formula: Formula, at: int) -> bool:
+    def _is_false(self, formula: Formula, position: int) -> bool:
         if self.is_prefix:
-            return is_refuted(formula, [each.truths for each in self.lasso.moments[:-1]], at)
-        return not satisfies(formula, self.lasso, at)
+            return is_refuted(formula, [each.truths for each in self.lasso.moments[:-1]], position)
+        return not satisfies(formula, self.lasso, position)
 
-    def _first_false(self, formula: Formula, at: int) -> int:
-        """Give the first moment from here on at which a formula is false."""
-        later = [*range(at, len(self.lasso.moments)), *range(self.lasso.loop, at)]
+    def _first_false(self, formula: Formula, start: int) -> int:
+        """Return the first position from `start` on, around the loop, where `formula` is false."""
+        later = [*range(start, len(self.lasso.moments)), *range(self.lasso.loop, start)]
         return next(each for each in later if self._is_false(formula, each))
 
-    def _when(self, at: int) -> str:
-        return f"after step {self._step(at)} " if at else "initially "
+    def _when(self, position: int) -> str:
+        return f"after step {self._step(position)} " if position else "initially "
 
-    def _since(self, at: int) -> str:
-        return f"from step {self._step(at)} on, " if at else ""
+    def _since(self, position: int) -> str:
+        return f"from step {self._step(position)} on, " if position else ""
 
-    def _step(self, at: int) -> int:
-        """Give the number of the step that led to a moment; after the end it is the last."""
+    def _step(self, position: int) -> int:
+        """Return the step that led to `position`; stuttering counts as the last step."""
         is_end = self.lasso.loop == len(self.lasso.moments) - 1
-        return min(at, len(self.lasso.moments) - (2 if is_end else 1))
+        return min(position, len(self.lasso.moments) - (2 if is_end else 1))
 
     def _text(self, formula: Formula) -> Iterator[str]:
-        """Give a formula in the author's words, a condition on a line."""
+        """Yield the formula's source text, one state predicate per line."""
         match formula:
             case Proposition(number=number):
-                asked = self.ground.conditions[number]
-                known = dict(self.binding)
-                others = [(name, each) for name, each in asked.names if known.get(name) != each]
-                text = truncate(source_text(asked.condition, self.sources), 60)
-                given = ", ".join(f"{name} = {format_value(each)}" for name, each in others)
-                yield f"  {text}{f', with {given}' if given else ''}"
+                predicate = self.ground.conditions[number]
+                bound = dict(self.binding)
+                others = [(name, each) for name, each in predicate.names if bound.get(name) != each]
+                text = truncate(source_text(predicate.condition, self.sources), 60)
+                binding_text = ", ".join(f"{name} = {format_value(each)}" for name, each in others)
+                yield f"  {text}{f', with {binding_text}' if binding_text else ''}"
             case Always(of=of) | Eventually(of=of):
                 word = "always:" if isinstance(formula, Always) else "eventually:"
                 yield f"  {word}"

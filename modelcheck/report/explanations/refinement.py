@@ -23,34 +23,37 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 _MAX_SUCCESSORS_SHOWN: Final = 4
-"""How many of the states that an action leads to are told."""
 
 
 def explain_refinement_failure(
-    abstract: Module, unmatched: RefinementViolation, width: int
+    abstract: Module, violation: RefinementViolation, width: int
 ) -> list[str]:
-    """Give the lines that say why the step is none of `abstract`."""
+    """Return lines that explain why a step or initial state has no counterpart in `abstract`."""
     names = [each.name for each in abstract.fields]
-    after, before = unmatched.after, unmatched.before
+    after, before = violation.after, violation.before
     if before is None:
         lead = [f"mapped to {abstract.name}, the initial state is"]
         lead += _row("", 0, _format_state(names, after), width)
         instead = f"which is not an initial state of {abstract.name}:"
-        ways = [
+        candidates = [
             (name, [", ".join(_format_state(names, each)) for each in states])
-            for name, states in unmatched.ways
+            for name, states in violation.ways
         ]
     else:
         lead = [f"mapped to {abstract.name}, the step goes"]
         lead += _row("from", 4, _format_state(names, before), width)
         lead += _row("by", 4, _changes(names, before, after), width)
         instead = f"and no action of {abstract.name} matches it:"
-        ways = [
+        candidates = [
             (name, [", ".join(_changes(names, before, each)) for each in states])
-            for name, states in unmatched.ways
+            for name, states in violation.ways
         ]
-    column = max((len(name) for name, _ in ways), default=0)
-    rows = [line for name, way in ways for line in _row(name, column, _shortened(way), width)]
+    column = max((len(name) for name, _ in candidates), default=0)
+    rows = [
+        line
+        for name, successors in candidates
+        for line in _row(name, column, _shortened(successors), width)
+    ]
     return [*lead, instead, *rows]
 
 
@@ -62,16 +65,16 @@ def _changes(names: list[str], before: State, after: State) -> list[str]:
     return [str(each) for each in diff_states(names, before, after)] or ["nothing changes"]
 
 
-def _shortened(ways: list[str]) -> list[str]:
-    if not ways:
+def _shortened(successors: list[str]) -> list[str]:
+    if not successors:
         return ["disabled"]
-    more = len(ways) - _MAX_SUCCESSORS_SHOWN
-    return ways if more <= 0 else [*ways[:_MAX_SUCCESSORS_SHOWN], f"and {more} more"]
+    more = len(successors) - _MAX_SUCCESSORS_SHOWN
+    return successors if more <= 0 else [*successors[:_MAX_SUCCESSORS_SHOWN], f"and {more} more"]
 
 
-def _row(label: str, column: int, texts: list[str], width: int) -> list[str]:
-    """Give the texts below each other, the label before the first."""
-    indent = 2 + (column + 2 if column else 0)
+def _row(label: str, label_width: int, texts: list[str], width: int) -> list[str]:
+    """Return the wrapped `texts` as lines, with `label` before the first."""
+    indent = 2 + (label_width + 2 if label_width else 0)
     lines = [
         line
         for text in texts
@@ -79,5 +82,5 @@ def _row(label: str, column: int, texts: list[str], width: int) -> list[str]:
             text, max(20, width - indent), break_long_words=False, break_on_hyphens=False
         )
     ]
-    first = f"  {label:<{column}}  " if column else "  "
+    first = f"  {label:<{label_width}}  " if label_width else "  "
     return [f"{' ' * indent if number else first}{line}" for number, line in enumerate(lines)]

@@ -16,7 +16,7 @@ _MAX_CLAUSE_WIDTH: Final = 48
 
 
 def source_text(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
-    """Give the text of `expr` on one line; `sources` has the files that spans point into."""
+    """Return the source of `expr` on one line, or pretty-print it if it has no source."""
     span = expr.span
     source = sources.get(span.path)
     if source is None or not span.line:
@@ -28,5 +28,5 @@ def source_text(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
 
 
 def truncate(text: str, width: int = _MAX_CLAUSE_WIDTH) -> str:
-    """Give a text that is at most `width` wide, with dots for the rest."""
+    """Cut `text` to at most `width` characters, ending in an ellipsis."""
     return text if len(text) <= width else f"{text[: width - 3].rstrip()}..."

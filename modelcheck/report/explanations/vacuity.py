@@ -42,9 +42,9 @@ _VACUITY_KINDS: Final[Mapping[type, str]] = {
 }
 
 
-def vacuity_trace(found: Untested) -> Trace | None:
-    """Give the run that shows it, if one does."""
-    why = found.why
+def vacuity_trace(untested: Untested) -> Trace | None:
+    """Return the trace that demonstrates the vacuity, if there is one."""
+    why = untested.why
     return (
         why.trace
         if isinstance(why, MaskedDeadlock | NoFairBehaviour | UnsatisfiedPremise)
@@ -59,53 +59,55 @@ def cut_text(trace: Trace) -> str:
     return f"{steps_text(trace.depth)}; the last step leaves the constraints"
 
 
-def vacuity_line(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
-    """Say what was not put to the test, and why; `sources` has the files of the spec."""
-    span = vacuity_span(found, module)
-    place = f"line {span.line}" if span.path == module.path else f"{span.path}:{span.line}"
-    return f"{found.name}: {_message(found, sources)} ({place})"
+def vacuity_line(untested: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
+    """Return the claim's name, the reason why it is vacuous, and the location."""
+    span = vacuity_span(untested, module)
+    location = f"line {span.line}" if span.path == module.path else f"{span.path}:{span.line}"
+    return f"{untested.name}: {_message(untested, sources)} ({location})"
 
 
-def untested_message(found: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
+def untested_message(untested: Untested, module: Module, sources: Mapping[str, SourceFile]) -> str:
     """Return `vacuity_line` with a lead-in, for reports that have no label column."""
-    lead = "vacuous liveness" if found.is_vacuous_liveness else "vacuous claim"
-    return f"{lead}: {vacuity_line(found, module, sources)}"
+    lead = "vacuous liveness" if untested.is_vacuous_liveness else "vacuous claim"
+    return f"{lead}: {vacuity_line(untested, module, sources)}"
 
 
 def vacuity_json(
-    found: Untested, module: Module, sources: Mapping[str, SourceFile]
+    untested: Untested, module: Module, sources: Mapping[str, SourceFile]
 ) -> dict[str, Json]:
-    """Give the same for machines; `clause` is the one that is never asked, if it is that."""
-    span = vacuity_span(found, module)
+    """Encode a vacuity warning; `clause` is the clause that is never evaluated, if any."""
+    span = vacuity_span(untested, module)
     clause = (
-        source_text(found.why.clause, sources) if isinstance(found.why, UnreachedClause) else None
+        source_text(untested.why.clause, sources)
+        if isinstance(untested.why, UnreachedClause)
+        else None
     )
     entry: dict[str, Json] = {
-        "name": found.name,
-        "says": _message(found, sources),
+        "name": untested.name,
+        "says": _message(untested, sources),
         "clause": clause,
         "place": f"{span.path}:{span.line}",
     }
-    if found.is_vacuous_liveness:
-        entry["vacuous"] = _VACUITY_KINDS[type(found.why)]
-    if isinstance(found.why, ForcedFault):
-        entry["faults"] = list(found.why.faults)
+    if untested.is_vacuous_liveness:
+        entry["vacuous"] = _VACUITY_KINDS[type(untested.why)]
+    if isinstance(untested.why, ForcedFault):
+        entry["faults"] = list(untested.why.faults)
     return entry
 
 
-def vacuity_span(found: Untested, module: Module) -> Span:
-    """Give the place of the clause that is never asked, or of what has no such clause."""
-    if isinstance(found.why, UnreachedClause) and found.why.clause.span.line:
-        return found.why.clause.span
-    if isinstance(found.why, UnsatisfiedPremise) and found.why.condition.span.line:
-        return found.why.condition.span
-    if isinstance(found.why, MaskedDeadlock):
-        return module.action(found.why.actions[0]).function.span
-    return module.evaluated_claims()[found.name].span
+def vacuity_span(untested: Untested, module: Module) -> Span:
+    """Return the span of the responsible clause, premise or action, or else of the claim."""
+    if isinstance(untested.why, UnreachedClause) and untested.why.clause.span.line:
+        return untested.why.clause.span
+    if isinstance(untested.why, UnsatisfiedPremise) and untested.why.condition.span.line:
+        return untested.why.condition.span
+    if isinstance(untested.why, MaskedDeadlock):
+        return module.action(untested.why.actions[0]).function.span
+    return module.evaluated_claims()[untested.name].span
 
 
-def _message(found: Untested, sources: Mapping[str, SourceFile]) -> str:
-    match found.why:
+def _message(untested: Untested, sources: Mapping[str, SourceFile]) -> str:
+    match untested.why:
         case UnreachedClause(_, since):
             return _reason(since, sources)
         case Unread(parameter):
@@ -120,9 +122,9 @@ def _message(found: Untested, sources: Mapping[str, SourceFile]) -> str:
             verb, them = ("is", "it") if one else ("are", "them")
             return f"after this run only {listed} {verb} possible: without {them}, a deadlock"
         case NoFairBehaviour() | UnsatisfiedPremise() | ForcedFault():
-            return _vacuity_text(found.why)
+            return _vacuity_text(untested.why)
         case _:
-            assert_never(found.why)
+            assert_never(untested.why)
 
 
 def _vacuity_text(why: Vacuity) -> str:
@@ -147,8 +149,8 @@ def _quoted(names: tuple[str, ...], conjunction: str) -> str:
     return f" {conjunction} ".join(f"`{each}`" for each in names)
 
 
-def _reason(since: Since, sources: Mapping[str, SourceFile]) -> str:
-    match since:
+def _reason(cause: Since, sources: Mapping[str, SourceFile]) -> str:
+    match cause:
         case ConstantGuard(Not(operand) as test, held) if operand.span != test.span:
             return _always(operand, sources, held=not held)
         case ConstantGuard(test, held):
@@ -161,7 +163,7 @@ def _reason(since: Since, sources: Mapping[str, SourceFile]) -> str:
         case EarlyReturn():
             return "it always returns before"
         case _:
-            assert_never(since)
+            assert_never(cause)
 
 
 def _always(test: Expr, sources: Mapping[str, SourceFile], *, held: bool) -> str:

@@ -44,146 +44,148 @@ if TYPE_CHECKING:
 
 _CLAUSE = 48
 _LONG_CLAUSE = 90
-"""How long a clause may be where lines need not fit a terminal."""
+"""The maximum length of a clause where lines need not fit a terminal."""
 _LEAST = 30
 _ARGUMENT = 24
 _UNBROKEN = 10_000
-"""A width at which lines stay whole."""
+"""A width that disables wrapping."""
 
 
 def explain_violation(
-    module: Module, sources: Mapping[str, SourceFile], found: PropertyResult, width: int
+    module: Module, sources: Mapping[str, SourceFile], claim_result: PropertyResult, width: int
 ) -> list[str]:
-    """Give the lines that say why `found`, which is violated, is so.
-
-    `sources` has the files that spans point into; lines are at most `width` wide where words
-    allow it.
-    """
-    if not isinstance(found.verdict, Violated):
+    """Return lines that explain a violation, wrapped to `width` where possible."""
+    if not isinstance(claim_result.verdict, Violated):
         return []
-    trace, binding = found.verdict.trace, found.verdict.binding
-    match found.kind:
+    trace, binding = claim_result.verdict.trace, claim_result.verdict.binding
+    match claim_result.kind:
         case ClaimKind.INVARIANT | ClaimKind.STEP_INVARIANT:
-            (claim,) = [each for each in module.claims if each.name == found.name]
-            writer = _Writer(sources, width)
-            return writer.aligned(_of_claim(module, writer, claim, binding, trace))
+            (claim,) = [each for each in module.claims if each.name == claim_result.name]
+            formatter = _Writer(sources, width)
+            return formatter.aligned(_of_claim(module, formatter, claim, binding, trace))
         case ClaimKind.TEMPORAL:
-            return explain_liveness_violation(module, sources, found.name, found.verdict)
+            return explain_liveness_violation(
+                module, sources, claim_result.name, claim_result.verdict
+            )
         case ClaimKind.REFINEMENT:
-            unmatched = found.verdict.unmatched
+            unmatched = claim_result.verdict.unmatched
             if unmatched is None:
-                return textwrap.wrap(found.verdict.message or "", width)
+                return textwrap.wrap(claim_result.verdict.message or "", width)
             return explain_refinement_failure(
-                module.refinement(found.name).abstract, unmatched, width
+                module.refinement(claim_result.name).abstract, unmatched, width
             )
         case ClaimKind.DEADLOCK:
             return _explain_deadlock(module, _Writer(sources, width), trace)
         case ClaimKind.EVALUATION:
-            said = found.verdict.message or ""
-            lines = textwrap.wrap(said, width, break_long_words=False, break_on_hyphens=False)
-            return lines + _explain_claim_error(module, _Writer(sources, width), found.verdict)
+            message = claim_result.verdict.message or ""
+            lines = textwrap.wrap(message, width, break_long_words=False, break_on_hyphens=False)
+            return lines + _explain_claim_error(
+                module, _Writer(sources, width), claim_result.verdict
+            )
         case ClaimKind.ASSUME | ClaimKind.FINAL | ClaimKind.CONSTRAINT | ClaimKind.COVER:
-            return []  # no run breaks these
+            return []  # # These have no counterexamples.
         case _:
-            assert_never(found.kind)
+            assert_never(claim_result.kind)
 
 
 def explain_violation_unwrapped(
-    module: Module, sources: Mapping[str, SourceFile], found: PropertyResult
+    module: Module, sources: Mapping[str, SourceFile], claim_result: PropertyResult
 ) -> list[Line]:
-    """Give what `explain_violation` says, for a reader that breaks lines itself.
+    """Return `explain_violation` as unwrapped lines, for a renderer that does its own layout.
 
-    The values of a clause of an invariant stand apart from it.
+    The clauses of an invariant are kept separate from their values.
     """
-    if isinstance(found.verdict, Violated):
-        claim = next((each for each in module.claims if each.name == found.name), None)
+    if isinstance(claim_result.verdict, Violated):
+        claim = next((each for each in module.claims if each.name == claim_result.name), None)
         if claim is not None:
-            binding, trace = found.verdict.binding, found.verdict.trace
-            writer = _Writer(sources, _UNBROKEN, _LONG_CLAUSE)
-            return _of_claim(module, writer, claim, binding, trace)
-    lines = explain_violation(module, sources, found, _UNBROKEN)
+            binding, trace = claim_result.verdict.binding, claim_result.verdict.trace
+            formatter = _Writer(sources, _UNBROKEN, _LONG_CLAUSE)
+            return _of_claim(module, formatter, claim, binding, trace)
+    lines = explain_violation(module, sources, claim_result, _UNBROKEN)
     return [Line(len(each) - len(each.lstrip()), each.strip()) for each in lines]
 
 
 def explanation_lines(
-    found: Explanation, sources: Mapping[str, SourceFile], lead: str
+    explanation: Explanation, sources: Mapping[str, SourceFile], lead: str
 ) -> list[Line]:
-    """Give an explanation that begins with `lead`, for a reader that breaks lines itself."""
-    return _Writer(sources, _UNBROKEN, _LONG_CLAUSE).told(found, lead)
+    """Return an explanation as unwrapped lines, the first of which starts with `lead`."""
+    return _Writer(sources, _UNBROKEN, _LONG_CLAUSE).told(explanation, lead)
 
 
 def assumption_lines(
     module: Module, sources: Mapping[str, SourceFile], name: str, width: int
 ) -> list[str]:
-    """Give the lines that say why the assumption `name` is false."""
+    """Return lines that explain why the assumption `name` is false."""
     (claim,) = [each for each in module.of_kind(ClaimKind.ASSUME) if each.name == name]
     return _explained(module, _Writer(sources, width), claim, ())
 
 
 def _of_claim(
-    module: Module, writer: _Writer, claim: Claim, binding: Binding, trace: Trace
+    module: Module, formatter: _Writer, claim: Claim, binding: Binding, trace: Trace
 ) -> list[Line]:
     last = trace.steps[-1].state
     before = trace.steps[-2].state if trace.depth else None
     if last is None:
         return []
     try:
-        found = explain_claim(module, claim, binding, last, before if claim.over_steps else None)
+        explanation = explain_claim(
+            module, claim, binding, last, before if claim.over_steps else None
+        )
     except EvaluationError:
         return []
-    return writer.told(found, f"with {format_binding(binding)}, " if binding else "")
+    return formatter.told(explanation, f"with {format_binding(binding)}, " if binding else "")
 
 
-def _explain_claim_error(module: Module, writer: _Writer, violated: Violated) -> list[str]:
-    """Give the operation that raises in a claim, with its values; nothing if a step raised."""
+def _explain_claim_error(module: Module, formatter: _Writer, violated: Violated) -> list[str]:
+    """Show the operation that raises in a claim, with its operands; empty if a step raised."""
     last = violated.trace.steps[-1].state
     claims = [each for each in module.claims if each.name == violated.raiser]
     if not claims or last is None:
         return []
     before = violated.trace.steps[-2].state if violated.trace.depth else None
     old = before if claims[0].over_steps else None
-    found = explain_error(module, claims[0], violated.binding, last, old)
-    inner = () if found is None else found.names
+    failure = explain_error(module, claims[0], violated.binding, last, old)
+    inner = () if failure is None else failure.names
     names = tuple({**dict(violated.binding), **dict(inner)}.items())
     lead = f"with {format_binding(names)}" if names else ""
-    if found is None:
+    if failure is None:
         return [lead] if lead else []
-    return writer.raising(found, f"{lead}, this raises:" if lead else "this raises:")
+    return formatter.raising(failure, f"{lead}, this raises:" if lead else "this raises:")
 
 
-def _explain_deadlock(module: Module, writer: _Writer, trace: Trace) -> list[str]:
+def _explain_deadlock(module: Module, formatter: _Writer, trace: Trace) -> list[str]:
     last = trace.steps[-1].state
     finals = module.of_kind(ClaimKind.FINAL)
     text = "deadlock: no action is enabled in the last state"
     if not finals or last is None:
-        return _wrapped(f"{text} (use @final to allow termination)", writer.width)
-    lines = _wrapped(f"{text}, and it is not final:", writer.width)
+        return _wrapped(f"{text} (use @final to allow termination)", formatter.width)
+    lines = _wrapped(f"{text}, and it is not final:", formatter.width)
     for claim in finals:
-        lines += [f"  {line}" for line in _explained(module, writer, claim, last)]
+        lines += [f"  {line}" for line in _explained(module, formatter, claim, last)]
     return lines
 
 
-def _explained(module: Module, writer: _Writer, claim: Claim, state: State) -> list[str]:
-    """Give why `claim` is false of `state`, for the first binding for which it is."""
+def _explained(module: Module, formatter: _Writer, claim: Claim, state: State) -> list[str]:
+    """Explain why `claim` is false in `state`, for the first binding that falsifies it."""
     try:
         for binding in bindings(claim.function.parameters, Env({}, {})):
             if isinstance(binding, tuple) and not claim_holds(module, claim, binding, state):
                 lead = f"{claim.name}{f' with {format_binding(binding)}' if binding else ''}: "
-                found = explain_claim(module, claim, binding, state)
-                return writer.written(found, lead)
+                explanation = explain_claim(module, claim, binding, state)
+                return formatter.written(explanation, lead)
     except EvaluationError as error:
         return [f"{claim.name}: {error}"]
     return []
 
 
 def format_binding(binding: Binding) -> str:
-    """Give the names with their values: `a = Receiver1, b = Receiver2`."""
+    """Format a binding as `a = Receiver1, b = Receiver2`."""
     return ", ".join(f"{name} = {format_value(value)}" for name, value in binding)
 
 
 @dataclass(frozen=True)
 class Line:
-    """A line: with `values` it is a clause, and they stand in a column of their own."""
+    """A line of an explanation: a heading, or a clause with its `values`."""
 
     indent: int
     text: str
@@ -192,31 +194,31 @@ class Line:
 
 @dataclass(frozen=True)
 class _Writer:
-    """Turns an explanation into lines; `sources` has the text of its clauses."""
+    """Formats explanation trees as lines."""
 
     sources: Mapping[str, SourceFile]
     width: int
     clause: int = _CLAUSE
 
-    def written(self, found: Explanation, lead: str) -> list[str]:
-        """Give the explanation, each clause with its values to the right."""
-        return self.aligned(self.told(found, lead))
+    def written(self, explanation: Explanation, lead: str) -> list[str]:
+        """Return the explanation as aligned text."""
+        return self.aligned(self.told(explanation, lead))
 
-    def told(self, found: Explanation, lead: str) -> list[Line]:
-        """Give the explanation as it is before it is written: the first line begins with `lead`."""
-        return self._block(found, lead, 0)
+    def told(self, explanation: Explanation, lead: str) -> list[Line]:
+        """Return the explanation as unwrapped lines, the first of which starts with `lead`."""
+        return self._block(explanation, lead, 0)
 
-    def raising(self, found: Raising, lead: str) -> list[str]:
-        """Give the operation that raises below `lead`, with the values of its operands."""
+    def raising(self, failure: Raising, lead: str) -> list[str]:
+        """Return `lead`, then the failing operation with the values of its operands."""
         values = [
-            format_value(value) for each, value in found.values if not isinstance(each, Domain)
+            format_value(value) for each, value in failure.values if not isinstance(each, Domain)
         ]
-        operator = f" {found.expr.op.value} " if isinstance(found.expr, Arith) else ", "
-        clause = Line(2, truncate(self._written(found.expr)), operator.join(values))
+        operator = f" {failure.expr.op.value} " if isinstance(failure.expr, Arith) else ", "
+        clause = Line(2, truncate(self._written(failure.expr)), operator.join(values))
         return self.aligned([Line(0, lead), clause])
 
     def aligned(self, lines: list[Line]) -> list[str]:
-        """Give the lines as text, with all values in one column."""
+        """Wrap the lines to the width, with all values in one column."""
         column = max((each.indent + len(each.text) for each in lines if each.values), default=0) + 4
         shown: list[str] = []
         for each in lines:
@@ -229,50 +231,52 @@ class _Writer:
             shown += [f"{' ' * column}{line}" for line in values[1:]]
         return shown
 
-    def _block(self, found: Explanation, lead: str, indent: int) -> list[Line]:
-        """Give a heading that starts with `lead`, and below it what decides."""
-        match found:
+    def _block(self, explanation: Explanation, lead: str, indent: int) -> list[Line]:
+        """Return a heading that starts with `lead`, followed by the deciding clauses."""
+        match explanation:
             case Fact():
-                line, held = self._fact(found, indent + 2)
+                line, held = self._fact(explanation, indent + 2)
                 return [Line(indent, f"{lead}this is {_truth(held)}:"), line]
             case AllOperands(_, held, parts):
-                many = "both are" if len(parts) == 2 else f"all {len(parts)} are"  # noqa: PLR2004
-                heading = f"{lead}{many} {_truth(held)}:"
+                subject = "both are" if len(parts) == 2 else f"all {len(parts)} are"  # noqa: PLR2004
+                heading = f"{lead}{subject} {_truth(held)}:"
                 inner = [line for part in parts for line in self._part(part, held, indent + 2)]
                 return [Line(indent, heading), *inner]
             case Witness(_, _, names, body):
                 return self._block(body, f"{lead}for {format_binding(names)}, ", indent)
             case CallExplanation(expr, _, arguments, body):
-                given = _given([format_value(value) for _, value in arguments])
-                return self._block(body, f"{lead}in {expr.function.name}({given}), ", indent)
+                arguments_text = _given([format_value(value) for _, value in arguments])
+                return self._block(
+                    body, f"{lead}in {expr.function.name}({arguments_text}), ", indent
+                )
             case Elements():
-                return self._elements(found, lead, indent)
+                return self._elements(explanation, lead, indent)
             case Branch():
-                return self._branch(found, lead, indent)
+                return self._branch(explanation, lead, indent)
             case _:
-                assert_never(found)
+                assert_never(explanation)
 
     def _part(self, part: Explanation, held: bool, indent: int) -> list[Line]:
-        """Give one of several reasons; a clause under `not` says that it is the other way."""
+        """Explain one operand; prefix `not` if its value is the opposite of `held`."""
         if not isinstance(part, Fact):
             return self._block(part, "" if part.held is held else "not, since ", indent)
         line, is_held = self._fact(part, indent)
         if is_held is held:
             return [line]
-        # Of a condition by its name, the value is what is denied.
+        # A bare Boolean value would be the negated one, so omit it.
         values = None if line.values in {"True", "False"} else line.values
         return [Line(indent, f"not {line.text}", values)]
 
-    def _elements(self, found: Elements, lead: str, indent: int) -> list[Line]:
-        clause = truncate(self._written(found.expr), self.clause)
-        if not found.shown:
+    def _elements(self, elements: Elements, lead: str, indent: int) -> list[Line]:
+        clause = truncate(self._written(elements.expr), self.clause)
+        if not elements.shown:
             return [Line(indent, f"{lead}this has no elements:"), Line(indent + 2, clause)]
-        heading = f"{lead}this is {_truth(found.held)}, element by element:"
+        heading = f"{lead}this is {_truth(elements.held)}, element by element:"
         lines = [Line(indent, heading), Line(indent + 2, clause)]
-        for element in found.shown:
-            lines += self._element(element, found.held, indent + 2)
-        if found.more:
-            lines.append(Line(indent + 2, f"likewise for {found.more} more"))
+        for element in elements.shown:
+            lines += self._element(element, elements.held, indent + 2)
+        if elements.more:
+            lines.append(Line(indent + 2, f"likewise for {elements.more} more"))
         return lines
 
     def _element(self, element: Element, held: bool, indent: int) -> list[Line]:
@@ -283,56 +287,56 @@ class _Writer:
                 return [Line(indent, f"{names}{line.text}", line.values)]
         return self._block(element.why, names, indent)
 
-    def _branch(self, found: Branch, lead: str, indent: int) -> list[Line]:
+    def _branch(self, branch: Branch, lead: str, indent: int) -> list[Line]:
         lines: list[Line] = []
-        for number, test in enumerate(found.tests):
+        for number, test in enumerate(branch.tests):
             lines += self._block(test, f"{lead if number == 0 else ''}since ", indent)
-        if found.taken is None:
-            said = f"and so it returns {found.held}" if lines else f"{lead}it returns {found.held}"
-            return [*lines, Line(indent, said)]
-        return [*lines, *self._block(found.taken, "and " if lines else lead, indent)]
+        if branch.taken is None:
+            text = (
+                f"and so it returns {branch.held}" if lines else f"{lead}it returns {branch.held}"
+            )
+            return [*lines, Line(indent, text)]
+        return [*lines, *self._block(branch.taken, "and " if lines else lead, indent)]
 
     def _fact(self, fact: Fact, indent: int) -> tuple[Line, bool]:
-        """Give the clause with its values, and whether it is true as it is written."""
+        """Return the clause with its values, and its truth value as it is written."""
         written = self._written(fact.expr)
         operator, negated = _operator(fact.expr, written)
         values = [format_value(value) for _, value in fact.values]
-        told = f" {operator} ".join(values) if operator else ", ".join(values)
-        line = Line(indent, truncate(written, self.clause), None if told == written else told)
+        values_text = f" {operator} ".join(values) if operator else ", ".join(values)
+        line = Line(
+            indent, truncate(written, self.clause), None if values_text == written else values_text
+        )
         return line, fact.held is not negated
 
     def _written(self, expr: Expr) -> str:
-        """Give the text of `expr` as the author wrote it, on one line."""
         return source_text(expr, self.sources)
 
 
-def _wrapped(text: str, width: int, indent: str = "", more: str = "") -> list[str]:
-    """Give the text in lines of the width, or of `_LEAST`, broken between words.
-
-    The first line is indented by `indent`, those after it by `more`.
-    """
+def _wrapped(text: str, width: int, indent: str = "", subsequent_indent: str = "") -> list[str]:
+    """Word-wrap `text` to `width`, but to no less than `_MIN_WRAP_WIDTH`."""
     return textwrap.wrap(
         text,
         max(_LEAST, width),
         initial_indent=indent,
-        subsequent_indent=more,
+        subsequent_indent=subsequent_indent,
         break_long_words=False,
         break_on_hyphens=False,
     )
 
 
 def _given(values: list[str]) -> str:
-    """Give the arguments of a helper; what decides of long ones is told by its clauses."""
-    told = ", ".join(values)
-    if len(told) <= _CLAUSE:
-        return told
+    """Join a helper's arguments, eliding long ones: its clauses show what matters."""
+    text = ", ".join(values)
+    if len(text) <= _CLAUSE:
+        return text
     return ", ".join(each if len(each) <= _ARGUMENT else "..." for each in values)
 
 
 def _operator(expr: Expr, written: str) -> tuple[str, bool]:
-    """Give the operator between the values, and whether the text says the opposite of `expr`.
+    """Return the operator as written, and whether the source is the negation of `expr`.
 
-    `a not in s` is a membership, denied: it is told as it is written.
+    For example, `a not in s` is a negated membership test in the IR.
     """
     if not isinstance(expr, Compare | Membership):
         return "", False

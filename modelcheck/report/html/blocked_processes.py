@@ -32,79 +32,83 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 _MAX_ACTIONS: Final = 2
-"""How many steps are looked at."""
 
 
 def explain_blocked_processes(
-    module: Module, sources: Mapping[str, SourceFile], found: PropertyResult, violated: Violated
+    module: Module,
+    sources: Mapping[str, SourceFile],
+    claim_result: PropertyResult,
+    violated: Violated,
 ) -> list[Line]:
-    """Say why the processes of a broken claim do not go on, where the run is over.
+    """Explain why the processes bound by a violated claim cannot proceed in a terminal state.
 
-    A process does not wait for what it has done in one way or another.
+    Actions whose effect a process already shows are skipped.
     """
     trace = violated.trace
     first, last = trace.steps[0].state, trace.steps[-1].state
-    if first is None or last is None or not _is_terminal(module, found, violated):
+    if first is None or last is None or not _is_terminal(module, claim_result, violated):
         return []
     names = dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))
-    ways = (
-        (action, who)
-        for who in names
+    candidates = (
+        (action, process)
+        for process in names
         for action in module.actions
-        if action.fair and not _has_done(module, action, who, first, last)
+        if action.fair and not _has_done(module, action, process, first, last)
     )
-    told = (_blocking_guard(module, sources, action, who, last) for action, who in ways)
-    return [line for lines in islice(filter(None, told), _MAX_ACTIONS) for line in lines]
+    explanations = (
+        _blocking_guard(module, sources, action, process, last) for action, process in candidates
+    )
+    return [line for lines in islice(filter(None, explanations), _MAX_ACTIONS) for line in lines]
 
 
-def _has_done(module: Module, action: Action, who: Atom, first: State, last: State) -> bool:
-    """Tell whether something that an action writes has changed for a process since the start."""
+def _has_done(module: Module, action: Action, process: Atom, first: State, last: State) -> bool:
+    """Return whether a field that `action` writes has changed for `process` since the start."""
     written = effects(action.function.body).fields
     return any(
-        [*values_by_process(field, old, [who])] != [*values_by_process(field, now, [who])]
+        [*values_by_process(field, old, [process])] != [*values_by_process(field, now, [process])]
         for field, old, now in zip(module.fields, first, last, strict=True)
         if field.name in written
     )
 
 
-def _is_terminal(module: Module, found: PropertyResult, violated: Violated) -> bool:
-    """Tell whether a run has ended, or its claim asks for a final state."""
+def _is_terminal(module: Module, claim_result: PropertyResult, violated: Violated) -> bool:
+    """Return whether the trace ends by stuttering, or its claim tests for a final state."""
     if violated.loop is not None:
         return violated.loop.start == violated.trace.depth
     finals = {each.name for each in module.of_kind(ClaimKind.FINAL)}
-    claims = [each for each in module.claims if each.name == found.name]
+    claims = [each for each in module.claims if each.name == claim_result.name]
     nodes = (node for each in claims for part in each.function.body for node in walk(part))
     return any(isinstance(each, Call) and each.function.name in finals for each in nodes)
 
 
 def _blocking_guard(
-    module: Module, sources: Mapping[str, SourceFile], action: Action, who: Atom, last: State
+    module: Module, sources: Mapping[str, SourceFile], action: Action, process: Atom, last: State
 ) -> list[Line]:
-    """Say which guard bars an action to a process, for the arguments that the state knows best."""
+    """Explain the guard that blocks `process`, for the arguments that occur most in `last`."""
     fields = named_fields(module, last)
-    known = {
+    present = {
         each.value for each in (*collection_items(module, last), *scalar_entries(module, last))
     }
-    ways = [
+    candidates = [
         each
         for each in bindings(action.function.parameters, Env(fields, {}))
-        if isinstance(each, tuple) and action.acting_value(each) == who
+        if isinstance(each, tuple) and action.acting_value(each) == process
     ]
-    if not ways:
+    if not candidates:
         return []
 
-    def count_known(arguments: Binding) -> int:
-        return sum(value in known for _, value in arguments)
+    def count_present(arguments: Binding) -> int:
+        return sum(value in present for _, value in arguments)
 
-    way = max(ways, key=count_known)
-    given = ", ".join(format_value(value) for name, value in way if name != action.by)
+    best = max(candidates, key=count_present)
+    arguments_text = ", ".join(format_value(value) for name, value in best if name != action.by)
     try:
-        execute(action.function.body, Env(fields, dict(way)))
+        execute(action.function.body, Env(fields, dict(best)))
     except ActionDisabled as disabled:
         if disabled.moment is not None:
             guard, env = disabled.moment
-            call = f"{action.name}({given})" if given else action.name
-            lead = f"{who.name} cannot take {call}, since "
+            call = f"{action.name}({arguments_text})" if arguments_text else action.name
+            lead = f"{process.name} cannot take {call}, since "
             return explanation_lines(explain_expr(guard.test, env), sources, lead)
     except EvaluationError:
         pass

@@ -22,19 +22,22 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 _MAX_STEPS_FOR_ALL_CLAIMS: Final = 200
-"""In longer runs, only the claim that is broken is looked at after each step."""
+"""In longer traces, only the violated claim is evaluated at each step."""
 
 
 def claim_timelines(
-    module: Module, sources: Mapping[str, SourceFile], trace: Trace, found: PropertyResult | None
+    module: Module,
+    sources: Mapping[str, SourceFile],
+    trace: Trace,
+    claim_result: PropertyResult | None,
 ) -> tuple[ClaimTimeline, ...]:
-    """Give the claim that is `found` broken, if any, and then the others.
+    """Return the timeline of the violated claim, if any, followed by those of the invariants.
 
-    Cost: that of each claim, for all values of its parameters, in each state.
+    Cost: evaluates each claim for all its bindings in each state.
     """
     states = [each.state for each in trace.steps]
     pairs = [(None, states[0]), *pairwise(states)]
-    name = None if found is None else found.name
+    name = None if claim_result is None else claim_result.name
     kinds = {ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT}
     claims = [
         each
@@ -43,17 +46,17 @@ def claim_timelines(
     ]
     if trace.depth > _MAX_STEPS_FOR_ALL_CLAIMS:
         claims = [each for each in claims if each.name == name]
-    told = [
+    timelines = [
         ClaimTimeline(each.name, tuple(_is_true(module, each, *pair) for pair in pairs))
         for each in sorted(claims, key=lambda each: each.name != name)
     ]
-    return (*_conditions(module, sources, pairs, found), *told)
+    return (*_conditions(module, sources, pairs, claim_result), *timelines)
 
 
 def _is_true(
     module: Module, claim: Claim, before: State | None, state: State | None
 ) -> bool | None:
-    """Tell whether a claim is true for all values of its parameters; `None` if it has no answer."""
+    """Return whether `claim` holds for all bindings, or `None` if it cannot be evaluated."""
     if state is None or (claim.over_steps and before is None):
         return None
     old = before if claim.over_steps else None
@@ -71,25 +74,29 @@ def _conditions(
     module: Module,
     sources: Mapping[str, SourceFile],
     pairs: list[tuple[State | None, State | None]],
-    found: PropertyResult | None,
+    claim_result: PropertyResult | None,
 ) -> Iterator[ClaimTimeline]:
-    """Give the conditions of a broken claim about whole runs, in the author's words."""
-    claim = next((each for each in module.temporal if found and each.name == found.name), None)
-    binding: Binding = getattr(found and found.verdict, "binding", ())
+    """Yield a timeline for each state predicate of a violated temporal claim."""
+    claim = next(
+        (each for each in module.temporal if claim_result and each.name == claim_result.name), None
+    )
+    binding: Binding = getattr(claim_result and claim_result.verdict, "binding", ())
     if claim is None:
         return
-    for asked in ground(claim, binding).conditions:
-        known = dict(binding)
-        given = ", ".join(
-            f"{n} = {format_value(each)}" for n, each in asked.names if known.get(n) != each
+    for predicate in ground(claim, binding).conditions:
+        bound = dict(binding)
+        binding_text = ", ".join(
+            f"{n} = {format_value(each)}" for n, each in predicate.names if bound.get(n) != each
         )
         held: list[bool | None] = []
         for before, state in pairs:
             try:
-                held.append(None if state is None else holds_at(module, asked, before, state))
+                held.append(None if state is None else holds_at(module, predicate, before, state))
             except EvaluationError:
                 held.append(None)
-        text = truncate(source_text(asked.condition, sources), 60)
+        text = truncate(source_text(predicate.condition, sources), 60)
         yield ClaimTimeline(
-            f"{text}{f', with {given}' if given else ''}", tuple(held), is_condition=True
+            f"{text}{f', with {binding_text}' if binding_text else ''}",
+            tuple(held),
+            is_condition=True,
         )

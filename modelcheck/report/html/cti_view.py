@@ -20,22 +20,22 @@ if TYPE_CHECKING:
 
 
 def cti_views(outcome: Outcome) -> Iterator[CtiView]:
-    """Give the step that is in the way of each claim that is not inductive."""
+    """Yield a view of the CTI of each claim that is not inductive."""
     proofs = {each.name: each for each in outcome.result.proofs}
     for each in outcome.result.properties:
         proof = proofs.get(each.name)
         if proof is None or proof.obstacle is None:
             continue
-        module, found = outcome.module, proof.obstacle
-        start, end = found.trace.steps
+        module, cti = outcome.module, proof.obstacle
+        start, end = cti.trace.steps
         after = end.state or start.state or ()
         fields = zip(module.fields, start.state or (), after, strict=True)
         yield CtiView(
             name=each.name,
             sentence=claim_docstring(module, each.name),
             place=claim_location(outcome, each),
-            because=_sentence(cti_text(outcome, each, found)),
-            model=values_text(found.values),
+            because=_sentence(cti_text(outcome, each, cti)),
+            model=values_text(cti.values),
             step=format_step(module, end),
             parts=tuple(chain(*(_parts(field.name, old, new) for field, old, new in fields))),
             error=end.error or "",
@@ -47,7 +47,7 @@ def _sentence(text: str) -> str:
 
 
 def _parts(name: str, old: Value, new: Value) -> Iterator[Part]:
-    """Give a field of both states; of a dict, what it has under each key."""
+    """Yield a field's old and new value; for a dict, one row per key."""
     match old, new:
         case MapValue(), MapValue() if old or new:
             for key in sorted_canonically({*old, *new}):

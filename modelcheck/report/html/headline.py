@@ -43,47 +43,49 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import PropertyResult, Violated
 
 _MAX_PHRASES: Final = 3
-"""How many phrases a sentence has."""
 
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """A sentence, empty if there is nothing plain to say, and the fields that it is about.
-
-    Names of fields stand between backticks.
-    """
+    """A sentence, which may be empty, and the fields that it mentions in backticks."""
 
     said: str
     fields: frozenset[str]
 
 
-def violation_headline(module: Module, found: PropertyResult, violated: Violated) -> Headline:
-    """Say how the processes that a broken claim names differ in the end, or else how they are."""
-    never = find_missing_element(module, found.name, violated)
-    if never is not None:
-        return Headline(f"{never.said}.", frozenset({never.name}))
+def violation_headline(
+    module: Module, claim_result: PropertyResult, violated: Violated
+) -> Headline:
+    """Describe how the processes bound by a violated claim differ at the end, or their values."""
+    missing = find_missing_element(module, claim_result.name, violated)
+    if missing is not None:
+        return Headline(f"{missing.said}.", frozenset({missing.name}))
     names = [*dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))]
-    kept = _final_values(module, violated)
+    final = _final_values(module, violated)
     deciding = [
-        *dict.fromkeys(each for each in _deciding_fields(module, found, violated) if each in kept)
+        *dict.fromkeys(
+            each for each in _deciding_fields(module, claim_result, violated) if each in final
+        )
     ]
-    ways: list[tuple[str, Callable[[Field, Value], Iterator[Phrase]]]] = [
+    strategies: list[tuple[str, Callable[[Field, Value], Iterator[Phrase]]]] = [
         (_lead(violated), lambda field, value: difference_phrases(field, value, names)),
         (_lead(violated), lambda field, value: value_phrases(field, value, names)),
     ]
-    if found.kind is ClaimKind.STEP_INVARIANT:
-        old = dict(zip(kept, violated.trace.steps[-2].state or (), strict=True))
-        ways = [
+    if claim_result.kind is ClaimKind.STEP_INVARIANT:
+        old = dict(zip(final, violated.trace.steps[-2].state or (), strict=True))
+        strategies = [
             (
                 "In the last step, ",
                 lambda each, now: change_phrases(each, old[each.name], now, names),
             )
         ]
-    for lead, say in ways:
-        told = [(each, phrase) for each in deciding for phrase in say(*kept[each])][:_MAX_PHRASES]
-        if any(phrase.who in {each.name for each in names} for _, phrase in told):
-            said = lead + join_phrases([phrase for _, phrase in told])
-            return Headline(f"{said}.", frozenset(each for each, _ in told))
+    for lead, describe in strategies:
+        phrases = [(each, phrase) for each in deciding for phrase in describe(*final[each])][
+            :_MAX_PHRASES
+        ]
+        if any(phrase.who in {each.name for each in names} for _, phrase in phrases):
+            text = lead + join_phrases([phrase for _, phrase in phrases])
+            return Headline(f"{text}.", frozenset(each for each, _ in phrases))
     return Headline("", frozenset())
 
 
@@ -93,7 +95,7 @@ def _lead(violated: Violated) -> str:
 
 
 def _final_values(module: Module, violated: Violated) -> dict[str, tuple[Field, Value]]:
-    """Give the fields with their last values, but for those that change for ever."""
+    """Return each field with its last value, except for fields that change in the loop."""
     trace, loop = violated.trace, violated.loop
     later = trace.steps[trace.depth if loop is None else loop.start :]
     states = [each.state for each in later if each.state is not None]
@@ -104,25 +106,27 @@ def _final_values(module: Module, violated: Violated) -> dict[str, tuple[Field, 
     }
 
 
-def _deciding_fields(module: Module, found: PropertyResult, violated: Violated) -> Iterator[str]:
-    """Give the fields that decide of a claim in the last state, or step."""
+def _deciding_fields(
+    module: Module, claim_result: PropertyResult, violated: Violated
+) -> Iterator[str]:
+    """Yield the fields that decide the claim's value in the last state or step."""
     last, binding = violated.trace.steps[-1].state, violated.binding
     before = violated.trace.steps[-2].state if violated.trace.depth else last
     with suppress(EvaluationError):
         for claim in module.temporal:
-            if claim.name == found.name and last is not None:
-                for asked in ground(claim, binding).conditions:
-                    here = claim_env(module, asked.names, last, last)
-                    yield from _reasons(explain_expr(asked.condition, here))
+            if claim.name == claim_result.name and last is not None:
+                for predicate in ground(claim, binding).conditions:
+                    env = claim_env(module, predicate.names, last, last)
+                    yield from _reasons(explain_expr(predicate.condition, env))
         for invariant in module.claims:
-            if invariant.name == found.name and last is not None:
+            if invariant.name == claim_result.name and last is not None:
                 old = before if invariant.over_steps else None
                 yield from _reasons(explain_claim(module, invariant, binding, last, old))
 
 
-def _reasons(told: Explanation) -> Iterator[str]:
-    """Give the fields that the clauses of an explanation read."""
-    match told:
+def _reasons(explanation: Explanation) -> Iterator[str]:
+    """Yield the fields that the clauses of an explanation read."""
+    match explanation:
         case Fact(expr):
             yield from _read(expr)
         case AllOperands(parts=parts):

@@ -9,26 +9,28 @@ if TYPE_CHECKING:
     from modelcheck.report.html.view_model import Run
 
 MAX_UNFILTERED_LANES: Final = 8
-"""So many lanes stand beside the chosen step, and all of them are drawn."""
+"""Up to this many lanes fit beside the step panel, and are all drawn."""
 
 
-def drop_idle_lanes(run: Run) -> Run:
-    """Leave out who neither acts nor is sent anything nor named, where there are many lanes."""
-    if len(run.lanes) <= MAX_UNFILTERED_LANES:
-        return run
-    busy = {each.lane for each in run.moments}
-    busy |= {lane for each in run.messages for lane in (each.source, each.target)}
-    busy |= {number for number, each in enumerate(run.lanes) if each.alias or each.marks}
-    kept = [number for number in range(len(run.lanes)) if number in busy]
-    at = {lane: number for number, lane in enumerate(kept)}
+def drop_idle_lanes(view: Run) -> Run:
+    """If there are many lanes, drop those without steps, messages, alias or fault label."""
+    if len(view.lanes) <= MAX_UNFILTERED_LANES:
+        return view
+    busy = {each.lane for each in view.moments}
+    busy |= {lane for each in view.messages for lane in (each.source, each.target)}
+    busy |= {number for number, each in enumerate(view.lanes) if each.alias or each.marks}
+    kept = [number for number in range(len(view.lanes)) if number in busy]
+    new_index = {lane: number for number, lane in enumerate(kept)}
     return replace(
-        run,
-        lanes=tuple(run.lanes[number] for number in kept),
-        idle=tuple(each.name for number, each in enumerate(run.lanes) if number not in at),
+        view,
+        lanes=tuple(view.lanes[number] for number in kept),
+        idle=tuple(each.name for number, each in enumerate(view.lanes) if number not in new_index),
         moments=tuple(
-            each if each.lane is None else replace(each, lane=at[each.lane]) for each in run.moments
+            each if each.lane is None else replace(each, lane=new_index[each.lane])
+            for each in view.moments
         ),
         messages=tuple(
-            replace(each, source=at[each.source], target=at[each.target]) for each in run.messages
+            replace(each, source=new_index[each.source], target=new_index[each.target])
+            for each in view.messages
         ),
     )

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class MissingElement:
-    """What is said of the field `name`."""
+    """A sentence about an element that the field `name` never contains."""
 
     said: str
     name: str
@@ -32,26 +32,26 @@ class MissingElement:
 def find_missing_element(
     module: Module, claim_name: str, violated: Violated
 ) -> MissingElement | None:
-    """Give the first thing that a claim looks for and no state of the run has."""
+    """Describe the first membership test of the claim that is false in every state, if any."""
     states = [each.state for each in violated.trace.steps if each.state is not None]
     conditions = (
-        asked
+        predicate
         for claim in module.temporal
         if claim.name == claim_name
-        for asked in ground(claim, violated.binding).conditions
+        for predicate in ground(claim, violated.binding).conditions
     )
-    for asked in conditions:
-        match asked.condition:
-            case Membership(element, FieldRead(name) | Lookup(FieldRead(name)) as held):
-                moments = [claim_env(module, asked.names, each, each) for each in states]
+    for predicate in conditions:
+        match predicate.condition:
+            case Membership(element, FieldRead(name) | Lookup(FieldRead(name)) as container):
+                envs = [claim_env(module, predicate.names, each, each) for each in states]
                 with suppress(EvaluationError):
-                    if any(evaluate(asked.condition, each) for each in moments):
+                    if any(evaluate(predicate.condition, each) for each in envs):
                         continue
-                    what = format_value(evaluate(element, moments[-1]))
-                    if isinstance(held, FieldRead):
-                        return MissingElement(f"{what} is never in `{name}`", name)
-                    who = format_value(evaluate(held.key, moments[-1]))
-                    return MissingElement(f"{who} never has {what} in `{name}`", name)
+                    element_text = format_value(evaluate(element, envs[-1]))
+                    if isinstance(container, FieldRead):
+                        return MissingElement(f"{element_text} is never in `{name}`", name)
+                    owner = format_value(evaluate(container.key, envs[-1]))
+                    return MissingElement(f"{owner} never has {element_text} in `{name}`", name)
             case _:
                 pass
     return None

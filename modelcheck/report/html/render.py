@@ -34,7 +34,7 @@ _BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 
 def section(chapter: SpecView) -> str:
-    """Give the part of the page that is about a spec."""
+    """Return the HTML section of a spec."""
     return _template("chapter.html").render(
         chapter=chapter,
         drawing=layout_diagram,
@@ -50,15 +50,15 @@ def section(chapter: SpecView) -> str:
 
 
 def sweep_section(sweep: Sweep, text: str) -> str:
-    """Give the part of the page that is a map; `text` is the report of the sweep as text."""
-    # The map has words for the marks of the text.
+    """Return the HTML section of a sweep; `text` is its text report."""
+    # The grid spells out what the text report marks with symbols.
     lines = [each.removeprefix("* ") for each in legend_lines(sweep) if not each.startswith("-")]
     template = _template("sweep.html")
     return template.render(spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text)
 
 
 def summary_document(specs: Sequence[SpecSummary]) -> str:
-    """Give the whole file that says what holds of the specs of a folder."""
+    """Return the HTML page that summarizes the verified specs of a folder."""
     template = _template("verified.html")
     return template.render(
         title=TITLE,
@@ -70,26 +70,26 @@ def summary_document(specs: Sequence[SpecSummary]) -> str:
 
 
 def text_section(title: str, text: str) -> str:
-    """Give a part of the page that is a text with a title, as where there is no verdict."""
+    """Return a section with a title and preformatted text."""
     return _template("text.html").render(title=title, text=text)
 
 
 def document(title: str, sections: Sequence[str]) -> str:
-    """Give the whole file, without an end of line at its end.
+    """Return the complete page, without a trailing newline.
 
-    Requires: `sections` come from the other functions here.
+    Requires: `sections` come from this module, since they are not escaped again.
     """
     script = _text("page.js")
     return _template("page.html").render(
         title=title,
-        sections=[Markup(each) for each in sections],  # noqa: S704  # escaped when it was made
-        style=Markup(_text("page.css")),  # noqa: S704  # our own
-        script=Markup(script),  # noqa: S704  # our own
+        sections=[Markup(each) for each in sections],  # noqa: S704  # # already escaped
+        style=Markup(_text("page.css")),  # noqa: S704  # # trusted
+        script=Markup(script),  # noqa: S704  # # trusted
         digest=b64encode(sha256(script.encode()).digest()).decode(),
     )
 
 
-def _template(name: str) -> Any:  # noqa: ANN401  # jinja2 does not say
+def _template(name: str) -> Any:  # noqa: ANN401  # # untyped in Jinja
     environment = Environment(
         autoescape=True,
         finalize=_escape_invisible,
@@ -102,7 +102,7 @@ def _template(name: str) -> Any:  # noqa: ANN401  # jinja2 does not say
 
 
 def _split_at_word_breaks(name: str) -> list[str]:
-    """Give the parts of a name between which it may break where there is no room."""
+    """Split an identifier at the points where a line may break."""
     return _BREAK.split(name)
 
 
@@ -111,16 +111,16 @@ def _text(name: str) -> str:
 
 
 def _escape_invisible(value: object) -> object:
-    """Write out what cannot be seen in a text, and what would turn its direction."""
+    """Escape invisible and bidirectional control characters in a string."""
     return escape_controls_multiline(value) if type(value) is str else value
 
 
-def _trace_json(run: Run) -> Markup:
-    """Give what the script shows of a run, as JSON that ends no element of HTML."""
-    states = [each.cells for each in run.moments]
+def _trace_json(view: Run) -> Markup:
+    """Return the trace data for `page.js`, as JSON that is safe inside a `<script>` element."""
+    states = [each.cells for each in view.moments]
     steps: list[Json] = [
         {
-            "who": _actor_name(run, each),
+            "who": _actor_name(view, each),
             "action": each.action,
             "given": each.given,
             "says": each.says,
@@ -128,34 +128,34 @@ def _trace_json(run: Run) -> Markup:
             "ran": [[number, list(lines)] for number, lines in each.ran],
             "set": _changed(before, each.cells),
         }
-        for before, each in zip([(), *states], run.moments, strict=False)
+        for before, each in zip([(), *states], view.moments, strict=False)
     ]
     data: dict[str, Json] = {
         "places": [
             [each.field, each.row, each.column, each.sort, each.empty, each.is_read]
-            for each in run.places
+            for each in view.places
         ],
         "steps": steps,
-        "truths": [[each.name, list(each.held), each.is_condition] for each in run.truths],
+        "truths": [[each.name, list(each.held), each.is_condition] for each in view.truths],
         "extracts": [
-            [each.place, [[number, text] for number, text in each.lines]] for each in run.extracts
+            [each.place, [[number, text] for number, text in each.lines]] for each in view.extracts
         ],
-        "loop": run.loop,
-        "broken": list(run.broken),
+        "loop": view.loop,
+        "broken": list(view.broken),
     }
     text = json.dumps(_visible(data), separators=(",", ":"), ensure_ascii=False)
     safe = text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e")
-    return Markup(safe)  # noqa: S704  # no character of it means anything in HTML
+    return Markup(safe)  # noqa: S704  # # `&`, `<` and `>` are escaped
 
 
-def _actor_name(run: Run, moment: StepView) -> str:
-    """Give the name of who acts, which is empty for a step of nobody."""
-    lane = None if moment.lane is None else run.lanes[moment.lane]
+def _actor_name(view: Run, step: StepView) -> str:
+    """Return the name of the step's actor, or "" if it has none."""
+    lane = None if step.lane is None else view.lanes[step.lane]
     return "" if lane is None or lane.sort is None else lane.name
 
 
 def _changed(before: tuple[Cell, ...], after: tuple[Cell, ...]) -> dict[str, Json]:
-    """Give the cells that a step changed, by their numbers; all of them of the first."""
+    """Return the cells that differ, by index; all of them if `before` is empty."""
     return {
         str(number): each if isinstance(each, str) else list(each)
         for number, each in enumerate(after)

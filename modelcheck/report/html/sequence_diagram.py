@@ -1,6 +1,6 @@
 """Lay out the sequence diagram: lifelines, steps and message arrows.
 
-Lanes are at percents of the width and steps at pixels, so one drawing fits every width.
+x is a percentage of the width and y is in pixels, so one drawing fits every width.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ if TYPE_CHECKING:
     from modelcheck.report.processes.messages import Message
 
 ROW_HEIGHT: Final = 44
-"""How high a step is, in pixels: `--row` of `page.css`."""
+"""The height of a step in pixels; must equal `--row` in `page.css`."""
 _BELOW: Final = 20
-"""How far lanes go on after the last step."""
+"""How far lifelines extend below the last step."""
 _NEAR, _ASIDE = 11, 15
-"""How close a line may come to the dot of a step, and how far it then keeps away."""
+"""An arrow that passes a step's dot within the first distance detours by the second."""
 _LOST: Final = 0.7
-"""How much of its last stretch a message goes that is lost."""
+"""The fraction of its last segment that a lost message's arrow covers."""
 
 _NAMED: Final = 2
-"""How many messages of one name have it beside them."""
+"""Arrows are labeled by default only if at most this many share a name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arrow:
-    """The way of a message; `fate` is `got`, `lost` or `open`, `until` the last step it is in.
+    """A message's polyline; `fate` is `got`, `lost` or `open`, and `until` is its last step.
 
-    One that `matters` leads to a step that the run is about.
+    It `is_relevant` if it leads to a violating step or to one with key changes.
     """
 
     what: str
@@ -49,29 +49,29 @@ class Arrow:
 
     @property
     def name(self) -> str:
-        """What it is, without what is in it."""
+        """The message's name, without its fields."""
         return self.what.partition("(")[0]
 
     @property
     def is_own(self) -> bool:
-        """Whether it goes to its own sender."""
+        """Whether the sender is also the receiver."""
         return self.points[0][0] == self.points[-1][0]
 
     @property
     def goes_right(self) -> bool:
-        """Whether its name stands to the right of it."""
+        """Whether the arrow points right, which puts its label on the right."""
         return self.points[-1][0] >= self.points[0][0]
 
     @property
     def label(self) -> Point:
-        """Where its name stands: in the middle of its longest stretch."""
+        """The label's position: the midpoint of the tallest segment."""
         (x, y), (to_x, to_y) = max(pairwise(self.points), key=lambda ends: ends[1][1] - ends[0][1])
         return (x + to_x) / 2, (y + to_y) / 2
 
 
 @dataclass(frozen=True, slots=True)
 class Lifeline:
-    """The line of a lane; `end` is where a process stops that crashes."""
+    """A lane's vertical line, which turns dashed at `end` if the process crashes."""
 
     lane: Lane
     x: float
@@ -81,7 +81,7 @@ class Lifeline:
 
 @dataclass(frozen=True, slots=True)
 class Diagram:
-    """The picture of a run, `height` pixels high; `chips` stand beside steps, by their numbers."""
+    """The layout of a trace, `height` pixels high, with `step_labels` by step number."""
 
     height: int
     columns: tuple[Lifeline, ...]
@@ -90,76 +90,76 @@ class Diagram:
 
     @property
     def names(self) -> frozenset[str]:
-        """The names that always stand beside messages that matter."""
+        """The message names that are shown without selecting a step."""
         return _named(self.arrows)
 
 
 def _named(arrows: Sequence[Arrow]) -> frozenset[str]:
-    """Give the names of messages that matter, without those of more than a few: a crowd."""
-    found = Counter(each.name for each in arrows if each.matters)
-    return frozenset(name for name, count in found.items() if count <= _NAMED)
+    """Return the names of relevant arrows, except names so frequent that they would clutter."""
+    counts = Counter(each.name for each in arrows if each.matters)
+    return frozenset(name for name, count in counts.items() if count <= _NAMED)
 
 
-def layout_diagram(run: Run) -> Diagram:
-    """Give the picture of a run."""
-    height = len(run.moments) * ROW_HEIGHT + _BELOW
-    arrows = tuple(_arrow(run, each, height) for each in run.messages)
+def layout_diagram(view: Run) -> Diagram:
+    """Lay out the lifelines, arrows and step labels of a trace."""
+    height = len(view.moments) * ROW_HEIGHT + _BELOW
+    arrows = tuple(_arrow(view, each, height) for each in view.messages)
     names = _named(arrows)
     named = [
         (each.name, each.label, each.goes_right)
         for each in arrows
         if each.matters and each.name in names
     ]
-    dots = [(_x(run, each.lane or 0), step_y(step)) for step, each in enumerate(run.moments)]
+    dots = [(_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.moments)]
     return Diagram(
         height,
-        tuple(_column(run, number, height) for number, _ in enumerate(run.lanes)),
+        tuple(_column(view, number, height) for number, _ in enumerate(view.lanes)),
         arrows,
-        place_step_labels(run, dots, [each.points for each in arrows], named),
+        place_step_labels(view, dots, [each.points for each in arrows], named),
     )
 
 
 def step_y(step: int) -> int:
-    """Give the height at which a step stands."""
+    """Return the y coordinate of a step."""
     return step * ROW_HEIGHT + ROW_HEIGHT // 2
 
 
-def _x(run: Run, lane: int) -> float:
-    return round((lane + 0.5) / len(run.lanes) * 100, 2)
+def _x(view: Run, lane: int) -> float:
+    return round((lane + 0.5) / len(view.lanes) * 100, 2)
 
 
-def _column(run: Run, number: int, height: int) -> Lifeline:
-    lane = run.lanes[number]
-    down = next((step for word, step in lane.marks if word == "crashed"), None)
-    end = height if down is None else step_y(down)
-    return Lifeline(lane, _x(run, number), end, down is not None)
+def _column(view: Run, number: int, height: int) -> Lifeline:
+    lane = view.lanes[number]
+    crash_step = next((step for word, step in lane.marks if word == "crashed"), None)
+    end = height if crash_step is None else step_y(crash_step)
+    return Lifeline(lane, _x(view, number), end, crash_step is not None)
 
 
-def _arrow(run: Run, message: Message, height: int) -> Arrow:
-    is_at_once = message.sent == message.taken  # it comes from above all the same, as the others
-    start = _x(run, message.source), step_y(message.sent) - is_at_once * ROW_HEIGHT // 2
+def _arrow(view: Run, message: Message, height: int) -> Arrow:
+    is_instant = message.sent == message.taken  # # drawn from above, like the others
+    start = _x(view, message.source), step_y(message.sent) - is_instant * ROW_HEIGHT // 2
     bottom = height - 6 if message.taken is None else step_y(message.taken)
-    end = _x(run, message.target), bottom
-    points = [start, *_detour_points(run, start, end), end]
-    if message.is_lost:  # it ends short of the lane that it never reached
+    end = _x(view, message.target), bottom
+    points = [start, *_detour_points(view, start, end), end]
+    if message.is_lost:  # # Stop short of the target's lane.
         (x, y), (to_x, to_y) = points[-2:]
         points[-1] = round(x + (to_x - x) * _LOST, 2), round(y + (to_y - y) * _LOST)
     fate = "open" if message.taken is None else "lost" if message.is_lost else "got"
-    until = len(run.moments) if message.taken is None else message.taken
-    matters = fate == "got" and (until in run.broken or bool(run.moments[until].marks))
-    return Arrow(message.what, fate, matters, message.sent, until, tuple(points))
+    until = len(view.moments) if message.taken is None else message.taken
+    is_relevant = fate == "got" and (until in view.broken or bool(view.moments[until].marks))
+    return Arrow(message.what, fate, is_relevant, message.sent, until, tuple(points))
 
 
-def _detour_points(run: Run, start: Point, end: Point) -> list[Point]:
-    """Give where a message steps aside, so that it runs through no step but its own two."""
+def _detour_points(view: Run, start: Point, end: Point) -> list[Point]:
+    """Return waypoints that keep an arrow clear of the dots of unrelated steps."""
     points: list[Point] = []
-    for lane in range(len(run.lanes)):
-        x = _x(run, lane)
+    for lane in range(len(view.lanes)):
+        x = _x(view, lane)
         if not min(start[0], end[0]) < x < max(start[0], end[0]):
             continue
         crossing = start[1] + (end[1] - start[1]) * (x - start[0]) / (end[0] - start[0])
-        step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(run.moments) - 1)
+        step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(view.moments) - 1)
         dot = step_y(step)
-        if run.moments[step].lane == lane and abs(dot - crossing) < _NEAR:
+        if view.moments[step].lane == lane and abs(dot - crossing) < _NEAR:
             points.append((x, dot + (_ASIDE if crossing >= dot else -_ASIDE)))
     return points if start[0] < end[0] else points[::-1]

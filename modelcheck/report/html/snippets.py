@@ -14,30 +14,32 @@ if TYPE_CHECKING:
 
 
 class SnippetTable:
-    """Numbers the functions that are asked for."""
+    """Interns the source snippets of functions."""
 
     def __init__(self, sources: Mapping[str, SourceFile]) -> None:
-        """Take the files by the paths of spans."""
         self._sources = sources
         self._numbers: dict[tuple[str, int], int] = {}
         self._found: list[Snippet] = []
 
     @property
     def found(self) -> tuple[Snippet, ...]:
-        """What was asked for until now."""
+        """The snippets so far, by index."""
         return tuple(self._found)
 
     def number(self, function: Function) -> int:
-        """Give the number of a function; requires that its file is known."""
-        at = function.span.path, function.span.line
-        if at not in self._numbers:
-            self._numbers[at] = len(self._found)
+        """Return the index of the function's snippet, adding it if necessary.
+
+        Requires: the function's file is in `sources`.
+        """
+        key = function.span.path, function.span.line
+        if key not in self._numbers:
+            self._numbers[key] = len(self._found)
             self._found.append(_extract(function, self._sources[function.span.path]))
-        return self._numbers[at]
+        return self._numbers[key]
 
 
 def _extract(function: Function, source: SourceFile) -> Snippet:
-    """Cut out the head of a function, to the line that ends with a colon, and its statements."""
+    """Return the function's signature and statements, dedented and without the docstring."""
     start = function.span.line
     first = min((each.span.line for each in function.body if each.span.line), default=start)
     last = max((each.span.end_line for each in function.body), default=start)

@@ -42,27 +42,27 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
 
 _WIDTH = 90
-"""How wide the figures are."""
+"""The width of the statistics block."""
 
 
 def build_spec_view(outcome: Outcome, text: str) -> SpecView:
-    """Give what the page says of a spec; `text` is its report as text.
+    """Return the view model of a spec; `text` is its text report.
 
-    Cost: that of taking the steps of each run that is shown again, in the interpreter.
+    Cost: re-executes every step of each displayed trace in the interpreter.
     """
     result = outcome.result
     violated = [
         (each, each.verdict) for each in result.properties if isinstance(each.verdict, Violated)
     ]
-    runs = [None, *((each.trace, each.loop) for _, each in violated)]
-    broken = tuple(
+    traces = [None, *((each.trace, each.loop) for _, each in violated)]
+    violations = tuple(
         _violation_view(
             outcome,
             each,
             verdict,
             is_again=not result.proofs and (verdict.trace, verdict.loop) == last,
         )
-        for last, (each, verdict) in zip(runs, violated, strict=False)
+        for last, (each, verdict) in zip(traces, violated, strict=False)
     )
     reached = [
         _cover_view(outcome, each, each.witness)
@@ -70,8 +70,8 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         if each.witness is not None
     ]
     is_proof = result.method in {Method.INDUCTION, Method.FOR_ALL}
-    figures = LabeledRows(RenderOptions(_WIDTH))
-    add_statistics(figures, outcome)
+    statistics = LabeledRows(RenderOptions(_WIDTH))
+    add_statistics(statistics, outcome)
     return SpecView(
         spec=outcome.spec,
         name=outcome.module.name,
@@ -81,8 +81,8 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         reason=outcome.reason or "",
         model=proved_model(outcome),
         known=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
-        findings=(*(broken or reached), *_cuts(outcome)),
-        figures=figures.text(),
+        findings=(*(violations or reached), *_cuts(outcome)),
+        figures=statistics.text(),
         text=text,
         is_proof=is_proof,
         obstacles=tuple(cti_views(outcome)),
@@ -97,34 +97,36 @@ def _declared(outcome: Outcome) -> str:
 
 
 def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
-    """Give the claims that are not broken, and the covers."""
+    """Yield a row for each claim that is not violated and for each cover."""
     functions = outcome.module.evaluated_claims()
     for each in outcome.result.properties:
-        says = docstring_summary(functions.get(each.name))
+        description = docstring_summary(functions.get(each.name))
         match each.verdict:
             case Holds(method=Method.INDUCTION | Method.FOR_ALL, within=within):
                 word = f"proved within {' and '.join(within)}" if within else "proved"
-                yield _proved(outcome, each.name, says, word)
+                yield _proved(outcome, each.name, description, word)
             case Holds(fair=fair, within=within):
                 names = ", ".join(name for name, _ in fair)
                 word = f"holds within {' and '.join(within)}" if within else "holds"
                 yield VerdictView(
-                    word, each.name, says, f"under fairness of {names}" if names else ""
+                    word, each.name, description, f"under fairness of {names}" if names else ""
                 )
             case Inconclusive(reason):
-                yield VerdictView("inconclusive", each.name, says, inconclusive_reason_text(reason))
+                yield VerdictView(
+                    "inconclusive", each.name, description, inconclusive_reason_text(reason)
+                )
             case Violated():
                 pass
             case _:
                 assert_never(each.verdict)
     for cover in outcome.result.covers:
-        says = docstring_summary(functions.get(cover.name))
+        description = docstring_summary(functions.get(cover.name))
         if cover.witness is not None:
             yield VerdictView(
-                "reached", cover.name, says, f"after {steps_text(cover.witness.depth)}"
+                "reached", cover.name, description, f"after {steps_text(cover.witness.depth)}"
             )
         elif outcome.result.is_answered:
-            yield VerdictView("unreached", cover.name, says, "so the claims may be vacuous")
+            yield VerdictView("unreached", cover.name, description, "so the claims may be vacuous")
 
 
 def _untested(outcome: Outcome) -> Iterator[VerdictView]:
@@ -141,7 +143,7 @@ def _cuts(outcome: Outcome) -> Iterator[Finding]:
         if trace is None or trace in shown or not each.is_vacuous_liveness:
             continue
         shown.add(trace)
-        about = TraceContext(
+        context = TraceContext(
             _functions(outcome, each.name), (), claim_timelines(module, sources, trace, None), ()
         )
         span = module.evaluated_claims()[each.name].span
@@ -157,23 +159,23 @@ def _cuts(outcome: Outcome) -> Iterator[Finding]:
             waiting=(),
             notes=(),
             look=(),
-            run=run(module, sources, trace, about),
+            run=run(module, sources, trace, context),
         )
 
 
-def _proved(outcome: Outcome, name: str, says: str, word: str) -> VerdictView:
-    """Give a claim that is proved: how, and from which assumptions."""
+def _proved(outcome: Outcome, name: str, description: str, word: str) -> VerdictView:
+    """Return the row of a proved claim, with its induction depth and required assumptions."""
     proof = next((each for each in outcome.result.proofs if each.name == name), None)
     if proof is None:
-        return VerdictView(word, name, says, "")
+        return VerdictView(word, name, description, "")
     steps = f"by induction over {steps_text(proof.k or 1)}"
     needs = tuple(required_assumption_text(each) for each in proof.needs if each.is_needed)
     invariant = tuple(f"the invariant {each}" for each in proof.found)
-    return VerdictView(word, name, says, steps, (*needs, *invariant))
+    return VerdictView(word, name, description, steps, (*needs, *invariant))
 
 
 def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
-    """Give the lemmas that proofs have made use of."""
+    """Yield a row for each lemma that a proof uses."""
     claimed = {each.name for each in outcome.result.properties}
     used = {name for each in outcome.result.proofs for name in each.lemmas} - claimed
     for claim in outcome.module.claims:
@@ -182,22 +184,22 @@ def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
 
 
 def _violation_view(
-    outcome: Outcome, found: PropertyResult, violated: Violated, *, is_again: bool
+    outcome: Outcome, claim_result: PropertyResult, violated: Violated, *, is_again: bool
 ) -> Finding:
     trace, loop = violated.trace, violated.loop
-    proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
-    module = outcome.module_of(found.name)
-    told = claim_timelines(module, outcome.sources, trace, found)
-    along = next((each.held for each in told if each.name == found.name), None)
-    broken = [number for number, held in enumerate(along or ()) if held is False]
-    what = violation_headline(module, found, violated)
-    about = TraceContext(
-        _functions(outcome, found.name),
+    proof = next((each for each in outcome.result.proofs if each.name == claim_result.name), None)
+    module = outcome.module_of(claim_result.name)
+    timelines = claim_timelines(module, outcome.sources, trace, claim_result)
+    values = next((each.held for each in timelines if each.name == claim_result.name), None)
+    violating_steps = [number for number, held in enumerate(values or ()) if held is False]
+    headline = violation_headline(module, claim_result, violated)
+    context = TraceContext(
+        _functions(outcome, claim_result.name),
         violated.binding,
-        told,
-        tuple(broken)
+        timelines,
+        tuple(violating_steps)
         or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
-        what.fields,
+        headline.fields,
         None if loop is None else loop.start,
         violated.lost,
     )
@@ -207,52 +209,54 @@ def _violation_view(
     length = length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
     return Finding(
         is_broken=True,
-        name=violation_title(found),
-        sentence=claim_description(outcome, found),
-        happened=what.said,
-        place=claim_location(outcome, found),
+        name=violation_title(claim_result),
+        sentence=claim_description(outcome, claim_result),
+        happened=headline.said,
+        place=claim_location(outcome, claim_result),
         length=length if proof is None else steps_text(trace.depth),
         model=model_text(outcome) if proof is None else values_text(proof.values),
-        because=tuple(explain_violation_unwrapped(module, outcome.sources, found)),
-        waiting=tuple(explain_blocked_processes(module, outcome.sources, found, violated)),
+        because=tuple(explain_violation_unwrapped(module, outcome.sources, claim_result)),
+        waiting=tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated)),
         notes=tuple(notes),
-        look=tuple(debug_command_lines(outcome, found.name, trace.depth)) if proof is None else (),
-        run=None if is_again else run(module, outcome.sources, trace, about),
+        look=tuple(debug_command_lines(outcome, claim_result.name, trace.depth))
+        if proof is None
+        else (),
+        run=None if is_again else run(module, outcome.sources, trace, context),
     )
 
 
 def _loop_steps(start: int, trace: Trace) -> range:
-    """Give the steps that are taken for ever, or the last where a run ends."""
+    """Return the steps of a lasso's loop, or the last step if it stutters."""
     return range(min(start + 1, trace.depth), trace.depth + 1)
 
 
-def _cover_view(outcome: Outcome, found: CoverResult, trace: Trace) -> Finding:
-    about = TraceContext(
-        _functions(outcome, found.name),
-        found.binding,
+def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> Finding:
+    context = TraceContext(
+        _functions(outcome, cover.name),
+        cover.binding,
         claim_timelines(outcome.module, outcome.sources, trace, None),
         (),
     )
-    given = ", ".join(f"{name} = {format_value(value)}" for name, value in found.binding)
-    function = outcome.module.evaluated_claims()[found.name]
+    binding_text = ", ".join(f"{name} = {format_value(value)}" for name, value in cover.binding)
+    function = outcome.module.evaluated_claims()[cover.name]
     return Finding(
         is_broken=False,
-        name=found.name,
-        sentence=docstring_summary(function) or found.name,
+        name=cover.name,
+        sentence=docstring_summary(function) or cover.name,
         happened="",
         place=f"{function.span.path}:{function.span.line}",
         length=length_text(outcome, trace),
         model=model_text(outcome),
         because=(),
         waiting=(),
-        notes=(f"with {given}",) if given else (),
-        look=tuple(debug_command_lines(outcome, found.name, trace.depth)),
-        run=run(outcome.module, outcome.sources, trace, about),
+        notes=(f"with {binding_text}",) if binding_text else (),
+        look=tuple(debug_command_lines(outcome, cover.name, trace.depth)),
+        run=run(outcome.module, outcome.sources, trace, context),
     )
 
 
 def _functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
-    """Give the bodies that say a claim."""
+    """Return the functions that define the claim `name`."""
     for each in outcome.module.temporal:
         if each.name == name:
             return each.bodies

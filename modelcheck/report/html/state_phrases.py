@@ -20,14 +20,14 @@ _PLACES: Final = ("first", "second", "third")
 
 @dataclass(frozen=True, slots=True)
 class Phrase:
-    """What is said of `who`."""
+    """A subject and a predicate."""
 
     who: str
     what: str
 
 
 def join_phrases(phrases: Sequence[Phrase]) -> str:
-    """Join phrases; who is the same as before is not named again."""
+    """Join phrases with "and", omitting a repeated subject."""
     before = [None, *(each.who for each in phrases)]
     return ", and ".join(
         each.what if each.who == last else f"{each.who} {each.what}"
@@ -35,12 +35,12 @@ def join_phrases(phrases: Sequence[Phrase]) -> str:
     )
 
 
-def difference_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
-    """Tell the first two of `names` apart by a field, if it has something for each of them."""
-    found = list(values_by_process(field, value, names))
-    if len({each for _, each in found[:2]}) < 2:  # noqa: PLR2004  # two are compared
+def difference_phrases(field: Field, value: Value, processes: Sequence[Atom]) -> Iterator[Phrase]:
+    """Contrast the values of `field` for the first two `processes`, if they differ."""
+    entries = list(values_by_process(field, value, processes))
+    if len({each for _, each in entries[:2]}) < 2:  # noqa: PLR2004  # two are compared
         return
-    (one, first), (other, second) = found[:2]
+    (one, first), (other, second) = entries[:2]
     match first, second:
         case tuple(), tuple():
             yield from _in_order(field, (one, first), (other, second))
@@ -61,54 +61,56 @@ def difference_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Ite
             pass
 
 
-def value_phrases(field: Field, value: Value, names: Sequence[Atom]) -> Iterator[Phrase]:
-    """Say what a field has for each of `names`, or what it is; nothing if all have the same."""
-    found = list(values_by_process(field, value, names))
-    are_alike = len(found) > 1 and len({each for _, each in found}) == 1
-    for name, kept in () if are_alike else found:
+def value_phrases(field: Field, value: Value, processes: Sequence[Atom]) -> Iterator[Phrase]:
+    """Describe the value of `field` for each process, unless all are equal; or a scalar's value."""
+    entries = list(values_by_process(field, value, processes))
+    are_alike = len(entries) > 1 and len({each for _, each in entries}) == 1
+    for name, entry in () if are_alike else entries:
         if isinstance(value, frozenset):
-            yield Phrase(name, _membership(field, is_in=kept is True))
+            yield Phrase(name, _membership(field, is_in=entry is True))
         else:
-            yield Phrase(name, f"has {_said(kept)} in `{field.name}`")
+            yield Phrase(name, f"has {_said(entry)} in `{field.name}`")
     if is_scalar(value):
         yield Phrase(f"`{field.name}`", f"is {_said(value)}")
 
 
 def change_phrases(
-    field: Field, old: Value, value: Value, names: Sequence[Atom]
+    field: Field, old: Value, value: Value, processes: Sequence[Atom]
 ) -> Iterator[Phrase]:
-    """Say what a step changed for each of `names`."""
-    before = values_by_process(field, old, names)
-    for (name, was), (_, now) in zip(before, values_by_process(field, value, names), strict=True):
+    """Describe how a step changed `field` for each process."""
+    before = values_by_process(field, old, processes)
+    for (name, was), (_, now) in zip(
+        before, values_by_process(field, value, processes), strict=True
+    ):
         if was != now:
             yield Phrase(name, f"goes from {_said(was)} to {_said(now)} in `{field.name}`")
 
 
 def values_by_process(
-    field: Field, value: Value, names: Sequence[Atom]
+    field: Field, value: Value, processes: Sequence[Atom]
 ) -> Iterator[tuple[str, Value]]:
-    """Give what is kept under each name, `None` for nothing; of a set, whether it is in there."""
+    """Yield each process's entry in a map (`None` if absent), or its membership in a set."""
     match field.type, value:
         case MapType(SortType(sort)), MapValue():
-            found = [(each, value.get(each, None)) for each in names]
+            entries = [(each, value.get(each, None)) for each in processes]
         case SetType(SortType(sort)), frozenset():
-            found = [(each, each in value) for each in names]
+            entries = [(each, each in value) for each in processes]
         case _:
             return
-    yield from ((each.name, kept) for each, kept in found if each.type_name == sort)
+    yield from ((each.name, entry) for each, entry in entries if each.type_name == sort)
 
 
 def _in_order(
     field: Field, one: tuple[str, tuple[Value, ...]], other: tuple[str, tuple[Value, ...]]
 ) -> Iterator[Phrase]:
-    """Say at which place two lists differ first; the one that has something there comes first."""
+    """Describe the first position where two lists differ, starting with a list that has it."""
     pairs = enumerate(zip_longest(one[1], other[1]))
     number, (first, second) = next(each for each in pairs if each[1][0] != each[1][1])
-    place = _PLACES[number] if number < len(_PLACES) else f"at position {number + 1}"
+    position = _PLACES[number] if number < len(_PLACES) else f"at position {number + 1}"
     who, what, lesser, left = one[0], first, other[0], second
     if first is None:
         who, what, lesser, left = lesser, left, who, what
-    yield Phrase(who, f"has {_said(what)} {place} in `{field.name}`")
+    yield Phrase(who, f"has {_said(what)} {position} in `{field.name}`")
     yield Phrase(lesser, f"has {_said(left)}")
 
 
@@ -117,14 +119,13 @@ def _membership(field: Field, *, is_in: bool) -> str:
 
 
 def _said(value: Value) -> str:
-    """Give a value, or the items of a collection."""
+    """Format a scalar, or the items of a collection."""
     if value is None or not is_scalar(value):
         return ", ".join(_items(value)) or "nothing"
     return format_value(value)
 
 
 def _items(value: Value) -> list[str]:
-    """Give the items of a collection."""
     match value:
         case tuple():
             return [format_value(each) for each in value]

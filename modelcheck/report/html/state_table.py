@@ -25,9 +25,9 @@ _Path: TypeAlias = tuple[Value, ...]
 
 @dataclass(frozen=True, slots=True)
 class CellPath:
-    """Where the value of a place is: in which field, by number, and there under which keys.
+    """The location of a cell's value: a field index and the map keys below it.
 
-    Links have one place for all that is on its way, since most of their collections are empty.
+    A channel field is one cell for all messages in flight, since most channels are empty.
     """
 
     place: Place
@@ -37,33 +37,35 @@ class CellPath:
 
 
 def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[CellPath, ...]:
-    """Give the places of the states of a run that begins with `first`.
+    """Return the cells of the state tables for a trace whose initial state is `first`.
 
-    `read` has the fields that the claim reads.
+    `read` names the fields that the claim reads.
     """
-    found: list[CellPath] = []
+    paths: list[CellPath] = []
     for number, (each, value) in enumerate(zip(module.fields, first, strict=True)):
         if is_channel_type(each.type):
             place = Place(each.name, each.name, "", "", "{}", each.name in read)
-            found.append(CellPath(place, number, (), is_link=True))
+            paths.append(CellPath(place, number, (), is_link=True))
             continue
         for row, column, sort, inner, path in _expand_map(each.name, each.type, value, ()):
             empty = "[]" if isinstance(inner, ListType) else "{}"
             place = Place(each.name, row, column, sort, empty, each.name in read)
-            found.append(CellPath(place, number, path, is_link=False))
-    return tuple(found)
+            paths.append(CellPath(place, number, path, is_link=False))
+    return tuple(paths)
 
 
 def _expand_map(
     row: str, type_: Type, value: Value, path: _Path
 ) -> Iterator[tuple[str, str, str, Type, _Path]]:
-    """Spread a map over the columns of a table; one of maps, over rows as well."""
+    """Spread a map over columns, and a map of total maps over rows as well."""
     match type_, value:
         case MapType(SortType() | EnumType() as sort, inner), MapValue():
             for key in enumerate_type(sort):
-                at = value.get(key, None)
-                if _is_total(inner, at):
-                    yield from _expand_map(f"{row}[{format_value(key)}]", inner, at, (*path, key))
+                entry = value.get(key, None)
+                if _is_total(inner, entry):
+                    yield from _expand_map(
+                        f"{row}[{format_value(key)}]", inner, entry, (*path, key)
+                    )
                 else:
                     yield row, format_value(key), sort.name, inner, (*path, key)
         case _:
@@ -71,7 +73,7 @@ def _expand_map(
 
 
 def _is_total(type_: Type, value: Value) -> bool:
-    """Tell whether a value is a map that has every element of a sort from the start."""
+    """Return whether `value` is a map with an entry for every element of its key sort."""
     match type_, value:
         case MapType(SortType(size=size)), MapValue():
             return len(value) == size
@@ -79,20 +81,20 @@ def _is_total(type_: Type, value: Value) -> bool:
             return False
 
 
-def cell_values(found: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
-    """Give what stands at each place of a state; nothing if the step has failed and has none."""
-    return () if state is None else tuple(_cell(state[each.field], each) for each in found)
+def cell_values(paths: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
+    """Return the content of each cell; empty for a failed step, which has no state."""
+    return () if state is None else tuple(_cell(state[each.field], each) for each in paths)
 
 
-def _cell(value: Value, spot: CellPath) -> Cell:
-    """Give what stands at a place, an empty text where a map has no such key."""
-    if spot.is_link:
+def _cell(value: Value, cell_path: CellPath) -> Cell:
+    """Return the content of a cell, or "" if a map lacks the key."""
+    if cell_path.is_link:
         return tuple(
             f"{' to '.join(map(format_value, keys))}: "
             f"{format_value(each)}{f' x{n}' if n > 1 else ''}"
             for keys, each, n in nested_items(value)
         )
-    for key in spot.path:
+    for key in cell_path.path:
         if not isinstance(value, MapValue) or key not in value:
             return ""
         value = value[key]

@@ -1,7 +1,7 @@
 """Place step labels in the sequence diagram so that they overlap as little as possible.
 
-Lanes are at percents of the width, and boxes as wide as their texts: what hides what is told for
-the width that a picture has on a large screen.
+Lane positions are relative but label widths are not, so overlap is computed for the diagram's width
+on a large screen.
 """
 
 from __future__ import annotations
@@ -18,24 +18,24 @@ if TYPE_CHECKING:
     from modelcheck.report.html.view_model import Run
 
 _LETTER, _LETTERS = 7.23, 28
-"""How wide a letter is in a box, and how many there are at most."""
+"""The width of a character in pixels, and the maximum length of a label."""
 _WIDTH: Final = 345
-"""How wide a picture is, in pixels."""
+"""The assumed width of the diagram in pixels."""
 _LABEL_HEIGHT: Final = 17
 _BESIDE, _BELOW, _ABOVE = 8, 4, -21
-"""How far a box is from its dot: to the side, and where it is below or above."""
+"""A label's offset from its dot: horizontal, and vertical when below or above."""
 
 Point: TypeAlias = tuple[float, float]
-"""A percent of the width, and pixels from the top."""
+"""x as a percentage of the width, and y in pixels from the top."""
 Name: TypeAlias = tuple[str, Point, bool]
-"""What is written beside a point, and whether that is to the right of it."""
+"""An arrow's label, its anchor, and whether it is to the right of the anchor."""
 _Box: TypeAlias = tuple[float, float, float, float]
-"""The left, upper, right and lower end, in pixels."""
+"""Left, top, right and bottom, in pixels."""
 
 
 @dataclass(frozen=True, slots=True)
 class StepLabel:
-    """What a step does to what the run is about, in a box beside its dot; in pixels from there."""
+    """A box that shows a step's key change; `x` and `y` are pixel offsets from the step's dot."""
 
     text: str
     x: int
@@ -44,37 +44,37 @@ class StepLabel:
 
 
 def place_step_labels(
-    run: Run,
+    view: Run,
     dots: Sequence[Point],
     lines: Iterable[Sequence[Point]],
     names: Iterable[Name],
 ) -> dict[int, StepLabel]:
-    """Give the box of each step that has marks.
+    """Greedily place a label for each step that has key changes.
 
-    `dots` has where each step stands, `lines` where messages go, and `names` what is written there.
+    `dots` has the position of each step, `lines` the arrows, and `names` the arrows' labels.
     """
-    texts = [each.marks[0] for each in run.moments if each.marks]
-    stretches = [(_pixels(a), _pixels(b)) for line in lines for a, b in pairwise(line)]
+    texts = [each.marks[0] for each in view.moments if each.marks]
+    segments = [(_pixels(a), _pixels(b)) for line in lines for a, b in pairwise(line)]
     placed: dict[int, StepLabel] = {}
-    taken = [_bounding_box(*_pixels(dot)) for dot in dots]
-    taken += [_around_name(*each) for each in names]
-    for number, moment in enumerate(run.moments):
-        if not moment.marks:
+    occupied = [_bounding_box(*_pixels(dot)) for dot in dots]
+    occupied += [_around_name(*each) for each in names]
+    for number, step in enumerate(view.moments):
+        if not step.marks:
             continue
-        text = truncate_label(moment.marks[0], texts, _LETTERS)
+        text = truncate_label(step.marks[0], texts, _LETTERS)
         width = round(len(text) * _LETTER) + 10
         x, y = _pixels(dots[number])
-        # The first is best where all are as good: on the side where there is more room, below.
+        # Ties go to the first candidate: below, on the side with more space.
         sides = (_BESIDE, -_BESIDE - width)
-        sides = sides if moment.lane != len(run.lanes) - 1 else sides[::-1]
+        sides = sides if step.lane != len(view.lanes) - 1 else sides[::-1]
         places = [(side, level) for level in (_BELOW, _ABOVE) for side in sides]
         boxes = {
             (x + side, y + level, x + side + width, y + level + _LABEL_HEIGHT): (side, level)
             for side, level in places
         }
-        box = min(boxes, key=lambda each: _overlap_cost(each, taken, stretches))
+        box = min(boxes, key=lambda each: _overlap_cost(each, occupied, segments))
         placed[number] = StepLabel(text, *boxes[box], width)
-        taken.append(box)
+        occupied.append(box)
     return placed
 
 
@@ -93,18 +93,18 @@ def _around_name(name: str, where: Point, is_right: bool) -> _Box:
 
 
 def _overlap_cost(
-    box: _Box, taken: Iterable[_Box], stretches: Iterable[tuple[Point, Point]]
+    box: _Box, occupied: Iterable[_Box], segments: Iterable[tuple[Point, Point]]
 ) -> int:
-    """Tell how much a box would hide: a dot, another box or the edge count as several lines."""
+    """Score what `box` would hide; a dot, a label or the border counts as four arrows."""
     left, top, right, bottom = box
-    over = sum(a < right and left < c and b < bottom and top < d for a, b, c, d in taken)
+    over = sum(a < right and left < c and b < bottom and top < d for a, b, c, d in occupied)
     beyond = (left < 0) + (right > _WIDTH + 40) + (top < 0)
-    crossed = sum(_crosses(box, *ends) for ends in stretches)
+    crossed = sum(_crosses(box, *ends) for ends in segments)
     return 4 * (over + beyond) + crossed
 
 
 def _crosses(box: _Box, start: Point, end: Point) -> bool:
-    """Tell whether a line goes through a box: where it is as high, it is as far to the left."""
+    """Return whether the segment from `start` to `end` intersects `box`."""
     left, top, right, bottom = box
     (x, y), (to_x, to_y) = sorted((start, end), key=lambda point: point[1])
     if to_y <= top or y >= bottom:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class GridCell:
-    """What is known of a point: `kind` says it in a word, `lines` tell more."""
+    """The verdict word (`kind`) and the detail lines of one point."""
 
     kind: str
     lines: tuple[str, ...]
@@ -24,7 +24,7 @@ class GridCell:
 
 @dataclass(frozen=True, slots=True)
 class Grid:
-    """A map; `rest` says of which values of the other parameters, `rows` begin with theirs."""
+    """A grid for the values `rest` of the other parameters; each row starts with its heading."""
 
     rest: str
     across: str
@@ -34,11 +34,11 @@ class Grid:
 
 
 def sweep_grids(sweep: Sweep) -> tuple[Grid, ...]:
-    """Give the maps of a sweep."""
+    """Return a grid over the first two axes for each combination of the other axes."""
     across, *others = sweep.axes
     below = others[0] if others else None
     ordered = sorted(sweep.cells, key=lambda cell: cell.point[2:])
-    found: list[Grid] = []
+    grids: list[Grid] = []
     for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
         cells = {cell.point[:2]: _square(cell) for cell in group}
         rows: list[tuple[str, tuple[GridCell, ...]]] = []
@@ -46,8 +46,8 @@ def sweep_grids(sweep: Sweep) -> tuple[Grid, ...]:
             squares = tuple(cells[((across.name, each), *down)] for each in across.values)
             rows.append((point_text(down), squares))
         name = "" if below is None else below.name
-        found.append(Grid(point_text(rest), across.name, tuple(across.values), name, tuple(rows)))
-    return tuple(found)
+        grids.append(Grid(point_text(rest), across.name, tuple(across.values), name, tuple(rows)))
+    return tuple(grids)
 
 
 def _square(cell: Cell) -> GridCell:

@@ -32,9 +32,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class TraceContext:
-    """What a run is shown for: `functions` say it, of these values; false in the steps `broken`.
+    """The claim that a trace is shown for: its `functions`, `binding` and `violating_steps`.
 
-    `fields` are those that the run is about, `lost` is as in `Violated`.
+    `fields` are the fields that the headline mentions; `lost` is as in `Violated`.
     """
 
     functions: tuple[Function, ...]
@@ -46,46 +46,52 @@ class TraceContext:
     lost: int | None = None
 
 
-def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: TraceContext) -> Run:
-    """Give all that the page shows of `trace`, which is a run of `module`.
+def run(
+    module: Typed, sources: Mapping[str, SourceFile], trace: Trace, context: TraceContext
+) -> Run:
+    """Return the view model of `trace`, which must be a trace of `module`.
 
-    Cost: that of taking each step again, in the interpreter.
+    Cost: re-executes every step in the interpreter.
     """
     first = trace.steps[0].state
-    read = frozenset(_fields_read(about.functions))
-    found = () if first is None else cell_paths(module, first, read)
-    extracts, acting = SnippetTable(sources), infer_actors(module, trace)
-    among = processes(module, trace, acting)
-    sent = infer_messages(module, trace, acting, among)
-    shown = tuple(each.place for each in found)
-    shown_for = about.fields - {module.fields[number].name for number, _, _ in fault_fields(module)}
-    moments: list[StepView] = []
-    chooser = ChoiceLabeler(module)
-    before, was = None, tuple[Cell, ...]()
-    for step, who in zip(trace.steps, acting, strict=True):
+    read = frozenset(_fields_read(context.functions))
+    paths = () if first is None else cell_paths(module, first, read)
+    snippets, actors = SnippetTable(sources), infer_actors(module, trace)
+    participants = processes(module, trace, actors)
+    messages = infer_messages(module, trace, actors, participants)
+    shown = tuple(each.place for each in paths)
+    key_fields = context.fields - {
+        module.fields[number].name for number, _, _ in fault_fields(module)
+    }
+    step_views: list[StepView] = []
+    labeler = ChoiceLabeler(module)
+    before, old_cells = None, tuple[Cell, ...]()
+    for step, actor in zip(trace.steps, actors, strict=True):
         action = None if step.action is None else module.action(step.action)
         function, by = (module.init, None) if action is None else (action.function, action.by)
         state = step.state
-        now = cell_values(found, state)
-        lane = among.index(who) if who is not None else len(among)
-        changes = list(_changes(found, was, now, who))
-        chosen = () if before is None else chooser.choices(before, step)
-        moments.append(
+        new_cells = cell_values(paths, state)
+        lane = participants.index(actor) if actor is not None else len(participants)
+        changes = list(_changes(paths, old_cells, new_cells, actor))
+        chosen = () if before is None else labeler.choices(before, step)
+        step_views.append(
             StepView(
                 lane=None if step.action is None else lane,
                 action=step.action or function.name,
                 given=", ".join(
-                    format_value(each) for name, each in step.arguments if name != by or who is None
+                    format_value(each)
+                    for name, each in step.arguments
+                    if name != by or actor is None
                 ),
                 says=first_paragraph(function.doc),
-                marks=tuple(text for field, text in changes if field in shown_for),
+                marks=tuple(text for field, text in changes if field in key_fields),
                 told=(
                     *choice_lines(each for each in chosen if each.is_whole),
-                    *(text for field, text in changes if field not in shown_for),
+                    *(text for field, text in changes if field not in key_fields),
                 ),
-                cells=now,
+                cells=new_cells,
                 ran=tuple(
-                    (extracts.number(each.function), each.lines)
+                    (snippets.number(each.function), each.lines)
                     for each in executed_lines(module, before, step)
                     if each.function.span.path in sources
                 ),
@@ -93,33 +99,38 @@ def run(module: Typed, sources: Mapping[str, SourceFile], trace: Trace, about: T
                 is_fault=action is not None and action.fault,
             )
         )
-        before, was = state, now
-    whole = Run(
-        lanes=lanes(module, trace, acting, among, about.binding),
-        moments=tuple(moments),
-        messages=sent,
+        before, old_cells = state, new_cells
+    view = Run(
+        lanes=lanes(module, trace, actors, participants, context.binding),
+        moments=tuple(step_views),
+        messages=messages,
         places=shown,
-        extracts=extracts.found,
-        truths=about.truths,
-        broken=about.broken,
-        loop=about.loop,
-        lost=about.lost,
+        extracts=snippets.found,
+        truths=context.truths,
+        broken=context.broken,
+        loop=context.loop,
+        lost=context.lost,
     )
-    return drop_idle_lanes(whole)
+    return drop_idle_lanes(view)
 
 
 def _changes(
-    found: Sequence[CellPath], was: tuple[Cell, ...], now: tuple[Cell, ...], who: Atom | None
+    paths: Sequence[CellPath],
+    old_cells: tuple[Cell, ...],
+    new_cells: tuple[Cell, ...],
+    actor: Atom | None,
 ) -> Iterator[tuple[str, str]]:
-    """Say what a step of `who` changed of what the claim reads: `log + Message1`, with the field.
+    """Yield the field and text (`log + Message1`) of each change to a field that the claim reads.
 
-    What is on links is drawn.
+    Channels are skipped, because their messages are drawn as arrows.
     """
-    for spot, before, after in zip(found, was, now, strict=bool(was and now)):
-        place = spot.place
-        if not place.is_read or before == after or spot.is_link:
+    for cell_path, before, after in zip(
+        paths, old_cells, new_cells, strict=bool(old_cells and new_cells)
+    ):
+        place = cell_path.place
+        if not place.is_read or before == after or cell_path.is_link:
             continue
-        is_own = who is not None and place.column == who.name and place.row == place.field
+        is_own = actor is not None and place.column == actor.name and place.row == place.field
         name = place.row if is_own or not place.column else f"{place.row}[{place.column}]"
         if isinstance(before, str) or isinstance(after, str):
             yield place.field, f"{name} = {format_cell(place, after)}"
@@ -133,13 +144,13 @@ def _changes(
 
 
 def _fields_read(functions: tuple[Function, ...]) -> Iterator[str]:
-    """Give the fields that bodies read, those of their helpers too."""
-    pending, known = [*functions], set[int]()
+    """Yield the fields that `functions` and their helpers read."""
+    pending, visited = [*functions], set[int]()
     while pending:
         function = pending.pop()
-        if id(function) in known:
+        if id(function) in visited:
             continue
-        known.add(id(function))
+        visited.add(id(function))
         for node in (node for each in function.body for node in walk(each)):
             if isinstance(node, FieldRead):
                 yield node.name

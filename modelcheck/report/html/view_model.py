@@ -11,14 +11,14 @@ if TYPE_CHECKING:
     from modelcheck.report.processes.messages import Message
 
 Cell: TypeAlias = str | tuple[str, ...]
-"""What stands at a place of the state: a value, or the items of a collection."""
+"""The content of a state table's cell: a value, or the items of a collection."""
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A place of the state, in the `row` and `column` of a table of the elements of `sort`.
+    """A cell's position: a `row` and `column` in the table of the elements of `sort`.
 
-    `empty` is how it is written when it has no items; `is_read` says that the claim reads it.
+    `empty` is the text of an empty collection; `is_read` says that the claim reads the field.
     """
 
     field: str
@@ -31,7 +31,7 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Snippet:
-    """A function of the source: where it stands, and its numbered lines without the docstring."""
+    """A function's location, and its numbered source lines without the docstring."""
 
     place: str
     lines: tuple[tuple[int, str], ...]
@@ -39,11 +39,11 @@ class Snippet:
 
 @dataclass(frozen=True, slots=True)
 class StepView:
-    """A step and the state after it, which has a cell for each place; none if it has no state.
+    """A step and the cells of the resulting state; a failed step has no cells.
 
-    `lane` is who acts, `given` has the other arguments, and `ran` the lines that ran, by the number
-    of their extract.  Of what changes that the claim reads, `marks` has what the run is about, and
-    `told` the rest.
+    `lane` is the actor's, and `arguments` has the other arguments. `executed` has line numbers by
+    snippet index. Of the changes to fields that the claim reads, `key_changes` has those that the
+    headline mentions, and `other_changes` the rest.
     """
 
     lane: int | None
@@ -60,9 +60,9 @@ class StepView:
 
 @dataclass(frozen=True, slots=True)
 class ClaimTimeline:
-    """Whether a claim is true after each step; `None` where that cannot be said.
+    """A claim's value after each step; `None` where it cannot be evaluated.
 
-    A condition is part of a claim about whole runs, and may well be false now and then.
+    `is_condition` marks a state predicate of a temporal claim, for which false is not a violation.
     """
 
     name: str
@@ -72,10 +72,10 @@ class ClaimTimeline:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A run.  The steps after number `loop` repeat for ever; if that is the last, the run ends.
+    """A trace. The steps after number `loop` repeat forever; if that is the last, it stutters.
 
-    `broken` has the steps at which the claim that the run is shown for is false, `idle` the
-    processes that have no lane.  After the step `lost` every way on breaks the claim.
+    `violating_steps` are those at which the claim is false. `idle` names the processes without a
+    lane. The violation is unavoidable after step `lost`.
     """
 
     lanes: tuple[Lane, ...]
@@ -92,12 +92,11 @@ class Run:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A claim that a run breaks, or a cover that it reaches, and why.
+    """A violated claim or a reached cover, with its trace and explanation.
 
-    `happened` says it in a sentence, with names of fields between backticks; it may be empty.
-    `waiting` says what keeps the process that it is about from its next steps.
-    `notes` say what fairness has to do with it, and `look` is the call that opens the run.  There
-    is no `run` if it is that of the finding before.
+    `headline` is a sentence with field names in backticks, or empty. `blocked` explains why the
+    processes involved cannot proceed, and `notes` are about fairness. `trace` is `None` if it
+    equals that of the previous result.
     """
 
     is_broken: bool
@@ -116,10 +115,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class VerdictView:
-    """A claim or cover that no run breaks, and what is known of it.
-
-    `needs` has the assumptions that a proof cannot do without.
-    """
+    """A row for a cover or a claim that is not violated; `needs` has a proof's assumptions."""
 
     verdict: str
     name: str
@@ -130,7 +126,7 @@ class VerdictView:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A field, or what a dict has under a key, before a step and after it."""
+    """A field or dict entry before and after a step."""
 
     place: str
     before: str
@@ -139,10 +135,7 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class CtiView:
-    """A step that is in the way of an induction, between two states that no run need reach.
-
-    `error` is what it raises.
-    """
+    """A counterexample to induction; `error` is the exception that its step raises."""
 
     name: str
     sentence: str
@@ -156,10 +149,10 @@ class CtiView:
 
 @dataclass(frozen=True, slots=True)
 class SpecView:
-    """A spec under its parameters: what was found, in how many states, and all of it as text.
+    """Everything that the page shows about one checked spec.
 
-    `name` is that of the class, and `says` its first sentence; `declared` says of a broken twin
-    whether it does as it should.
+    `name` is the class name, and `description` its docstring summary. For a variant, `declared`
+    says whether it behaves as declared. `text` is the text report.
     """
 
     spec: str
@@ -176,4 +169,4 @@ class SpecView:
     is_proof: bool
     obstacles: tuple[CtiView, ...] = ()
     lemmas: tuple[str, ...] = ()
-    """The lemmas that were found, as methods to paste."""
+    """The source of the inferred lemmas, ready to paste."""

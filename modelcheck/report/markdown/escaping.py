@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
 COMMENT_LIMIT: Final = 60_000
-"""The most characters that a report has; a comment on GitHub takes 65,536."""
+"""The maximum length of a report in characters; GitHub's limit for a comment is 65,536."""
 
 _INLINE: Final = re.compile(
     r"""

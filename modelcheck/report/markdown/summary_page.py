@@ -1,4 +1,8 @@
-"""Markdown summary of the verified specs, claims and models in a folder."""
+"""Markdown summary of the verified specs, claims and models in a folder.
+
+Users commit these pages and `mc gate` compares them byte for byte, so any change to the text, here
+or in `verified.html`, fails their gates.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +15,9 @@ from modelcheck.report.markdown.escaping import code_span, escape, table
 
 @dataclass(frozen=True)
 class ClaimSummary:
-    """A claim, what it says, and the models in which it does not hold.
+    """A claim, its description, and the models in which it does not hold.
 
-    `proof` says for which sizes it is proved, or that it is a lemma for that; "" for neither.
+    `proof` says for which sizes it is proved, or that it is a lemma; "" if neither.
     """
 
     name: str
@@ -24,7 +28,7 @@ class ClaimSummary:
 
 @dataclass(frozen=True)
 class ModelSummary:
-    """A model that was looked at, in every reachable state: its parameters, as they are typed."""
+    """An exhaustively checked model, with its parameters as they are typed."""
 
     name: str
     parameters: str
@@ -33,7 +37,7 @@ class ModelSummary:
 
 @dataclass(frozen=True)
 class VariantSummary:
-    """A twin, what it does otherwise, and what it breaks: the claims can fail."""
+    """A variant, its description, and the claims that it violates."""
 
     name: str
     says: str
@@ -42,7 +46,7 @@ class VariantSummary:
 
 @dataclass(frozen=True)
 class SpecSummary:
-    """A spec of which all is as its manifest declares."""
+    """A spec whose results all match its manifest."""
 
     file: str
     name: str
@@ -65,42 +69,42 @@ GENERATED_NOTICE: Final = (
 
 
 def summary_page(specs: Sequence[SpecSummary]) -> str:
-    """Give the page; the same findings give the same text."""
+    """Return the Markdown page. The output is deterministic."""
     blocks = [f"# {TITLE}", INTRODUCTION, GENERATED_NOTICE, totals_text(specs)]
     for each in specs:
         blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.says)}"]
         claims = [
-            (f"`{one.name}`", escape(one.says), escape(holds_in_text(one)), escape(one.proof))
-            for one in each.claims
+            (f"`{item.name}`", escape(item.says), escape(holds_in_text(item)), escape(item.proof))
+            for item in each.claims
         ]
         blocks += _table(("holds", "what it says", "where", "proved"), claims)
         models = [
             (
-                code_span(one.name),
-                code_span(one.parameters) if one.parameters else "",
-                f"{one.states:,}",
+                code_span(item.name),
+                code_span(item.parameters) if item.parameters else "",
+                f"{item.states:,}",
             )
-            for one in each.models
+            for item in each.models
         ]
         blocks += _table(("model", "parameters", "states"), models)
-        twins = [
-            (f"`{one.name}`", escape(one.says), ", ".join(f"`{name}`" for name in one.breaks))
-            for one in each.twins
+        variants = [
+            (f"`{item.name}`", escape(item.says), ", ".join(f"`{name}`" for name in item.breaks))
+            for item in each.twins
         ]
-        blocks += _table(("twin", "what it does", "breaks"), twins)
+        blocks += _table(("twin", "what it does", "breaks"), variants)
     return "\n\n".join(blocks) + "\n"
 
 
 def totals_text(specs: Sequence[SpecSummary]) -> str:
-    """Say how much there is."""
+    """Return the numbers of specs, claims, models and variants."""
     claims = sum(len(each.claims) for each in specs)
     models = sum(len(each.models) for each in specs)
-    twins = sum(len(each.twins) for each in specs)
-    return f"{len(specs)} specs, {claims} claims, {models} models, {twins} twins."
+    variants = sum(len(each.twins) for each in specs)
+    return f"{len(specs)} specs, {claims} claims, {models} models, {variants} twins."
 
 
 def holds_in_text(claim: ClaimSummary) -> str:
-    """Say in which models a claim holds."""
+    """Describe in which models a claim holds."""
     return f"not in {', '.join(claim.except_in)}" if claim.except_in else "everywhere"
 
 

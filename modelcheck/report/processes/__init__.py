@@ -1,1 +1,1 @@
-"""What processes do in a run: who takes each step, and who sends what to whom."""
+"""Infer the actors and messages of a trace, for sequence diagrams."""

@@ -20,27 +20,28 @@ if TYPE_CHECKING:
 
 
 def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
-    """Give the element that acts in each step, `None` where it is no one's.
+    """Return the process that takes each step, or `None` for a step without one.
 
-    Where no parameter of the action is one, it is the only one that its body names, or else the
-    receiver of a message among its arguments.  Who else acts, by the author's word, is an element
-    of the sort `NO_SORT`.
+    If no parameter names the actor, it is the only sort element that the body mentions, or else the
+    receiver of a message among the arguments. An actor declared by name is an element of `NO_SORT`.
     """
-    found: list[Atom | None] = []
-    put: dict[StateItem, Atom | None] = {}
-    before, there = None, collection_items(module, None)
+    actors: list[Atom | None] = []
+    senders: dict[StateItem, Atom | None] = {}
+    before, previous_items = None, collection_items(module, None)
     for step in trace.steps:
-        now = collection_items(module, step.state)
-        come = now - there
-        who = _named(module, step)
-        if who is not None and who.type_name != NO_SORT and before is not None:
-            who = None if _is_implicit_receiver_step(module, before, step, who, put) else who
-        elif who is None:
-            who = _receiver(module, step, {each: put[each] for each in there})
-        found.append(who)
-        put |= dict.fromkeys(come, who)
-        before, there = step.state, now
-    return tuple(found)
+        items = collection_items(module, step.state)
+        added = items - previous_items
+        actor = _named(module, step)
+        if actor is not None and actor.type_name != NO_SORT and before is not None:
+            actor = (
+                None if _is_implicit_receiver_step(module, before, step, actor, senders) else actor
+            )
+        elif actor is None:
+            actor = _receiver(module, step, {each: senders[each] for each in previous_items})
+        actors.append(actor)
+        senders |= dict.fromkeys(added, actor)
+        before, previous_items = step.state, items
+    return tuple(actors)
 
 
 def _named(module: Module, step: Step) -> Atom | None:
@@ -52,8 +53,8 @@ def _named(module: Module, step: Step) -> Atom | None:
     if action.by is None:
         named = {each for statement in action.function.body for each in _constants(statement)}
         return named.pop() if len(named) == 1 else None
-    found = action.acting_value(step.arguments)
-    return found if isinstance(found, Atom) else None
+    actor = action.acting_value(step.arguments)
+    return actor if isinstance(actor, Atom) else None
 
 
 def _receiver(module: Module, step: Step, senders: Mapping[StateItem, Atom | None]) -> Atom | None:
@@ -81,7 +82,7 @@ def _receiver(module: Module, step: Step, senders: Mapping[StateItem, Atom | Non
 
 
 def _constants(node: Node) -> Iterator[Atom]:
-    """Give the elements of sorts that `node` names, but to leave them out: `p != SENDER`."""
+    """Yield the sort elements that `node` mentions, except in exclusions like `p != SENDER`."""
     match node:
         case Compare(Relation.NE) | SetLiteral():
             return
@@ -93,19 +94,21 @@ def _constants(node: Node) -> Iterator[Atom]:
 
 
 def _is_implicit_receiver_step(
-    module: Module, before: State, step: Step, who: Atom, put: Mapping[StateItem, Atom | None]
+    module: Module, before: State, step: Step, actor: Atom, senders: Mapping[StateItem, Atom | None]
 ) -> bool:
-    """Tell whether a step that names `who` is that of somebody without a name, who hears of it.
+    """Return whether the step belongs to an implicit process that receives from `actor`.
 
-    It goes by records that are all from `who`, changes nothing that is kept for `who`, and sends
-    no record: so a coordinator learns that `who` has prepared.  But who crashes does so itself.
+    Such a step reads only records sent by `actor`, changes none of its state, and sends no record,
+    as when a coordinator learns that `actor` has prepared. A crash is always the actor's own step.
     """
     old = {*collection_items(module, before), *scalar_entries(module, before)}
     new = {*collection_items(module, step.state), *scalar_entries(module, step.state)}
-    marked = {module.fields[place].name for place, _, _ in fault_fields(module)}
-    if any(who in item.path or item.field in marked for item in old ^ new):
+    marked = {module.fields[index].name for index, _, _ in fault_fields(module)}
+    if any(actor in item.path or item.field in marked for item in old ^ new):
         return False
     if any(isinstance(item.value, Record) for item in new - old):
         return False
-    told = [item for item in step_read_set(module, before, step) if isinstance(item.value, Record)]
-    return bool(told) and all(put.get(item) == who for item in told)
+    records_read = [
+        item for item in step_read_set(module, before, step) if isinstance(item.value, Record)
+    ]
+    return bool(records_read) and all(senders.get(item) == actor for item in records_read)

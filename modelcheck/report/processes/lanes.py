@@ -16,18 +16,18 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, Step, Trace
 
 _FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}
-"""The fields, of the spec or of a component, whose members are marked, and as what."""
+"""Maps the name of a set field, in the spec or a component, to the label of its members."""
 
 
 NO_SORT: Final = ""
-"""The sort of those that have none, but a name."""
+"""The sort name of actors that are declared by name only."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lane:
-    """A process; `alias` is its name in the claim, `marks` say from which step on it is what.
+    """A process, its `alias` in the claim, and its fault labels with their first steps (`marks`).
 
-    The lane without a sort has the steps of no process in particular.
+    The lane whose `sort` is `None` has the steps without an actor.
     """
 
     name: str
@@ -36,23 +36,20 @@ class Lane:
     marks: tuple[tuple[str, int], ...]
 
 
-def processes(module: Module, trace: Trace, acting: Sequence[Atom | None]) -> tuple[Atom, ...]:
-    """Give every element of the sorts of which one is `acting`, or may be marked.
-
-    After them come those that act or are heard in `trace`, and have no sort.
-    """
-    names = {each.type_name for each in acting if each is not None}
+def processes(module: Module, trace: Trace, actors: Sequence[Atom | None]) -> tuple[Atom, ...]:
+    """Return all elements of the sorts that act or can be faulty, then the sortless processes."""
+    names = {each.type_name for each in actors if each is not None}
     names |= {sort.name for _, _, sort in fault_fields(module)}
     sorts = [each.type for each in module.named if isinstance(each.type, SortType)]
     elements = [each for sort in sorts if sort.name in names for each in enumerate_type(sort)]
-    others = [each for each in acting if each is not None and each.type_name == NO_SORT]
+    others = [each for each in actors if each is not None and each.type_name == NO_SORT]
     others += [each for step in trace.steps if (each := external_sender(module, step)) is not None]
-    found = [each for each in elements if isinstance(each, Atom)]
-    return (*found, *dict.fromkeys(others))
+    atoms = [each for each in elements if isinstance(each, Atom)]
+    return (*atoms, *dict.fromkeys(others))
 
 
 def external_sender(module: Module, step: Step) -> Atom | None:
-    """Give whom a step hears that has no sort."""
+    """Return the named external process from which `step` receives, if any."""
     hears = None if step.action is None else module.action(step.action).hears
     return None if hears is None else Atom(NO_SORT, hears, 0)
 
@@ -60,42 +57,42 @@ def external_sender(module: Module, step: Step) -> Atom | None:
 def lanes(
     module: Module,
     trace: Trace,
-    acting: Sequence[Atom | None],
-    among: Sequence[Atom],
+    actors: Sequence[Atom | None],
+    participants: Sequence[Atom],
     binding: Binding,
 ) -> tuple[Lane, ...]:
-    """Give the lanes of `among`, and after them that of nobody if it has a step."""
+    """Return a lane per participant, plus a last one if some step has no actor."""
     marks = list(_fault_labels(module, trace))
-    found = tuple(
+    process_lanes = tuple(
         Lane(
             each.name,
             each.type_name,
             ", ".join(name for name, value in binding if value == each),
-            tuple((word, step) for who, word, step in marks if who == each),
+            tuple((label, step) for process, label, step in marks if process == each),
         )
-        for each in among
+        for each in participants
     )
-    rest = Lane("others" if found else "steps", None, "", ())
-    return (*found, rest) if None in acting[1:] else found
+    rest = Lane("others" if process_lanes else "steps", None, "", ())
+    return (*process_lanes, rest) if None in actors[1:] else process_lanes
 
 
 def _fault_labels(module: Module, trace: Trace) -> Iterator[tuple[Value, str, int]]:
-    """Give who is marked as what, and since which step."""
-    for place, word, _ in fault_fields(module):
-        known: set[Value] = set()
+    """Yield each faulty process, its label, and the step at which it became faulty."""
+    for index, label, _ in fault_fields(module):
+        seen: set[Value] = set()
         for number, step in enumerate(trace.steps):
-            members = None if step.state is None else step.state[place]
+            members = None if step.state is None else step.state[index]
             if isinstance(members, frozenset):
-                yield from ((each, word, number) for each in members - known)
-                known |= members
+                yield from ((each, label, number) for each in members - seen)
+                seen |= members
 
 
 def fault_fields(module: Module) -> Iterator[tuple[int, str, SortType]]:
-    """Give the numbers of the fields whose members are marked, as what, and of which sort."""
-    for place, field in enumerate(module.fields):
-        word = _FAULT_LABELS.get(field.name.rpartition(".")[2])
+    """Yield the index, label and element sort of each field that records faulty processes."""
+    for index, field in enumerate(module.fields):
+        label = _FAULT_LABELS.get(field.name.rpartition(".")[2])
         match field.type:
-            case SetType(SortType() as sort) if word is not None:
-                yield place, word, sort
+            case SetType(SortType() as sort) if label is not None:
+                yield index, label, sort
             case _:
                 pass

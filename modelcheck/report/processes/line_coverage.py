@@ -1,6 +1,6 @@
 """Find the source lines a step executed by replaying it with instrumentation.
 
-`self.asked.add(m)` becomes `require(<mark 3> True); self.asked.add(m)`, in helpers too.
+`self.asked.add(m)` becomes `require(<probe 3> True); self.asked.add(m)`, in helpers too.
 """
 
 from __future__ import annotations
@@ -35,29 +35,30 @@ _N = TypeVar("_N", bound=Node)
 
 @dataclass(frozen=True, slots=True)
 class ExecutedLines:
-    """A function that a step ran, and the numbers of the lines that ran of it."""
+    """A function that a step called, and the numbers of its executed lines."""
 
     function: Function
     lines: tuple[int, ...]
 
 
 def executed_lines(module: Module, before: State | None, step: Step) -> tuple[ExecutedLines, ...]:
-    """Give the functions that `step` ran from the state `before`, in the order of their calls.
+    """Return the executed lines of each function that `step` calls from the state `before`.
 
-    Functions of no file are left out.  Requires: `step` is one of `module`; it may have failed.
+    Functions without a source file are omitted.
+    Requires: `step` is a step of `module`; it may have failed.
     """
-    marker = _Instrumenter()
+    instrumenter = _Instrumenter()
     function = module.init if step.action is None else module.action(step.action).function
-    marked = marker.function(function)
+    instrumented = instrumenter.function(function)
     fields = {} if before is None else named_fields(module, before)
     seen: set[int] = set()
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices), marks=seen)
     with suppress(ActionDisabled, EvaluationError):
-        execute(marked.body, start)
+        execute(instrumented.body, start)
     lines: dict[int, set[int]] = {}
     functions: dict[int, Function] = {}
     for number in sorted(seen):
-        owner, statement = marker.statements[number]
+        owner, statement = instrumenter.statements[number]
         if owner.span.line:
             functions[id(owner)] = owner
             lines.setdefault(id(owner), set()).update(_lines_of(statement))
@@ -65,7 +66,7 @@ def executed_lines(module: Module, before: State | None, step: Step) -> tuple[Ex
 
 
 def _lines_of(statement: Stmt) -> range:
-    """Give the lines of a statement; of one with a body, those before it."""
+    """Return the lines of a statement; for a compound statement, those of its header."""
     span = statement.span
     body = statement.then if isinstance(statement, If) else ()
     body = statement.body if isinstance(statement, For) else body
@@ -74,45 +75,43 @@ def _lines_of(statement: Stmt) -> range:
 
 
 class RecordedChoices(ChoiceSequence):
-    """The choices of a step that was taken before."""
+    """Replays the choices of a recorded step."""
 
     def __init__(self, taken: Sequence[Value]) -> None:
-        """Take the options that it took, in order."""
         super().__init__()
         self._left = iter(taken)
 
     def choose(self, options: Sequence[Value]) -> Value:
-        """Take the same option; the first where the step failed before it chose."""
+        """Return the recorded choice, or the first option if the step failed before it."""
         return next(self._left, options[0])
 
 
 class _Instrumenter:
-    """Puts marks into functions, each into one once."""
+    """Inserts coverage probes into functions, once per function."""
 
     def __init__(self) -> None:
-        """Begin with no mark."""
         self.statements: list[tuple[Function, Stmt]] = []
-        """What stands behind each mark, and in which function, by number."""
+        """The function and statement of each probe, by probe number."""
         self._known: dict[int, Function] = {}
 
     def function(self, function: Function) -> Function:
-        """Give the function with a mark before each of its statements."""
-        known = self._known.get(id(function))
-        if known is None:
-            known = replace(function, body=self._body(function, function.body))
-            self._known[id(function)] = known
-        return known
+        """Return a copy of `function` with a probe before each statement."""
+        result = self._known.get(id(function))
+        if result is None:
+            result = replace(function, body=self._body(function, function.body))
+            self._known[id(function)] = result
+        return result
 
     def _body(self, owner: Function, body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
-        marked: list[Stmt] = []
+        instrumented: list[Stmt] = []
         for each in body:
             number = len(self.statements)
             self.statements.append((owner, each))
-            marked += [
+            instrumented += [
                 Require(CoverageProbe(Literal(True, BOOL), number)),
                 self._statement(owner, each),
             ]
-        return tuple(marked)
+        return tuple(instrumented)
 
     def _statement(self, owner: Function, statement: Stmt) -> Stmt:
         match statement:
@@ -128,7 +127,7 @@ class _Instrumenter:
                     statement, iterable=self._node(iterable), body=self._body(owner, body)
                 )
             case _:
-                return cast("Stmt", replace_children(statement, self._node))  # its own kind
+                return cast("Stmt", replace_children(statement, self._node))  # # same class
 
     def _node(self, node: _N) -> _N:
         inner = replace_children(node, self._node)

@@ -1,7 +1,7 @@
 """Infer message sends, deliveries and losses from the states of a trace.
 
-A message is a value that a step of one process puts into the state, and that leaves it in a later
-step of another, or that such a step goes by: see `step_read_set`.
+A message is a value that one process adds to the state, and that a later step of another process
+removes or reads (see `step_read_set`).
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Step, Trace
 
 _LINK: Final = 2
-"""How many processes lead to a message that is on a link: from whom, to whom."""
+"""The number of process keys that address a channel: sender and receiver."""
 
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A value that one process puts into the state, and a later step of another takes out.
+    """A value that one process adds to the state and another later consumes.
 
-    `source` and `target` are numbers of lanes, `sent` and `taken` of steps; one that is never
-    taken is still on its way.  One that is lost goes in a fault step that is not its target's.
-    What is heard of somebody who takes no steps is sent as it is taken.
+    `source` and `target` are lane numbers; `sent` and `taken` are step numbers, and `taken` is
+    `None` for a message in flight. A message is lost if a fault step of another process than its
+    target removes it. A message from an external process is sent and taken in the same step.
     """
 
     what: str
@@ -48,7 +48,7 @@ class Message:
 
 @dataclass(frozen=True, slots=True)
 class _Sent:
-    """An item that a process put there in a step."""
+    """An item, and the process and step that added it."""
 
     item: StateItem
     source: Atom | None
@@ -57,10 +57,11 @@ class _Sent:
 
 @dataclass(frozen=True, slots=True)
 class _ItemHistory:
-    """What became of the items of a run.
+    """What happened to the items of a trace.
 
-    `taken` are messages with their items, `left` is what is still there, `emptied` has the fields
-    that something left, and `known` who has heard of what.
+    `consumed` pairs items with their messages, and `pending` has the items still in the state.
+    `emptied` names the fields that an item was removed from. `readers` has each item with every
+    lane that has read it.
     """
 
     taken: list[tuple[StateItem, Message]] = field(default_factory=list[tuple[StateItem, Message]])
@@ -70,35 +71,34 @@ class _ItemHistory:
 
 
 def infer_messages(
-    module: Module, trace: Trace, acting: Sequence[Atom | None], among: Sequence[Atom]
+    module: Module, trace: Trace, actors: Sequence[Atom | None], participants: Sequence[Atom]
 ) -> tuple[Message, ...]:
-    """Give the messages of `trace` between the processes `among`, in the order of their sending.
+    """Return the messages of `trace` between `participants`, ordered by sending step.
 
-    `acting` has who takes each step.  Steps that are nobody's are those of one more process, whose
-    number is the next.
+    `actors` has the actor of each step. Steps without one belong to an extra, last lane.
     """
-    lanes: dict[Atom | None, int] = {each: number for number, each in enumerate(among)}
-    lanes[None] = len(among)
-    found = _track_items(module, trace, acting, lanes)
-    links = {each.name for each in module.fields if is_channel_type(each.type)}
-    channels = {item.field for item, each in found.taken if not each.is_lost} | links
+    lanes: dict[Atom | None, int] = {each: number for number, each in enumerate(participants)}
+    lanes[None] = len(participants)
+    history = _track_items(module, trace, actors, lanes)
+    channel_fields = {each.name for each in module.fields if is_channel_type(each.type)}
+    channels = {item.field for item, each in history.taken if not each.is_lost} | channel_fields
     channels |= {
         item.field
-        for item, each in found.taken
+        for item, each in history.taken
         if each.taken is not None and _is_fault(module, trace.steps[each.taken])
     }
-    known = {sent for sent, _ in found.known}
-    waiting = [
+    already_read = {sent for sent, _ in history.known}
+    in_flight = [
         (sent.item, Message(_text(sent.item), lanes[sent.source], target, sent.step, None))
-        for sent in found.left.values()
-        # Elsewhere all stays that was ever sent.
-        if sent.item.field in found.emptied | links and sent not in known
+        for sent in history.left.values()
+        # In other fields, sent items stay forever and are not in flight.
+        if sent.item.field in history.emptied | channel_fields and sent not in already_read
         if (target := _recipient(sent, lanes)) is not None
     ]
-    # Two values that go the same way at once may look alike.
-    every = [*found.taken, *waiting]
-    shown = dict.fromkeys(each for item, each in every if item.field in channels)
-    shown |= dict.fromkeys(_external_messages(module, trace, acting, lanes))
+    # Distinct items may produce identical messages.
+    candidates = [*history.taken, *in_flight]
+    shown = dict.fromkeys(each for item, each in candidates if item.field in channels)
+    shown |= dict.fromkeys(_external_messages(module, trace, actors, lanes))
     end = len(trace.steps)
     return tuple(
         sorted(shown, key=lambda each: (each.sent, each.taken or end, each.target, each.what))
@@ -108,16 +108,16 @@ def infer_messages(
 def _external_messages(
     module: Module,
     trace: Trace,
-    acting: Sequence[Atom | None],
+    actors: Sequence[Atom | None],
     lanes: Mapping[Atom | None, int],
 ) -> Iterator[Message]:
-    """Give what steps hear of those of whom the state knows nothing."""
-    for number, (step, who) in enumerate(zip(trace.steps, acting, strict=True)):
+    """Yield the messages from external processes, which have no state."""
+    for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         source = external_sender(module, step)
         if source is not None and step.action is not None:
             by = module.action(step.action).by
-            said = ", ".join(format_value(value) for name, value in step.arguments if name != by)
-            yield Message(said or step.action, lanes[source], lanes[who], number, number)
+            label = ", ".join(format_value(value) for name, value in step.arguments if name != by)
+            yield Message(label or step.action, lanes[source], lanes[actor], number, number)
 
 
 def _is_fault(module: Module, step: Step) -> bool:
@@ -127,12 +127,12 @@ def _is_fault(module: Module, step: Step) -> bool:
 def _track_items(
     module: Module,
     trace: Trace,
-    acting: Sequence[Atom | None],
+    actors: Sequence[Atom | None],
     lanes: Mapping[Atom | None, int],
 ) -> _ItemHistory:
-    found = _ItemHistory()
-    wrote: dict[StateItem, _Sent] = {}
-    there, held = (
+    history = _ItemHistory()
+    writers: dict[StateItem, _Sent] = {}
+    items, entries = (
         collection_items(module, trace.steps[0].state),
         scalar_entries(module, trace.steps[0].state),
     )
@@ -140,55 +140,57 @@ def _track_items(
         before = trace.steps[number - 1].state
         if before is None or step.state is None:
             break
-        who, was, had = acting[number], there, held
-        there, held = collection_items(module, step.state), scalar_entries(module, step.state)
-        gone = _ordered(was - there)
-        found.emptied.update(each.field for each in gone)
-        changed = [*(there - was), *(held - had)]
+        actor, old_items, old_entries = actors[number], items, entries
+        items, entries = collection_items(module, step.state), scalar_entries(module, step.state)
+        removed = _ordered(old_items - items)
+        history.emptied.update(each.field for each in removed)
+        changed = [*(items - old_items), *(entries - old_entries)]
         updated = _processes([(*each.path, each.value)[0] for each in changed], lanes)
         is_fault = _is_fault(module, step)
-        for item in gone:
-            sent = found.left.pop(item, None)
+        for item in removed:
+            sent = history.left.pop(item, None)
             if sent is None:
                 continue
-            message = _consumed_message(sent, who, number, updated, lanes, is_fault=is_fault)
+            message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
             if message is not None:
-                found.taken.append((item, message))
+                history.taken.append((item, message))
         for item in step_read_set(module, before, step):
-            sent = wrote.get(item) or found.left.get(item)
-            is_itself = item.value == who and not item.path  # to be in a set is not a message
-            if sent is None or sent.source == who or is_itself:
+            sent = writers.get(item) or history.left.get(item)
+            is_itself = item.value == actor and not item.path  # # Set membership is not a message.
+            if sent is None or sent.source == actor or is_itself:
                 continue
-            if (sent, lanes[who]) not in found.known:
-                found.known.add((sent, lanes[who]))
-                message = Message(_text(item), lanes[sent.source], lanes[who], sent.step, number)
-                found.taken.append((item, message))
-        found.left.update((each, _Sent(each, who, number)) for each in _ordered(there - was))
-        wrote = {each: sent for each, sent in wrote.items() if each in held}
-        wrote |= {each: _Sent(each, who, number) for each in held - had}
-    return found
+            if (sent, lanes[actor]) not in history.known:
+                history.known.add((sent, lanes[actor]))
+                message = Message(_text(item), lanes[sent.source], lanes[actor], sent.step, number)
+                history.taken.append((item, message))
+        history.left.update(
+            (each, _Sent(each, actor, number)) for each in _ordered(items - old_items)
+        )
+        writers = {each: sent for each, sent in writers.items() if each in entries}
+        writers |= {each: _Sent(each, actor, number) for each in entries - old_entries}
+    return history
 
 
 def _consumed_message(
     sent: _Sent,
-    who: Atom | None,
+    actor: Atom | None,
     number: int,
     updated: Sequence[Atom],
     lanes: Mapping[Atom | None, int],
     *,
     is_fault: bool,
 ) -> Message | None:
-    """Give the message that goes in a step of `who`; `None` if it is none.
+    """Return the message for an item that `actor` removes, or `None` if it is not a message.
 
-    A process that takes its own record has sent it to itself, if others take some there too.
-    It is lost only if a fault step takes it, and it was for another.  `updated` has the
-    processes whose state the step changes.
+    A process that removes its own record has sent it to itself, provided that the field is a
+    channel. A message is lost only if a fault step removes it and it was for another process.
+    `updated` has the processes whose state the step changes.
     """
-    target, taker = _recipient(sent, lanes), lanes[who]
+    target, taker = _recipient(sent, lanes), lanes[actor]
     message = Message(_text(sent.item), lanes[sent.source], taker, sent.step, number)
     if target is None:
-        is_said = who != sent.source or isinstance(sent.item.value, Record)
-        return message if is_said else None
+        is_message = actor != sent.source or isinstance(sent.item.value, Record)
+        return message if is_message else None
     if is_fault:
         return replace(message, target=target, is_lost=target != taker)
     if target == taker:
@@ -198,11 +200,11 @@ def _consumed_message(
         # its own `buffer[me][source]` looks the same, but changes nothing of the other.
         is_delivered = target in (lanes[each] for each in updated)
         return replace(message, target=target) if is_delivered else None
-    return None if who == sent.source else message  # Its sender has withdrawn it.
+    return None if actor == sent.source else message  # Its sender has withdrawn it.
 
 
 def _recipient(sent: _Sent, lanes: Mapping[Atom | None, int]) -> int | None:
-    """Give the lane that a message is for: by where it is, or else by whom it names."""
+    """Return the recipient's lane: from the item's keys, or else from the processes it names."""
     path = _processes(sent.item.path, lanes)
     if len(path) == _LINK or (path and path[-1] != sent.source):
         return lanes[path[-1]]
@@ -216,14 +218,17 @@ def _processes(values: Sequence[Value], lanes: Mapping[Atom | None, int]) -> lis
 
 
 def _text(item: StateItem) -> str:
-    """Give a message as a person says it; a value alone says little without its field."""
+    """Return a message's label; a bare value is prefixed with its field."""
     is_on_link = len(item.path) == _LINK and isinstance(item.value, Atom)
-    is_said = isinstance(item.value, Record) or is_on_link
-    return format_value(item.value) if is_said else f"{item.field}: {format_value(item.value)}"
+    is_self_describing = isinstance(item.value, Record) or is_on_link
+    return (
+        format_value(item.value)
+        if is_self_describing
+        else f"{item.field}: {format_value(item.value)}"
+    )
 
 
-def _ordered(found: Collection[StateItem]) -> list[StateItem]:
-    """Give items in an order that is the same in every run."""
+def _ordered(items: Collection[StateItem]) -> list[StateItem]:
     return sorted(
-        found, key=lambda each: (each.field, *map(format_value, (*each.path, each.value)))
+        items, key=lambda each: (each.field, *map(format_value, (*each.path, each.value)))
     )

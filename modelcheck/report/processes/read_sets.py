@@ -1,7 +1,7 @@
 """Compute the collection elements and map entries that a step depends on.
 
-`require(m in self.sent)` goes by `m`, `{m for m in self.sent if m.number == n}` by each such `m`,
-and `sum(1 for p in Process if self.echoed.get(p) == v)` by `echoed[p]` of those that it counts.
+`require(m in self.sent)` reads `m`, `{m for m in self.sent if m.number == n}` each such `m`, and
+`sum(1 for p in Process if self.echoed.get(p) == v)` the entries `echoed[p]` that it counts.
 """
 
 from __future__ import annotations
@@ -59,49 +59,49 @@ if TYPE_CHECKING:
 
 
 def step_read_set(module: Module, before: State, step: Step) -> tuple[StateItem, ...]:
-    """Give what `step` goes by in the state `before`, each once; what is not there is not heard."""
+    """Return the distinct items that `step` reads in `before`; tests for absence do not count."""
     if step.action is None:
         return ()
     fields = named_fields(module, before)
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices))
-    found: dict[StateItem, None] = {}
+    items: dict[StateItem, None] = {}
     with suppress(EvaluationError, ActionDisabled):
         for item in _in_body(module.action(step.action).function.body, start):
-            found[item] = None
-    return tuple(found)
+            items[item] = None
+    return tuple(items)
 
 
 def _in_body(
     body: tuple[Stmt, ...], env: Env
 ) -> collections.abc.Generator[StateItem, None, tuple[Env, Completion]]:
-    """Give what a body goes by, and then the moment after it, and how it ended."""
+    """Yield the items that `body` reads; return the resulting environment and completion."""
     for statement in body:
         if isinstance(statement, For):
-            env, ending = yield from _in_loop(statement, env)
+            env, completion = yield from _in_loop(statement, env)
         else:
             with suppress(EvaluationError, ActionDisabled):
-                # A choice is made once, where the statement is executed.
+                # Choices are consumed only once, by the execution below.
                 yield from _in_statement(statement, replace(env, choices=None))
-            env, ending = execute((statement,), env)
-        if ending is not Jump.NONE:
-            return env, ending
+            env, completion = execute((statement,), env)
+        if completion is not Jump.NONE:
+            return env, completion
     return env, Jump.NONE
 
 
 def _in_loop(
     loop: For, env: Env
 ) -> collections.abc.Generator[StateItem, None, tuple[Env, Completion]]:
-    """Give what the rounds of a loop go by: their elements too, where a round changes anything."""
+    """Yield the items that a loop reads, including each element whose iteration has an effect."""
     place = None if loop.unpack else _access_path(loop.iterable, env)
     for element in iterate(loop.iterable, env):
         bound = env.bound(loop.targets, element, unpack=loop.unpack)
-        env, ending = yield from _in_body(loop.body, bound)
+        env, completion = yield from _in_body(loop.body, bound)
         if place is not None and (env.fields, env.locals) != (bound.fields, bound.locals):
             yield StateItem(*place, element)
-        if ending is Jump.BREAK:
+        if completion is Jump.BREAK:
             break
-        if isinstance(ending, Returned):
-            return env, ending
+        if isinstance(completion, Returned):
+            return env, completion
     return env, Jump.NONE
 
 
@@ -110,10 +110,10 @@ def _in_statement(statement: Stmt, env: Env) -> Iterator[StateItem]:
         case Require(test):
             yield from _in_condition(test, env)
         case If(test, then, otherwise):
-            is_so = evaluate_bool(test, env)
-            if is_so:
+            is_true = evaluate_bool(test, env)
+            if is_true:
                 yield from _in_condition(test, env)
-            yield from _in_body(then if is_so else otherwise, env)
+            yield from _in_body(then if is_true else otherwise, env)
         case Assign(value=value):
             yield from _in_value(value, env)
         case Return(value) if value is not None:
@@ -130,7 +130,7 @@ def _in_call(call: Call, env: Env) -> Iterator[StateItem]:
 
 
 def _in_condition(test: Expr, env: Env) -> Iterator[StateItem]:
-    """Give what a condition goes by that is true."""
+    """Yield the items that make the true condition `test` true."""
     match test:
         case And(operands):
             for each in operands:
@@ -160,16 +160,16 @@ def _in_condition(test: Expr, env: Env) -> Iterator[StateItem]:
 
 
 def _in_value(expr: Expr, env: Env) -> Iterator[StateItem]:
-    """Give what the value of `expr` goes by."""
+    """Yield the items that the value of `expr` depends on."""
     match expr:
         case And() | Or() | Not() | Membership() | Quantified():
             if evaluate_bool(expr, env):
                 yield from _in_condition(expr, env)
         case Conditional(test, then, otherwise):
-            is_so = evaluate_bool(test, env)
-            if is_so:
+            is_true = evaluate_bool(test, env)
+            if is_true:
                 yield from _in_condition(test, env)
-            yield from _in_value(then if is_so else otherwise, env)
+            yield from _in_value(then if is_true else otherwise, env)
         case ListComprehension(element, generators) | SetComprehension(element, generators):
             for inner in comprehension_envs(generators, env):
                 yield from _in_comprehension(generators, inner)
@@ -196,7 +196,7 @@ def _in_value(expr: Expr, env: Env) -> Iterator[StateItem]:
 
 
 def _in_comprehension(generators: tuple[Generator, ...], env: Env) -> Iterator[StateItem]:
-    """Give what a round of a comprehension goes by: its element, and why that is let through."""
+    """Yield the current element of a comprehension, and the items that its filters read."""
     for each in generators:
         place = _access_path(each.iterable, env)
         if place is not None and not each.unpack:
@@ -206,7 +206,7 @@ def _in_comprehension(generators: tuple[Generator, ...], env: Env) -> Iterator[S
 
 
 def _access_path(expr: Expr, env: Env) -> tuple[str, tuple[Value, ...]] | None:
-    """Give the field and the keys that an expression reads; `None` if it is anything else."""
+    """Return the field and keys that `expr` reads, or `None` if it is not such an access."""
     match expr:
         case FieldRead(name, False):
             return name, ()

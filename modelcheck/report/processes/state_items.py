@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StateItem:
-    """A value in a collection of the field `field`, which is under the keys `path` there."""
+    """A value stored in `field` under the map keys `path`."""
 
     field: str
     path: tuple[Value, ...]
@@ -26,19 +26,19 @@ class StateItem:
 
 
 def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
-    """Give what is in the collections of a state, and how often; what only claims read is not."""
-    found: Counter[StateItem] = Counter()
+    """Count the elements of all collections in a state, except in ghost fields."""
+    counts: Counter[StateItem] = Counter()
     for each, value in zip(module.fields, state or (), strict=bool(state)):
         if not each.ghost:
             for path, item, count in nested_items(value):
-                found[StateItem(each.name, path, item)] += count
-    return found
+                counts[StateItem(each.name, path, item)] += count
+    return counts
 
 
 def nested_items(
     value: Value, path: tuple[Value, ...] = ()
 ) -> Iterator[tuple[tuple[Value, ...], Value, int]]:
-    """Give the items of a value that is a collection, or a map of some: their keys, how often."""
+    """Yield the keys, value and count of each element of a collection or a map of collections."""
     match value:
         case MapValue(pairs):
             for key, inner in pairs:
@@ -54,7 +54,7 @@ def nested_items(
 
 
 def scalar_entries(module: Module, state: State | None) -> frozenset[StateItem]:
-    """Give the values that stand under keys, and are not collections: `mode[p]`."""
+    """Return the map entries whose values are not collections, such as `mode[p]`."""
     return frozenset(
         StateItem(each.name, path, value)
         for each, top in zip(module.fields, state or (), strict=bool(state))
@@ -75,12 +75,12 @@ def _leaves(
 
 
 def is_scalar(value: Value) -> bool:
-    """Tell whether a value is not a collection."""
+    """Return whether a value is not a collection."""
     return not isinstance(value, (frozenset, tuple, MapValue, BagValue))
 
 
 def is_channel_type(type_: Type) -> bool:
-    """Tell whether a field has a collection for every two processes of a sort."""
+    """Return whether the type maps each pair of elements of one sort to a collection."""
     match type_:
         case MapType(SortType(name), MapType(SortType(other), SetType() | ListType() | BagType())):
             return name == other

@@ -13,14 +13,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class GateRow:
-    """A spec or a twin under a model; without a `model`, a file of which nothing can be run.
+    """The result of a spec or variant under one model; without `model`, of an unusable file.
 
-    `result` and `figures` are what was found without symmetry, `orbits` the distinct states with
-    it; `None` where nothing was established.  `stopped` says why a run did not come to its end,
-    `notes` what a person should know of how it was looked at, `found` what its table in a manifest
-    must say, where all was seen.  One that `is_remembered` was made by an earlier gate.
-    `says` has what the claims that were found to hold say, and under "" what the class does;
-    `lemmas` names those of them that help to prove others.
+    `result` and `figures` come from the search without symmetry reduction, and `orbits` counts the
+    distinct states with it; each is `None` if unknown. `stopped` says why the search ended early,
+    and `notes` are caveats about the check. `found` is the manifest table that matches a complete
+    search. `is_cached` marks a cached row. `says` has the descriptions of the claims that hold,
+    and that of the class under "". `lemmas` names the lemmas among them.
     """
 
     spec: str
@@ -40,33 +39,33 @@ class GateRow:
 
     @property
     def title(self) -> str:
-        """The row's name: what is run, and under which model."""
+        """The spec, followed by the model in parentheses."""
         return self.spec if self.model is None else f"{self.spec} ({self.model})"
 
 
 @dataclass(frozen=True)
 class SkippedModel:
-    """A spec under a slow model, which a gate leaves to `mc gate --all`."""
+    """A spec under a slow model, which only `mc gate --all` runs."""
 
     spec: str
     model: str
 
     @property
     def file(self) -> str:
-        """The file of the spec."""
+        """The path of the spec's file."""
         return self.spec.partition("::")[0]
 
     @property
     def title(self) -> str:
-        """The name as that of a row."""
+        """The title that its `GateRow` would have."""
         return f"{self.spec} ({self.model})"
 
 
 @dataclass(frozen=True)
 class GateResult:
-    """All the rows of a gate, in the order of specs, models and twins.
+    """All rows of a gate, ordered by spec, model and variant.
 
-    `notes` say what of a folder was passed over, and those of the rows, each once.
+    `notes` has the warnings about the folder and the rows' notes, without duplicates.
     """
 
     path: str
@@ -78,10 +77,10 @@ class GateResult:
 
     @property
     def remembered(self) -> int:
-        """How many runs were made by earlier gates."""
+        """The number of cached rows."""
         return sum(row.is_remembered for row in self.rows)
 
     @property
     def red(self) -> tuple[GateRow, ...]:
-        """The rows that are not as declared."""
+        """The rows that have diagnostics."""
         return tuple(row for row in self.rows if row.findings)

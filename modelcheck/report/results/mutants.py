@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class MutationKind(Enum):
-    """What is changed in a protocol."""
+    """A mutation operator."""
 
     GUARD = "drops a guard"
     THRESHOLD = "moves a threshold"
@@ -28,7 +28,7 @@ class MutationKind(Enum):
 
 @dataclass(frozen=True)
 class Mutation:
-    """One change of a file: what stands at `span` is replaced by `text`."""
+    """A source edit that replaces `span` with `text`."""
 
     kind: MutationKind
     span: Span
@@ -36,25 +36,24 @@ class Mutation:
 
 
 class MutantStatus(Enum):
-    """What became of a mutant."""
+    """The result of checking a mutant: `NOTICED` means killed, `UNNOTICED` survived."""
 
     NOTICED = "noticed"
     UNNOTICED = "unnoticed"
     SAME = "same"
-    """It has the states and steps of the protocol: there is nothing to notice."""
+    """Equivalent: it has the same states and transitions as the original."""
     REFUSED = "refused"
-    """The change gives no spec."""
+    """The mutated source is not a valid spec."""
     UNDECIDED = "undecided"
-    """A limit came first."""
+    """A limit was reached."""
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A changed protocol, and what became of it.
+    """A mutated spec and its status.
 
-    `by` names the claims and covers that notice it first.  Of one that none notices, `run` is a
-    shortest run that one of the two has and the other has not: the mutant, or the protocol where
-    the mutant `lacks` something.
+    `killed_by` names the claims and covers that detect it first. For a survivor, `trace` is a
+    shortest trace that only the mutant allows, or only the original if `lacks_trace`.
     """
 
     change: Mutation
@@ -66,10 +65,10 @@ class Mutant:
 
 @dataclass(frozen=True)
 class MutationResult:
-    """A spec with all its mutants, in the order of the text.
+    """A spec with all its mutants, in source order.
 
-    `seconds` are those of processors; `floor` is the least score that is asked for.  `cutoff`
-    is the limit that ended the check of the spec itself, which may therefore be violated.
+    `seconds` is CPU time, and `floor` the minimum required score. `cutoff` is the limit that ended
+    the check of the original spec, which may therefore be violated.
     """
 
     spec: str
@@ -80,25 +79,25 @@ class MutationResult:
     floor: int | None = None
     cutoff: Reason | None = None
 
-    def having(self, *fates: MutantStatus) -> tuple[Mutant, ...]:
-        """Give the mutants of which one of these became."""
-        return tuple(each for each in self.mutants if each.fate in fates)
+    def having(self, *statuses: MutantStatus) -> tuple[Mutant, ...]:
+        """Return the mutants that have one of `statuses`."""
+        return tuple(each for each in self.mutants if each.fate in statuses)
 
     @property
     def counted(self) -> int:
-        """How many mutants there were to notice."""
+        """The number of mutants that are neither equivalent nor invalid."""
         return len(
             self.having(MutantStatus.NOTICED, MutantStatus.UNNOTICED, MutantStatus.UNDECIDED)
         )
 
     @property
     def score(self) -> int:
-        """How many of a hundred are noticed, rounded down; all, where there is none to notice."""
+        """The percentage of killed mutants, rounded down; 100 if no mutant counts."""
         return self._percent(MutantStatus.NOTICED)
 
     @property
     def exit_code(self) -> ExitCode:
-        """Tell whether the score is high enough, or could be if all were decided."""
+        """Success if the score reaches the floor; inconclusive if undecided mutants matter."""
         floor = self.floor or 0
         if self.cutoff is not None or (not floor and self.having(MutantStatus.UNDECIDED)):
             return ExitCode.INCONCLUSIVE
@@ -107,5 +106,5 @@ class MutationResult:
         could_be = self._percent(MutantStatus.NOTICED, MutantStatus.UNDECIDED) >= floor
         return ExitCode.INCONCLUSIVE if could_be else ExitCode.UNREACHED
 
-    def _percent(self, *fates: MutantStatus) -> int:
-        return 100 * len(self.having(*fates)) // self.counted if self.counted else 100
+    def _percent(self, *statuses: MutantStatus) -> int:
+        return 100 * len(self.having(*statuses)) // self.counted if self.counted else 100

@@ -12,18 +12,18 @@ from modelcheck.source.span import SourceFile
 
 
 class OverallVerdict(Enum):
-    """The verdict of a whole run: the worst of its claims'."""
+    """The verdict of a whole check: the worst of the claims' verdicts."""
 
     HOLDS = "holds"
     WITHIN = "holds within"
-    """Of the states within constraints that are part of the question."""
+    """Holds in the states within the constraints that `--within` accepts."""
     VIOLATED = "violated"
     INCONCLUSIVE = "inconclusive"
 
 
 @dataclass(frozen=True)
 class Timings:
-    """How long the parts of a run took; the only part of a report that differs between runs."""
+    """Phase durations in seconds: the only nondeterministic part of a report."""
 
     compile: float
     explore: float
@@ -32,9 +32,9 @@ class Timings:
 
 @dataclass(frozen=True)
 class ExpectedViolations:
-    """What a broken twin must break, and what it was found to break, but what it may break.
+    """The claims that a variant declares to violate, and those that it was found to violate.
 
-    It may break lemmas, and a mapping.
+    `found` excludes lemmas and refinement mappings, which a variant may violate freely.
     """
 
     breaks: tuple[str, ...]
@@ -42,29 +42,28 @@ class ExpectedViolations:
 
     @property
     def as_declared(self) -> bool:
-        """Whether it breaks exactly the claims it names."""
+        """Whether exactly the declared claims are violated."""
         return set(self.breaks) == set(self.found)
 
     @property
     def undeclared(self) -> tuple[str, ...]:
-        """What it breaks besides."""
+        """The violated claims that are not declared."""
         return tuple(each for each in self.found if each not in self.breaks)
 
     @property
     def missing(self) -> tuple[str, ...]:
-        """What it was not found to break."""
+        """The declared claims for which no violation was found."""
         return tuple(each for each in self.breaks if each not in self.found)
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """One spec, checked: everything that the reports show.
+    """One checked spec: everything that the reports show.
 
-    `spec` is the way to the class as a person types it, `specs/isis.py::Isis`; `sources` maps
-    the paths of spans to their files; `reason` says why the verdict is inconclusive, or why
-    `holds` is not enough; `given` has the parameters of the call, as they were typed.
-    `declared` is there for a twin that is checked as declared; `model` is that of the spec's
-    manifest that was asked for.
+    `spec` names the class as a user types it, `specs/isis.py::Isis`. `sources` maps the paths of
+    spans to their files. `reason` says why the verdict is inconclusive, or why `holds` is not a
+    success. `given` has the command's parameters as typed. `declared` is set for a variant that is
+    checked against its declaration. `model` names the selected model of the spec's manifest.
     """
 
     spec: str
@@ -85,9 +84,9 @@ class Outcome:
 
     @property
     def differs(self) -> bool:
-        """Whether it is a twin that was found to break other claims than it declares.
+        """Whether this is a variant whose violations are known to differ from its declaration.
 
-        What it does not break is known only if every state was seen.
+        A missing violation counts only after a complete search.
         """
         if self.declared is None or self.declared.as_declared:
             return False
@@ -95,26 +94,26 @@ class Outcome:
 
     @property
     def not_proved(self) -> tuple[str, ...]:
-        """The claims that a proof leaves to `mc check`: about whole runs, and refinements."""
+        """The temporal claims and refinements, which a proof leaves to `mc check`."""
         left = (*self.module.temporal, *self.module.refinements)
         return tuple(each.name for each in left) if self.result.method.is_proof else ()
 
     def module_of(self, name: str) -> Typed:
-        """Give the spec whose run breaks the claim `name`.
+        """Return the module that the counterexample to `name` belongs to.
 
-        A proof for all parameters finds some for which the claim is false: the run is of these.
+        A parameterized proof instantiates the spec with the parameter values that refute the claim.
         """
-        found = (each.module for each in self.result.proofs if each.name == name)
-        return next(found, None) or self.module
+        modules = (each.module for each in self.result.proofs if each.name == name)
+        return next(modules, None) or self.module
 
 
 def filter_outcome(outcome: Outcome, names: Collection[str]) -> Outcome:
-    """Give what is known of the claims and covers of these names, and nothing of others."""
-    found = outcome.result
-    kept = replace(
-        found,
-        properties=tuple(each for each in found.properties if each.name in names),
-        covers=tuple(each for each in found.covers if each.name in names),
+    """Return `outcome` restricted to the claims and covers `names`, without vacuity warnings."""
+    result = outcome.result
+    filtered = replace(
+        result,
+        properties=tuple(each for each in result.properties if each.name in names),
+        covers=tuple(each for each in result.covers if each.name in names),
         untested=(),
     )
-    return replace(outcome, result=kept)
+    return replace(outcome, result=filtered)

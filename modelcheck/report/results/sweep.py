@@ -13,37 +13,36 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 Point: TypeAlias = tuple[tuple[str, int], ...]
-"""A name and a value per axis of a grid."""
+"""A parameter name and a value for each axis."""
 
 
 @dataclass(frozen=True)
 class Axis:
-    """A parameter and the values that it takes; at least one."""
+    """A parameter and its nonempty range of values."""
 
     name: str
     values: range
 
 
 class CellVerdict(Enum):
-    """What is known of a cell."""
+    """The verdict at one point of the grid."""
 
     HOLDS = "holds"
     WITHIN = "holds within"
-    """Of the states within constraints that are part of the question."""
+    """Holds in the states within the constraints that `--within` accepts."""
     VIOLATED = "violated"
     INCONCLUSIVE = "inconclusive"
     REFUSED = "refused"
-    """The spec cannot have these parameters."""
+    """The parameter values are invalid for the spec."""
 
 
 @dataclass(frozen=True)
 class Cell:
-    """A spec under the parameters of a point, explored to the end as far as that could be.
+    """The result of checking the spec at one point, continuing after violations.
 
-    `violated` has the claims and the steps of their shortest counterexamples, `None` for one
-    without end; `unreached` the covers that are not reached; `outside` the assumptions that are
-    false here; `reason` why nothing was decided, or why the parameters are refused: that is what
-    `findings` are about.
+    `violated` pairs each claim with the length of its shortest counterexample, `None` for a lasso.
+    `unreached` names the unreached covers, and `outside` the false assumptions. `reason` says why
+    the cell is inconclusive or rejected; `findings` has the diagnostics for the latter.
     """
 
     point: Point
@@ -59,10 +58,10 @@ class Cell:
 
     @property
     def is_decided(self) -> bool:
-        """Whether it is known that the claims hold, or that one does not.
+        """Whether the claims are known to hold, or one is known to be violated.
 
-        Outside of the assumptions, a run that only ends in an error of evaluation says neither: the
-        spec does not speak of such parameters, as with a value that is out of its bounds.
+        Outside the assumptions, an evaluation error alone decides nothing: the spec is not meant
+        for such parameters, and may for example exceed its bounds.
         """
         if self.kind is CellVerdict.VIOLATED and self.outside:
             return not self.raises
@@ -70,18 +69,18 @@ class Cell:
 
     @property
     def holds(self) -> bool:
-        """Whether all claims hold, be it within constraints."""
+        """Whether all claims hold, possibly within constraints."""
         return self.kind in {CellVerdict.HOLDS, CellVerdict.WITHIN}
 
     @property
     def raises(self) -> bool:
-        """Whether nothing is violated but that a run ends in an error of evaluation."""
+        """Whether an evaluation error is the only violation."""
         return [name for name, _ in self.violated] == [ClaimKind.EVALUATION.value]
 
 
 @dataclass(frozen=True)
 class Sweep:
-    """A grid and its cells, the last axis varying fastest; `fixed` are the other parameters."""
+    """A grid and its cells, the last axis varying fastest; `fixed` has the other parameters."""
 
     spec: str
     axes: tuple[Axis, ...]
@@ -92,20 +91,17 @@ class Sweep:
 
     @property
     def has_bound(self) -> bool:
-        """Whether an assumption is false in some cells, and none in others."""
+        """Whether the decided cells lie on both sides of the assumptions."""
         return len({bool(cell.outside) for cell in self.cells if cell.is_decided}) > 1
 
     @property
     def astray(self) -> tuple[Cell, ...]:
-        """The decided cells that say that the assumption is not the bound of the claims.
-
-        A claim is violated inside of it, or all hold outside.
-        """
+        """The decided cells that are violated inside the assumptions, or hold outside them."""
         return tuple(
             cell for cell in self.cells if cell.is_decided and cell.holds == bool(cell.outside)
         )
 
     @property
     def undecided(self) -> tuple[Cell, ...]:
-        """The cells of which nothing is known."""
+        """The cells without a conclusive verdict."""
         return tuple(cell for cell in self.cells if not cell.is_decided)

@@ -22,19 +22,19 @@ if TYPE_CHECKING:
 
 
 def adapt_steps(saved: SavedTrace, module: Module) -> tuple[ProjectedStep, ...]:
-    """Give the steps of a run with the values that `module` knows: fields it has not are left out.
+    """Decode the steps of `saved` for `module`, dropping the fields that it does not have.
 
-    Raises: `ConfigError` (MC334) when an argument is of another type.
+    Raises: `ConfigError` (MC334) if an argument has the wrong type.
     """
     return tuple(_attempts(saved, module))
 
 
 def is_compatible(saved: SavedTrace, module: Module) -> bool:
-    """Tell whether a run may be one of the protocol of `module`: it shares fields and actions."""
+    """Return whether the trace shares a field with `module`, or an action if it has no states."""
     fields = {each.name for each in module.fields}
     actions = {each.name for each in module.actions}
-    known = [each["state"] for each in saved.steps if _is_object(each.get("state"))]
-    states = [set(each) for each in known if _is_object(each) and each]
+    raw_states = [each["state"] for each in saved.steps if _is_object(each.get("state"))]
+    states = [set(each) for each in raw_states if _is_object(each) and each]
     taken = {name for each in saved.steps if isinstance(name := each.get("action"), str)}
     return any(fields & each for each in states) if states else bool(taken & actions)
 
@@ -43,9 +43,9 @@ def _attempts(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
     for number, raw in enumerate(saved.steps):
         action = raw.get("action")
         name = None if action is None else str(action)
-        known = name is None or any(each.name == name for each in module.actions)
+        is_defined = name is None or any(each.name == name for each in module.actions)
         try:
-            if known:
+            if is_defined:
                 function = _function(name, module)
                 arguments = _arguments(raw.get("arguments"), function)
                 choices = _decode_choices(raw.get("choices"), function)
@@ -58,7 +58,7 @@ def _attempts(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
 
 
 def _arguments(raw: object, function: Function) -> Binding:
-    """Give the arguments; of one whose parameter the function has not, what it looked like."""
+    """Decode the arguments; one that `function` does not take is kept for display only."""
     types = {each.name: each.type for each in function.parameters}
     given: Mapping[str, object] = raw if _is_object(raw) else {}
     return tuple(
@@ -68,12 +68,12 @@ def _arguments(raw: object, function: Function) -> Binding:
 
 
 def _untyped_value(raw: object) -> Value:
-    """Give what can be shown of a value of no type."""
+    """Wrap a JSON value of unknown type in an atom, for display."""
     return Atom("", raw if isinstance(raw, str) else describe_json(raw), 0)
 
 
 def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
-    """Give the choices, or none where the function does not choose among such values."""
+    """Decode the choices, or return none if they do not fit the function's `oneof`s."""
     try:
         return _choices(raw if _is_list(raw) else [], function)
     except DecodeError:
@@ -81,7 +81,7 @@ def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
 
 
 def _fields(raw: object, module: Module) -> Iterator[tuple[str, Value]]:
-    """Give the fields of a state that the module has as well, with the same type."""
+    """Yield the fields of a saved state that `module` also has, with the same type."""
     state: Mapping[str, object] = raw if _is_object(raw) else {}
     for field in module.fields:
         if field.name in state:

@@ -1,7 +1,7 @@
 """Read a trace back from a saved JSON report.
 
-A file holds one report, or one a line.  Only what a run needs is asked for, so a trace
-written by hand may leave out the figures, and in its steps the states and choices.
+A file holds one report, or one per line. Only the keys that a trace needs are required, so a
+hand-written trace may omit the statistics, and the states and choices of its steps.
 """
 
 from __future__ import annotations
@@ -43,56 +43,56 @@ _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FIL
 
 @dataclass(frozen=True)
 class SavedTrace:
-    """A run as it was saved: for which claim or cover, under which parameters; its raw steps."""
+    """An undecoded trace from a report, with its claim or cover and its parameters."""
 
     path: str
     spec: str
-    """The class."""
+    """The class name."""
     target: str
-    """The same with its file, as it was named."""
+    """The file and class, as written in the report."""
     name: str
     spec_hash: str | None
     parameters: tuple[tuple[str, str], ...]
-    """As they are given to `-p`."""
+    """In the syntax of `-p`."""
     constants: tuple[tuple[str, str], ...]
-    """What else the states depended on, and cannot be set; not in all reports."""
+    """Constants that the states depend on but `-p` cannot set; not every report has them."""
     steps: tuple[Mapping[str, object], ...]
     binding: Mapping[str, object]
     raiser: str | None
-    """The claim that raises at the end of the run, where the report names one."""
+    """The claim that raises at the end of the trace, if the report names one."""
     loop: int | None = None
-    """The step to whose state the last one returns; of a run that ends, the last itself."""
+    """The step whose state the last step returns to; the last step itself if the trace stutters."""
 
 
 def read_saved_trace(
     text: str, path: str, spec: str, name: str | None, *, of_others: bool = False
 ) -> SavedTrace:
-    """Give the run that `text`, the content of the file `path`, shows of the class `spec`.
+    """Return a trace of the class `spec` from `text`, the content of the file `path`.
 
-    It is the run of the property or cover `name`; without one, of the first that has a run.  Where
-    there is no report on the class, `of_others` takes the first of another one that has such a run.
-    Raises: `ConfigError` (MC330 to MC336, MC374) when there is none.
+    `name` selects a claim or cover; by default, the first that has a trace. If there is no report
+    for `spec`, `allow_other_specs` falls back to the first other class that has such a trace.
+    Raises: `ConfigError` (MC330 to MC336, MC374) if there is no such trace.
     """
     reports = [_checked(each, path) for each in _objects(text, path)]
-    judged = [each for each in reports if each.get("verdict", "") is not None]
-    named = {str(each["spec"]).rpartition("::")[2]: each for each in reversed(judged)}
+    with_verdict = [each for each in reports if each.get("verdict", "") is not None]
+    named = {str(each["spec"]).rpartition("::")[2]: each for each in reversed(with_verdict)}
     if spec not in named and of_others and named:
         spec = _with_run(named, name)
     if spec not in named:
         for each in reports:
-            if each not in judged:
+            if each not in with_verdict:
                 why = f"`{path}` has no verdict (reason: {each.get('reason')})"
                 raise ConfigError(NoResult(why, _SAVE_AGAIN))
-        found = ", ".join(sorted(named))
-        raise ConfigError(ReportSpecMismatch(path, found, spec))
+        saved_specs = ", ".join(sorted(named))
+        raise ConfigError(ReportSpecMismatch(path, saved_specs, spec))
     report = named[spec]
-    runs = _runs(report)
-    if not runs:
+    entries = _runs(report)
+    if not entries:
         raise ConfigError(NoTrace(path, spec))
-    chosen = next(iter(runs)) if name is None else name
-    if chosen not in runs:
-        raise ConfigError(NoSuchTrace(path, chosen, ", ".join(f"`{each}`" for each in runs)))
-    entry = runs[chosen]
+    chosen = next(iter(entries)) if name is None else name
+    if chosen not in entries:
+        raise ConfigError(NoSuchTrace(path, chosen, ", ".join(f"`{each}`" for each in entries)))
+    entry = entries[chosen]
     trace, binding, raiser = entry.get("trace"), entry.get("binding"), entry.get("claim")
     steps = trace if _is_list(trace) else []
     for each in steps:
@@ -114,21 +114,21 @@ def read_saved_trace(
     )
 
 
-def _with_run(named: Mapping[str, Mapping[str, object]], name: str | None) -> str:
-    """Give the first class that has a run for `name`, rather one that is violated; or any."""
-    having = [
+def _with_run(reports: Mapping[str, Mapping[str, object]], name: str | None) -> str:
+    """Return the first class with a trace for `name`, preferably a violated one; else any."""
+    candidates = [
         each
-        for each, report in named.items()
+        for each, report in reports.items()
         if (name is None and _runs(report)) or name in _runs(report)
     ]
-    violated = [each for each in having if named[each].get("verdict") == "violated"]
-    return next(iter(violated or having or named))
+    violated = [each for each in candidates if reports[each].get("verdict") == "violated"]
+    return next(iter(violated or candidates or reports))
 
 
 def _loop(loop: object, path: str, steps: list[object]) -> int | None:
-    """Give the number of the step after which a run repeats.
+    """Validate the index of the step that a lasso loops back to.
 
-    Raises: `ConfigError` (MC332) when it is not a step of the run.
+    Raises: `ConfigError` (MC331) if the trace has no such step.
     """
     if loop is None:
         return None
@@ -140,7 +140,7 @@ def _loop(loop: object, path: str, steps: list[object]) -> int | None:
 
 
 def changed_constants(saved: SavedTrace, module: Module) -> tuple[str, str] | None:
-    """Give the constants that cannot be set and have changed: as they were, and as they are."""
+    """Return the old and new values of the fixed constants that have changed, if any."""
     fixed = {name: encode(value) for name, value in module.fixed}
     now = dict(_values({"constants": fixed}, "constants"))
     changed = [(name, text) for name, text in saved.constants if now.get(name, text) != text]
@@ -151,9 +151,9 @@ def changed_constants(saved: SavedTrace, module: Module) -> tuple[str, str] | No
 
 
 def decode_trace(saved: SavedTrace, module: Module) -> Trace:
-    """Give the saved run as values of `module`.
+    """Decode a saved trace with the types of `module`.
 
-    Raises: `ConfigError` (MC334) when a step has names or values that `module` has not.
+    Raises: `ConfigError` (MC334) if a step has names or values that `module` does not.
     """
     steps: list[Step] = []
     for number, raw in enumerate(saved.steps):
@@ -166,14 +166,14 @@ def decode_trace(saved: SavedTrace, module: Module) -> Trace:
 
 @dataclass(frozen=True)
 class TraceSubject:
-    """What a run shows: its claim for this binding; `raiser` is the claim, where it raises."""
+    """The binding of a trace's claim; for an evaluation error, also the claim that raises."""
 
     binding: Binding
     raiser: str | None
 
 
 def trace_subject(saved: SavedTrace, module: Module) -> TraceSubject:
-    """Give what the saved run shows; a claim or binding that `module` has not is left out."""
+    """Decode the binding and the raising claim; both are dropped if they do not fit `module`."""
     names = module.evaluated_claims()
     raiser = saved.raiser if saved.raiser in names else None
     function = names.get(raiser or saved.name)
@@ -191,19 +191,19 @@ def trace_subject(saved: SavedTrace, module: Module) -> TraceSubject:
 
 
 def _objects(text: str, path: str) -> list[object]:
-    """Give the reports in `text`: one that may span lines, or one on each line."""
+    """Parse `text` as one JSON document, or else as JSON Lines."""
     try:
         return [json.loads(text)]
     except json.JSONDecodeError as error:
         lines = [line for line in text.split("\n") if line.strip()]
         try:
-            found: list[object] = [json.loads(line) for line in lines]
+            reports: list[object] = [json.loads(line) for line in lines]
         except (ValueError, RecursionError):
-            found = []
-        if found:
-            return found
+            reports = []
+        if reports:
+            return reports
         raise ConfigError(InvalidJson(path, f"{error.msg}, line {error.lineno}")) from error
-    except ValueError as error:  # `int` takes no more than some thousand digits
+    except ValueError as error:  # # `int` accepts only a few thousand digits.
         raise ConfigError(NotAReport(path, "it contains a number with too many digits")) from error
     except RecursionError as error:
         raise ConfigError(NotAReport(path, "it is nested too deeply")) from error
@@ -235,8 +235,8 @@ def _nesting(document: object) -> int:
 
 
 def _runs(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:
-    """Give the entries that have a run by their names: properties, then covers."""
-    runs: dict[str, Mapping[str, object]] = {}
+    """Return the entries that have a trace, by name: properties first, then covers."""
+    by_name: dict[str, Mapping[str, object]] = {}
     for part in ("properties", "covers"):
         entries = report.get(part)
         for entry in entries if _is_list(entries) else []:
@@ -244,23 +244,24 @@ def _runs(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:
                 continue
             trace = entry.get("trace")
             if _is_list(trace) and trace:
-                runs.setdefault(str(entry.get("name")), entry)
-    return runs
+                by_name.setdefault(str(entry.get("name")), entry)
+    return by_name
 
 
 def _values(report: Mapping[str, object], key: str) -> tuple[tuple[str, str], ...]:
-    found = report.get(key)
-    if not _is_object(found):
+    values = report.get(key)
+    if not _is_object(values):
         return ()
-    return tuple((name, _typed(value)) for name, value in found.items())
+    return tuple((name, _typed(value)) for name, value in values.items())
 
 
 def _typed(value: object) -> str:
-    """Give a parameter's value as it is typed after `-p NAME=`."""
+    """Format a JSON value as it is typed after `-p NAME=`."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if _is_object(value):
-        return _typed([each for name, each in value.items() if name != "is"])  # its class
+        # # the record's class
+        return _typed([each for name, each in value.items() if name != "is"])
     if _is_list(value):
         parts = (
             f"({_typed(each)})" if _is_object(each) or _is_list(each) else _typed(each)
@@ -292,8 +293,8 @@ def _function(action: str | None, module: Module) -> Function:
     for each in module.actions:
         if each.name == action:
             return each.function
-    known = ", ".join(each.name for each in module.actions)
-    message = f"{module.name} has no action {action!r}; it has {known}"
+    names = ", ".join(each.name for each in module.actions)
+    message = f"{module.name} has no action {action!r}; it has {names}"
     raise DecodeError(message)
 
 
@@ -307,7 +308,7 @@ def _arguments(raw: Mapping[str, object], function: Function) -> Binding:
 
 
 def _state(raw: object, module: Module) -> State | None:
-    """Give the state; one that is left out, or empty, stands for whatever comes."""
+    """Decode a state; an absent or empty one is `None`, which matches any state."""
     if raw is None or raw == {}:
         return None
     if not _is_object(raw):
@@ -323,37 +324,37 @@ def _state(raw: object, module: Module) -> State | None:
 
 
 def _choices(raw: object, function: Function) -> tuple[Value, ...]:
-    """Give the choices, or none where it is open what the JSON stands for.
+    """Decode the choices, or return none if their types are ambiguous.
 
-    A step without choices may make any that lead to its state, so none is lost.
+    That loses nothing: a step without choices may make any that lead to its state.
     """
     types = _choice_types(function)
     values: list[Value] = []
     for each in raw if _is_list(raw) else []:
-        found: set[Value] = set()
+        candidates: set[Value] = set()
         for type_ in types:
             try:
-                found.add(decode(each, type_))
+                candidates.add(decode(each, type_))
             except DecodeError:
                 continue
-        if not found:
+        if not candidates:
             message = f"{function.name} has no choice that matches {describe_json(each)}"
             raise DecodeError(message)
-        if len(found) > 1:
+        if len(candidates) > 1:
             return ()
-        values += found
+        values += candidates
     return tuple(values)
 
 
 def _choice_types(function: Function) -> set[Type]:
-    """Give the types of the choices that the body may make, in its helpers too."""
+    """Return the types of all `oneof`s in `function` and its helpers."""
     nodes = [node for statement in function.body for node in walk(statement)]
     own = {node.type for node in nodes if isinstance(node, OneOf)}
     helpers = {node.function.name: node.function for node in nodes if isinstance(node, Call)}
     return own.union(*map(_choice_types, helpers.values()))
 
 
-# JSON comes untyped from a file; these two say what its containers hold.
+# Type guards for untyped JSON.
 def _is_object(json: object) -> TypeGuard[dict[str, object]]:
     return isinstance(json, dict)
 

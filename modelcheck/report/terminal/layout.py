@@ -14,9 +14,9 @@ _WIDE_LABEL = 14
 
 @dataclass(frozen=True)
 class RenderOptions:
-    """What a report is written on: how wide it is, whether it has colour, and what it has room for.
+    """The width, colors and level of detail of a text report.
 
-    The runs to the covers in `asked` are shown; long runs have all their steps if it `is_full`.
+    Traces are shown for the covers in `selected`. `is_full` disables the elision of long traces.
     """
 
     width: int = 100
@@ -25,47 +25,48 @@ class RenderOptions:
     is_full: bool = False
 
     def in_file(self) -> RenderOptions:
-        """Give the same for a file, which is as wide as any and has no colour."""
+        """Return these options with the default width and without color."""
         return replace(self, width=RenderOptions.width, paint=RenderOptions.paint)
 
 
 class LabeledRows:
-    """Lines under labels that stand in a column of their own."""
+    """A two-column layout with labels on the left."""
 
-    def __init__(self, page: RenderOptions) -> None:
-        """Begin without lines."""
-        self._page = page
+    def __init__(self, options: RenderOptions) -> None:
+        self._page = options
         self._rows: list[tuple[str, str, Style | None]] = []
 
-    def add(self, label: str, text: str, tone: Style | None = None) -> None:
-        """Add a line; with an empty label it continues what is above."""
-        self._rows.append((label, text, tone))
+    def add(self, label: str, text: str, style: Style | None = None) -> None:
+        """Add a row; an empty label continues the previous one."""
+        self._rows.append((label, text, style))
 
-    def headline(self, label: str, text: str, place: str, tone: Style) -> None:
-        """Add a line with a place at its right."""
-        gap = max(2, min(_HEADLINE_WIDTH, self._page.width) - _LABEL_WIDTH - len(text) - len(place))
-        self.add(label, f"{text}{' ' * gap}{place}" if place else text, tone)
+    def headline(self, label: str, text: str, location: str, style: Style) -> None:
+        """Add a row with a right-aligned source location."""
+        gap = max(
+            2, min(_HEADLINE_WIDTH, self._page.width) - _LABEL_WIDTH - len(text) - len(location)
+        )
+        self.add(label, f"{text}{' ' * gap}{location}" if location else text, style)
 
-    def block(self, label: str, lines: list[str], tone: Style | None = None) -> None:
-        """Add lines of which the first has the label."""
+    def block(self, label: str, lines: list[str], style: Style | None = None) -> None:
+        """Add a row per line; only the first has the label."""
         for number, line in enumerate(lines):
-            self.add("" if number else label, line, None if number else tone)
+            self.add("" if number else label, line, None if number else style)
 
-    def wrapped(self, label: str, text: str, tone: Style | None = None) -> None:
-        """Add a text, on as many lines as it needs."""
+    def wrapped(self, label: str, text: str, style: Style | None = None) -> None:
+        """Add `text`, word-wrapped; empty text adds no row."""
         lines = textwrap.wrap(text, self.room, break_long_words=False, break_on_hyphens=False)
-        self.block(label, lines, tone)
+        self.block(label, lines, style)
 
     @property
     def room(self) -> int:
-        """How wide a line may be."""
+        """The width available to the right column."""
         return self._page.width - _WIDE_LABEL
 
     def text(self) -> str:
-        """Give the lines, aligned."""
+        """Return the aligned rows."""
         width = max([_LABEL_WIDTH, *(len(label) + 2 for label, _, _ in self._rows)])
         paint = self._page.paint
         return "\n".join(
-            f"{paint(label, tone) if tone else label}{' ' * (width - len(label))}{text}".rstrip()
-            for label, text, tone in self._rows
+            f"{paint(label, style) if style else label}{' ' * (width - len(label))}{text}".rstrip()
+            for label, text, style in self._rows
         )

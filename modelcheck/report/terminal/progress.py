@@ -8,18 +8,17 @@ _DELAY_S = 1.0
 
 
 class ProgressLine:
-    """Draws on `stream` once a run takes over a second; on no terminal it draws nothing."""
+    """A status line that is redrawn in place, and only if `stream` is a terminal."""
 
     def __init__(self, stream: TextIO) -> None:
-        """Take the stream; nothing is drawn yet."""
         self._stream = stream
         self._drawn = 0
         self._enabled = stream.isatty()
 
-    def draw(  # the figures that it shows
+    def draw(
         self, *, distinct: int, generated: int, frontier: int, depth: int, seconds: float
     ) -> None:
-        """Draw the figures over those drawn before."""
+        """Show the search statistics, once the search has run for a second."""
         if not self._enabled or seconds < _DELAY_S:
             return
         self.tell(
@@ -28,14 +27,14 @@ class ProgressLine:
         )
 
     def tell(self, line: str) -> None:
-        """Draw a line over what was drawn before."""
+        """Replace the current line with `line`."""
         if not self._enabled:
             return
         self._write(f"\r{line.ljust(self._drawn)}")
         self._drawn = len(line)
 
     def clear(self) -> None:
-        """Leave an empty line behind, for what comes next."""
+        """Erase the line."""
         if self._drawn:
             self._write(f"\r{' ' * self._drawn}\r")
             self._drawn = 0
@@ -44,5 +43,5 @@ class ProgressLine:
         try:
             self._stream.write(text)
             self._stream.flush()
-        except OSError:  # the terminal is gone: the run goes on without
+        except OSError:  # # The terminal is gone; continue without it.
             self._enabled = False

@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 
 
 class Style(Enum):
-    """What a piece of text means, and the codes of a terminal that say so."""
+    """A semantic text style; the value is its ANSI SGR code."""
 
     GOOD = "32"
     BAD = "1;31"
@@ -16,18 +16,20 @@ class Style(Enum):
     QUIET = "2"
 
 
-ANSI_ESCAPES: Final = frozenset(f"\x1b[{each}m" for each in ("0", *(tone.value for tone in Style)))
-"""What begins a tone on a terminal, and what ends it."""
+ANSI_ESCAPES: Final = frozenset(
+    f"\x1b[{each}m" for each in ("0", *(style.value for style in Style))
+)
+"""The escape sequences that start and reset the styles."""
 
 Styler: TypeAlias = Callable[[str, Style], str]
-"""Gives a text in a tone."""
+"""Applies a style to a text."""
 
 
-def no_color(text: str, tone: Style) -> str:  # noqa: ARG001  # one of the two paints
-    """Give the text as it is."""
+def no_color(text: str, style: Style) -> str:  # noqa: ARG001  # # a `Styler`
+    """Return the text unchanged."""
     return text
 
 
-def ansi_color(text: str, tone: Style) -> str:
-    """Give the text in the colour and weight of its tone, for a terminal."""
-    return f"\x1b[{tone.value}m{text}\x1b[0m" if text else text
+def ansi_color(text: str, style: Style) -> str:
+    """Wrap the text in the ANSI escapes of `style`."""
+    return f"\x1b[{style.value}m{text}\x1b[0m" if text else text

@@ -14,32 +14,32 @@ if TYPE_CHECKING:
 _ANSI_ESCAPE: Final = re.compile(r"\x1b\[[\d;]*m")
 
 
-def table_lines(rows: Iterable[Sequence[str]], sides: Sequence[str]) -> list[str]:
-    """Give rows as lines without spaces at their ends; a cell of several lines makes several.
+def table_lines(rows: Iterable[Sequence[str]], alignments: Sequence[str]) -> list[str]:
+    """Return the aligned rows without trailing spaces; a cell may span several lines.
 
-    Requires: a side for each column, `left` or `right`; there is a row.
+    Requires: at least one row, and `left` or `right` in `alignments` for each column.
     """
     cells = [[each.split("\n") for each in row] for row in rows]
     widths = [
         max(_width(line) for cell in column for line in cell) for column in zip(*cells, strict=True)
     ]
     return [
-        "  ".join(map(_padded, line, widths, sides)).rstrip()
+        "  ".join(map(_padded, line, widths, alignments)).rstrip()
         for row in cells
         for line in zip_longest(*row, fillvalue="")
     ]
 
 
-def _padded(text: str, width: int, side: str) -> str:
+def _padded(text: str, width: int, alignment: str) -> str:
     space = " " * (width - _width(text))
-    return f"{space}{text}" if side == "right" else f"{text}{space}"
+    return f"{space}{text}" if alignment == "right" else f"{text}{space}"
 
 
 def _width(text: str) -> int:
-    """Give how many columns a text takes, colours aside."""
-    seen = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
-    if seen.isascii():
-        return len(seen)
+    """Return the number of terminal columns that `text` occupies, ignoring ANSI escapes."""
+    visible = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
+    if visible.isascii():
+        return len(visible)
 
-    width = wcswidth(seen)
-    return len(seen) if width < 0 else width
+    width = wcswidth(visible)
+    return len(visible) if width < 0 else width

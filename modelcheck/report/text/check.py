@@ -1,7 +1,7 @@
 """Text report for `mc check`, `mc bmc` and `mc simulate`.
 
-For a violated claim: the claim and its line, the clause that is false, the model, the
-shortest run with only what changes, the figures, and the line that opens the debugger.
+A violation is reported with the claim and its location, the false clause, the model, the
+counterexample as state diffs, the statistics and the command that opens the debugger.
 """
 
 from __future__ import annotations
@@ -40,66 +40,70 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Result
 
 
-def text_report(outcome: Outcome, page: RenderOptions) -> str:
-    """Give the whole report, without an end of line at its end."""
+def text_report(outcome: Outcome, options: RenderOptions) -> str:
+    """Return the full text report, without a trailing newline."""
     result = outcome.result
-    broken = [
+    violated = [
         (each.name, each.verdict.trace.depth)
         for each in result.properties
         if isinstance(each.verdict, Violated)
     ]
     parts, untested = list[str](), list[str]()
-    if broken or result.untested or page.asked.intersection(each.name for each in result.covers):
-        parts = trace_sections(outcome, page)
+    if (
+        violated
+        or result.untested
+        or options.asked.intersection(each.name for each in result.covers)
+    ):
+        parts = trace_sections(outcome, options)
         untested = [
             vacuity_line(each, outcome.module, outcome.sources)
             for each in result.untested
             if vacuity_trace(each) is None
         ]
-    foot = LabeledRows(page)
-    _add_verdicts(foot, outcome, page)
-    if not broken:
-        foot.wrapped("model", model_text(outcome))
-    _add_coverage_warnings(foot, outcome)
+    footer = LabeledRows(options)
+    _add_verdicts(footer, outcome, options)
+    if not violated:
+        footer.wrapped("model", model_text(outcome))
+    _add_coverage_warnings(footer, outcome)
     for line in untested:
-        foot.wrapped("untested", line, Style.OPEN)
-    add_statistics(foot, outcome)
-    for name, depth in broken:
-        foot.block("look", debug_command_lines(outcome, name, depth))
-    _look_at_covers(foot, outcome, page)
-    return "\n\n".join([*parts, foot.text()])
+        footer.wrapped("untested", line, Style.OPEN)
+    add_statistics(footer, outcome)
+    for name, depth in violated:
+        footer.block("look", debug_command_lines(outcome, name, depth))
+    _look_at_covers(footer, outcome, options)
+    return "\n\n".join([*parts, footer.text()])
 
 
-def _look_at_covers(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> None:
-    """Add the calls that open the runs to covers, and how to see those that are not shown."""
+def _look_at_covers(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
+    """Add `mc debug` commands for the selected covers, and a hint on how to see the others."""
     if outcome.result.stopped is Reason.STOPPED:
         return
     reached = {
         each.name: each.witness.depth for each in outcome.result.covers if each.witness is not None
     }
     for name, depth in reached.items():
-        if name in page.asked:
+        if name in options.asked:
             rows.block("look", debug_command_lines(outcome, name, depth))
-    others = [name for name in reached if name not in page.asked]
+    others = [name for name in reached if name not in options.asked]
     if others:
         rows.block("look", cover_command_lines(outcome, others))
 
 
-def summary(outcome: Outcome, page: RenderOptions) -> str:
-    """Give the verdict in one line."""
+def summary(outcome: Outcome, options: RenderOptions) -> str:
+    """Return the one-line verdict that `--quiet` prints."""
     if outcome.declared is not None and outcome.exit_code == 0:
-        word = page.paint("as declared", Style.GOOD)
+        word = options.paint("as declared", Style.GOOD)
         return f"{escape_controls(outcome.spec)}: {word} ({', '.join(outcome.declared.breaks)})"
     if outcome.differs:
-        word = page.paint("not as declared", Style.BAD)
+        word = options.paint("not as declared", Style.BAD)
         return f"{escape_controls(outcome.spec)}: {word} ({outcome.reason})"
-    broken = ", ".join(
+    violated = ", ".join(
         each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)
     )
     untested = ", ".join(dict.fromkeys(each.name for each in outcome.result.untested))
-    rest = outcome.reason or broken or (f"untested: {untested}" if untested else "")
+    rest = outcome.reason or violated or (f"untested: {untested}" if untested else "")
     word = " ".join([outcome.verdict.value, *outcome.result.within])
-    word = page.paint(word, _TONES[outcome.verdict])
+    word = options.paint(word, _TONES[outcome.verdict])
     return f"{escape_controls(outcome.spec)}: {word}{f' ({rest})' if rest else ''}"
 
 
@@ -112,25 +116,25 @@ _TONES = {
 
 
 def unused_parameters_text(outcome: Outcome) -> str | None:
-    """Say which parameters were given on which nothing depends."""
-    idle = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.idle]
+    """Return a warning about `-p` parameters that the spec does not depend on, if there are any."""
+    unused = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.idle]
     name = outcome.module.name
-    return f"nothing in {name} depends on {' or '.join(idle)}" if idle else None
+    return f"nothing in {name} depends on {' or '.join(unused)}" if unused else None
 
 
-def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> None:
-    """Add what is known of the claims that are not violated, and of the covers."""
-    places = {
+def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
+    """Add a row for each claim that is not violated and for each cover."""
+    locations = {
         name: f"{escape_controls(each.span.path)}:{each.span.line}"
         for name, each in outcome.module.evaluated_claims().items()
     }
-    known: list[tuple[str, str, str, Style]] = []
+    entries: list[tuple[str, str, str, Style]] = []
     undecided: dict[Reason, list[str]] = {}
     for each in outcome.result.properties:
         match each.verdict:
             case Holds(fair=fair, within=within):
                 word = "holds within" if within else "holds"
-                known.append((word, each.name, _as_fair(fair), Style.GOOD))
+                entries.append((word, each.name, _as_fair(fair), Style.GOOD))
             case Inconclusive(reason):
                 undecided.setdefault(reason, []).append(each.name)
             case Violated():
@@ -138,20 +142,20 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> N
             case _:
                 assert_never(each.verdict)
     if outcome.result.stopped is not Reason.STOPPED:
-        known += _covers(outcome, page)
-    names = max((len(name) for _, name, _, _ in known), default=0)
-    widest = max((len(places[name]) for _, name, _, _ in known), default=0)
-    for label, name, detail, tone in known:
-        head = f"{name:<{names}}  {places[name]:<{widest}}  "
-        # The binding of a cover is told with its run as well.
+        entries += _covers(outcome, options)
+    name_width = max((len(name) for _, name, _, _ in entries), default=0)
+    location_width = max((len(locations[name]) for _, name, _, _ in entries), default=0)
+    for label, name, detail, style in entries:
+        head = f"{name:<{name_width}}  {locations[name]:<{location_width}}  "
+        # # A cover's binding is also shown with its trace, so it may be dropped here.
         short = detail.partition(":")[0] if label == "reached" else detail
-        told = next((each for each in (detail, short) if len(head + each) <= rows.room), None)
-        rows.add(label, head.rstrip() if told is None else head + told, tone)
-        if told is None:
+        fitting = next((each for each in (detail, short) if len(head + each) <= rows.room), None)
+        rows.add(label, head.rstrip() if fitting is None else head + fitting, style)
+        if fitting is None:
             rows.wrapped("", f"  {short}")
         if label == "unreached":
-            says = claim_docstring(outcome.module, name)
-            rows.wrapped("", f"  {says}" if says else "")
+            description = claim_docstring(outcome.module, name)
+            rows.wrapped("", f"  {description}" if description else "")
     _needs(rows, outcome)
     assumed = undecided.pop(Reason.ASSUMPTION, None)
     if assumed is not None:
@@ -166,7 +170,7 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, page: RenderOptions) -> N
 
 
 def _needs(rows: LabeledRows, outcome: Outcome) -> None:
-    """Add which fairness each claim needs, where that was asked."""
+    """Add the results of `--needs-fairness`."""
     for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated) and each.verdict.needs:
             for line in required_fairness_lines(each.name, each.verdict):
@@ -174,24 +178,22 @@ def _needs(rows: LabeledRows, outcome: Outcome) -> None:
 
 
 def _as_fair(fair: Iterable[tuple[str, str]]) -> str:
-    """Say by the fairness of what a claim holds."""
     names = ", ".join(name for name, _ in fair)
     return f"under fairness: {names}" if names else ""
 
 
 def _is_without_states(outcome: Outcome) -> bool:
-    """Tell whether no state was seen of which to say anything."""
     result = outcome.result
     if result.method.counts_states:
         return not result.figures.distinct
     return result.complete and not result.figures.depth
 
 
-def _covers(outcome: Outcome, page: RenderOptions) -> Iterator[tuple[str, str, str, Style]]:
-    """Give what is known of the covers whose run is not shown."""
+def _covers(outcome: Outcome, options: RenderOptions) -> Iterator[tuple[str, str, str, Style]]:
+    """Yield the label, name, detail and style of each cover whose trace is not shown."""
     for each in outcome.result.covers:
         if each.witness is not None:
-            if each.name in page.asked:
+            if each.name in options.asked:
                 continue
             depth = each.witness.depth
             with_ = ", ".join(f"{name} = {format_value(value)}" for name, value in each.binding)
@@ -202,7 +204,6 @@ def _covers(outcome: Outcome, page: RenderOptions) -> Iterator[tuple[str, str, s
 
 
 def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
-    """Add what the spec does not speak of: claims that it lacks, actions that never happen."""
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
         return
@@ -220,7 +221,7 @@ def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
 
 
 def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
-    """Add how much was seen, and how long it took."""
+    """Add the state counts, the depth and the elapsed time."""
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
         return
@@ -266,31 +267,29 @@ def _incomplete_liveness(states: int | None, cutoff: Reason) -> str:
 
 
 def _constraint_text(result: Result) -> str:
-    """Say how many states constraints cut off that are part of the question."""
     names = " and ".join(result.within)
     count = f"{result.outside:,} state{'' if result.outside == 1 else 's'}"
     return f"within {names}: {count} outside the constraint (not expanded)"
 
 
 def _bmc_depth_text(outcome: Outcome) -> str:
-    """Say how long the runs were that were looked at, and why there was an end."""
+    """Describe the depth that bounded model checking reached, and why it stopped."""
     result = outcome.result
-    looked = f"all traces of up to {steps_text(result.figures.depth)}"
+    checked = f"all traces of up to {steps_text(result.figures.depth)}"
     if result.within:
-        return f"{looked}: no trace is longer within {' and '.join(result.within)}"
+        return f"{checked}: no trace is longer within {' and '.join(result.within)}"
     match result.stopped:
         case None:
-            return f"{looked}: no trace is longer"
+            return f"{checked}: no trace is longer"
         case Reason.DEPTH | Reason.CONSTRAINT:
-            return f"{looked}; {inconclusive_reason_text(result.stopped)}"
+            return f"{checked}; {inconclusive_reason_text(result.stopped)}"
         case _ if result.figures.depth:
-            return f"{looked}; {inconclusive_reason_text(result.stopped)}"
+            return f"{checked}; {inconclusive_reason_text(result.stopped)}"
         case _:
             return f"no depth was fully checked; {inconclusive_reason_text(result.stopped)}"
 
 
 def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
-    """Say which assumptions are false, and that nothing was explored for that reason."""
     rows.add("inconclusive", "search skipped: an assumption is false", Style.OPEN)
     for each in outcome.result.assumptions:
         if not each.holds:
@@ -300,9 +299,9 @@ def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
 
 
 def _lengths(lengths: Iterable[tuple[int, int]]) -> Iterator[str]:
-    """Draw how long the runs of a simulation were."""
+    """Yield a bar chart from pairs of a trace length and a number of simulations."""
     counted = list(lengths)
-    most = max((runs for _, runs in counted), default=1)
-    for length, runs in counted:
-        bar = "#" * max(1, round(40 * runs / most))
-        yield f"{length:>3} {'step ' if length == 1 else 'steps'}  {bar} {runs:,}"
+    max_count = max((count for _, count in counted), default=1)
+    for length, count in counted:
+        bar = "#" * max(1, round(40 * count / max_count))
+        yield f"{length:>3} {'step ' if length == 1 else 'steps'}  {bar} {count:,}"

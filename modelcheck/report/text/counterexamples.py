@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class _TraceSection:
-    """A run that is shown for the sake of `name`; `head` says why."""
+    """A trace shown for the claim or cover `name`, below the rows in `head`."""
 
     name: str
     head: LabeledRows
@@ -39,7 +39,7 @@ class _TraceSection:
     ends_at_cut: bool = False
 
     def is_as(self, other: _TraceSection) -> bool:
-        """Whether both take the same steps, and the same of them for ever."""
+        """Return whether both have the same steps and the same loop."""
         return self.trace == other.trace and self._start == other._start
 
     @property
@@ -47,48 +47,46 @@ class _TraceSection:
         return None if self.loop is None else self.loop.start
 
     def length(self, outcome: Outcome) -> str:
-        """Say how long it is."""
         if self.ends_at_cut:
             return cut_text(self.trace)
         if self._start is None:
             return length_text(outcome, self.trace)
         return lasso_length_text(self.trace, self._start)
 
-    def table(self, outcome: Outcome, page: RenderOptions) -> str:
-        """Give its steps."""
-        return step_table(outcome.module, self.trace, page, loop=self._start)
+    def table(self, outcome: Outcome, options: RenderOptions) -> str:
+        return step_table(outcome.module, self.trace, options, loop=self._start)
 
 
-def trace_sections(outcome: Outcome, page: RenderOptions) -> list[str]:
-    """Give the runs that break claims, those to covers that are asked for, and untested ones.
+def trace_sections(outcome: Outcome, options: RenderOptions) -> list[str]:
+    """Return the text blocks for counterexamples, selected covers and vacuous claims.
 
-    A run that is shown for several has its steps once.
+    A trace that several of them share is printed once.
     """
-    runs = [
-        *_counterexamples(outcome, page),
-        *_cover_witnesses(outcome, page),
-        *_vacuity_traces(outcome, page),
+    sections = [
+        *_counterexamples(outcome, options),
+        *_cover_witnesses(outcome, options),
+        *_vacuity_traces(outcome, options),
     ]
     parts: list[str] = []
-    for number, run in enumerate(runs):
-        same = next((each.name for each in runs[:number] if run.is_as(each)), None)
-        said = run.length(outcome)
-        run.head.wrapped("run", said if same is None else f"{said}; same trace as {same}")
-        parts.append(run.head.text())
+    for number, section in enumerate(sections):
+        same = next((each.name for each in sections[:number] if section.is_as(each)), None)
+        length = section.length(outcome)
+        section.head.wrapped("run", length if same is None else f"{length}; same trace as {same}")
+        parts.append(section.head.text())
         if same is None:
-            parts.append(run.table(outcome, page))
-        if run.loop is not None:
-            parts.append(_fairness(outcome, run.loop, run.trace, page))
+            parts.append(section.table(outcome, options))
+        if section.loop is not None:
+            parts.append(_fairness(outcome, section.loop, section.trace, options))
     return parts
 
 
-def _counterexamples(outcome: Outcome, page: RenderOptions) -> Iterator[_TraceSection]:
-    """Give the run to where a claim is false, for each that is violated; with the model once."""
+def _counterexamples(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+    """Yield a section per violated claim; only the first names the model."""
     is_first = True
     for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated):
             continue
-        head = LabeledRows(page)
+        head = LabeledRows(options)
         head.headline("violated", violation_title(each), claim_location(outcome, each), Style.BAD)
         head.wrapped("", claim_docstring(outcome.module, each.name))
         head.block("because", explain_violation(outcome.module, outcome.sources, each, head.room))
@@ -98,13 +96,13 @@ def _counterexamples(outcome: Outcome, page: RenderOptions) -> Iterator[_TraceSe
         yield _TraceSection(each.name, head, each.verdict.trace, each.verdict.loop)
 
 
-def _cover_witnesses(outcome: Outcome, page: RenderOptions) -> Iterator[_TraceSection]:
-    """Give the run to each cover that is asked for by its name."""
+def _cover_witnesses(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+    """Yield a section per reached cover that `--property` selects."""
     for each in outcome.result.covers:
-        if each.witness is None or each.name not in page.asked:
+        if each.witness is None or each.name not in options.asked:
             continue
         span = outcome.module.evaluated_claims()[each.name].span
-        head = LabeledRows(page)
+        head = LabeledRows(options)
         head.headline("reached", each.name, f"{escape_controls(span.path)}:{span.line}", Style.GOOD)
         head.wrapped("", claim_docstring(outcome.module, each.name))
         head.wrapped(
@@ -113,20 +111,20 @@ def _cover_witnesses(outcome: Outcome, page: RenderOptions) -> Iterator[_TraceSe
         yield _TraceSection(each.name, head, each.witness)
 
 
-def _vacuity_traces(outcome: Outcome, page: RenderOptions) -> Iterator[_TraceSection]:
-    """Give the runs that lead to what was not put to the test."""
+def _vacuity_traces(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+    """Yield a section per vacuity warning that has a trace."""
     for each in outcome.result.untested:
         trace = vacuity_trace(each)
         if trace is not None:
-            head = LabeledRows(page)
+            head = LabeledRows(options)
             line = vacuity_line(each, outcome.module, outcome.sources)
             head.wrapped("untested", line, Style.OPEN)
             yield _TraceSection(each.name, head, trace, ends_at_cut=each.is_vacuous_liveness)
 
 
-def _fairness(outcome: Outcome, loop: LassoLoop, trace: Trace, page: RenderOptions) -> str:
-    """Say why no fair set of steps objects to a run without an end, and which would."""
-    rows = LabeledRows(page)
+def _fairness(outcome: Outcome, loop: LassoLoop, trace: Trace, options: RenderOptions) -> str:
+    """Explain why the lasso is fair, and which additional fairness would rule it out."""
+    rows = LabeledRows(options)
     for line in fairness_lines(outcome.module, loop, trace):
         rows.wrapped("fair", line)
     if loop.missing or loop.is_lost:

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class CrossReplaySummary:
-    """What a class made of a run of the class `of`.
+    """The result of replaying a trace of the class `source_class` against another class.
 
-    `taken` has the steps that it allows.  `refused` is the one after them, if there is one that it
-    does not, in words, with lines that say why.  `apart` is the first step that leads elsewhere,
-    with the fields that differ.  `standing` is what it says of the claim that the run is about.
+    `allowed` is the prefix that the other class accepts. `rejected` is the first step that it does
+    not, with explanation lines. `divergence` is the first step that reaches a different state, with
+    the differing fields. `claim_status` describes the trace's claim in the other class.
     """
 
     of: str
@@ -33,26 +33,28 @@ class CrossReplaySummary:
     standing: str | None
 
 
-def cross_replay_text(module: Typed, tried: CrossReplaySummary, page: RenderOptions) -> str:
-    """Give the report on a run of another class than `module`."""
-    rows = LabeledRows(page)
-    steps = tried.taken.steps
-    if tried.refused is None:
-        of = f"{format_step_count(tried.taken.depth)} of {module.name}, replayed from {tried.of}"
-        rows.add("allowed", of, Style.GOOD)
+def cross_replay_text(module: Typed, summary: CrossReplaySummary, options: RenderOptions) -> str:
+    """Return the report on replaying another class's trace against `module`."""
+    rows = LabeledRows(options)
+    steps = summary.taken.steps
+    if summary.refused is None:
+        text = (
+            f"{format_step_count(summary.taken.depth)} of {module.name}, replayed from {summary.of}"
+        )
+        rows.add("allowed", text, Style.GOOD)
     else:
-        step, why = tried.refused
+        step, why = summary.refused
         rows.wrapped("not allowed", f"step {len(steps)}, {step}", Style.BAD)
         rows.block("because", why)
-    if tried.apart is not None:
-        number, fields = tried.apart
-        names, given, actual = zip(*fields, strict=True)
-        rows.add("differs", f"first at step {number} ({tried.of} -> {module.name}):")
-        for each in diff_states(names, given, actual):
+    if summary.apart is not None:
+        number, fields = summary.apart
+        names, saved, actual = zip(*fields, strict=True)
+        rows.add("differs", f"first at step {number} ({summary.of} -> {module.name}):")
+        for each in diff_states(names, saved, actual):
             rows.block("", [f"  {line}" for line in change_text(each, rows.room - 2).split("\n")])
-    if tried.standing is not None:
-        rows.add("claim", tried.standing)
+    if summary.standing is not None:
+        rows.add("claim", summary.standing)
     if not steps:
         return rows.text()
-    table = step_table(module, tried.taken, page)
+    table = step_table(module, summary.taken, options)
     return f"{rows.text()}\n\n{table}"

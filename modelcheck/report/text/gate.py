@@ -29,68 +29,68 @@ _NOTE_ROOM = 100
 _ALIGNED = ("left", "left", "left", "right", "right", "right", "left")
 
 
-def gate_text(gated: GateResult, page: RenderOptions) -> str:
-    """Give the table and, below it, how many runs are red."""
-    cells = [_cells(row, page) for row in gated.rows]
+def gate_text(gate: GateResult, options: RenderOptions) -> str:
+    """Return the table of jobs, grouped by file, followed by the totals."""
+    cells = [_cells(row, options) for row in gate.rows]
     head, *lines = [f"  {line}".rstrip() for line in table_lines([_HEADER, *cells], _ALIGNED)]
     shown = [head]
-    for file, pairs in groupby(zip(gated.rows, lines, strict=True), lambda pair: _file(pair[0])):
+    for file, pairs in groupby(zip(gate.rows, lines, strict=True), lambda pair: _file(pair[0])):
         shown.append(escape_controls(file))
         shown += [line for _, line in pairs]
-    last = [f"{_verdict(gated, page)}, in {gated.seconds:.1f} s", *_cached_line(gated)]
-    return "\n".join([*shown, "", *last, *skipped_line(gated)])
+    last = [f"{_verdict(gate, options)}, in {gate.seconds:.1f} s", *_cached_line(gate)]
+    return "\n".join([*shown, "", *last, *skipped_line(gate)])
 
 
-def gate_summary(gated: GateResult, page: RenderOptions) -> str:
-    """Give the line that says whether all is as declared, and what was not run."""
-    return "\n".join([_verdict(gated, page), *skipped_line(gated)])
+def gate_summary(gate: GateResult, options: RenderOptions) -> str:
+    """Return the `--quiet` output: the overall verdict and the number of skipped models."""
+    return "\n".join([_verdict(gate, options), *skipped_line(gate)])
 
 
-def _verdict(gated: GateResult, page: RenderOptions) -> str:
-    files = {_file(row) for row in gated.rows}
+def _verdict(gate: GateResult, options: RenderOptions) -> str:
+    files = {_file(row) for row in gate.rows}
     specs = sum(not each.endswith(".toml") for each in files)
-    runs = sum(row.model is not None for row in gated.rows)
+    runs = sum(row.model is not None for row in gate.rows)
     what = f"{_pluralize(runs, 'run')} of {_pluralize(specs, 'spec')}"
-    if gated.red:
-        word = page.paint(f"{len(gated.red)} not as declared", Style.BAD)
+    if gate.red:
+        word = options.paint(f"{len(gate.red)} not as declared", Style.BAD)
     else:
-        word = page.paint("all as declared", Style.GOOD)
+        word = options.paint("all as declared", Style.GOOD)
     return f"{what}: {word}"
 
 
-def _cached_line(gated: GateResult) -> list[str]:
-    """Give the line that counts the runs that earlier gates have made, if there are any."""
-    count = gated.remembered
-    command = f"mc gate {shell_quote(gated.path)} --fresh"
+def _cached_line(gate: GateResult) -> list[str]:
+    """Return a line that counts the cached results, or no lines if there are none."""
+    count = gate.remembered
+    command = f"mc gate {shell_quote(gate.path)} --fresh"
     pronoun = "it" if count == 1 else "them"
     text = f"{_pluralize(count, 'result')} cached (use `{command}` to rerun {pronoun})"
     return [text] if count else []
 
 
-def skipped_line(gated: GateResult) -> list[str]:
-    """Give the line that counts the models that were not run, if there are any."""
-    count = len(gated.not_run)
+def skipped_line(gate: GateResult) -> list[str]:
+    """Return a line that counts the skipped slow models, or no lines if there are none."""
+    count = len(gate.not_run)
     verb = "was" if count == 1 else "were"
-    look = f"`mc gate {shell_quote(gated.path)} --all` runs all"
-    return [f"{_pluralize(count, 'slow model')} {verb} not run: {look}"] if count else []
+    hint = f"`mc gate {shell_quote(gate.path)} --all` runs all"
+    return [f"{_pluralize(count, 'slow model')} {verb} not run: {hint}"] if count else []
 
 
-def gate_markdown(gated: GateResult, limit: int = COMMENT_LIMIT) -> str:
-    """Give the table and the line below it as Markdown, as GitHub shows it.
+def gate_markdown(gate: GateResult, limit: int = COMMENT_LIMIT) -> str:
+    """Return the table and the totals as GitHub Flavored Markdown.
 
-    If that exceeds `limit` characters, failing runs come first and the last rows are left out.
+    If that exceeds `limit` characters, failing jobs come first and the last rows are omitted.
     """
     header = ("run", "result", "states", "orbits", "not as declared")
-    runs = _pluralize(len(gated.rows), "run")
-    last = [f"{runs}, {len(gated.red)} not as declared", *map(escape, skipped_line(gated))]
-    room = limit - sum(map(len, last)) - _NOTE_ROOM
-    text = table(header, map(_markdown_cells, gated.rows))
-    if len(text) > room:
-        rows = map(_markdown_cells, sorted(gated.rows, key=lambda row: not row.findings))
+    runs = _pluralize(len(gate.rows), "run")
+    last = [f"{runs}, {len(gate.red)} not as declared", *map(escape, skipped_line(gate))]
+    budget = limit - sum(map(len, last)) - _NOTE_ROOM
+    text = table(header, map(_markdown_cells, gate.rows))
+    if len(text) > budget:
+        rows = map(_markdown_cells, sorted(gate.rows, key=lambda row: not row.findings))
         head = [header, ["---"] * len(header)]
-        lines = fitting_prefix(map(table_row, chain(head, rows)), room)
+        lines = fitting_prefix(map(table_row, chain(head, rows)), budget)
         text = "\n".join(lines)
-        if omitted := len(gated.rows) + len(head) - len(lines):
+        if omitted := len(gate.rows) + len(head) - len(lines):
             count = f"{_pluralize(omitted, 'more run')} {'is' if omitted == 1 else 'are'}"
             last.append(f"{count} not shown, to fit GitHub's size limit")
     return "\n".join([text, "", *last, ""])
@@ -105,8 +105,8 @@ def _file(row: GateRow) -> str:
     return row.spec.partition("::")[0]
 
 
-def _cells(row: GateRow, page: RenderOptions) -> tuple[str, ...]:
-    red = page.paint("red", Style.BAD) if row.findings else ""
+def _cells(row: GateRow, options: RenderOptions) -> tuple[str, ...]:
+    red = options.paint("red", Style.BAD) if row.findings else ""
     name = row.spec.partition("::")[2] or "nothing to run"
     result = row.result or "refused"
     if row.stopped is not None:
@@ -127,5 +127,5 @@ def _figures(row: GateRow) -> tuple[str, str]:
     return states, "" if row.orbits is None else f"{row.orbits:,}"
 
 
-def _pluralize(number: int, thing: str) -> str:
-    return f"{number} {thing}" if number == 1 else f"{number:,} {thing}s"
+def _pluralize(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number:,} {noun}s"

@@ -33,31 +33,31 @@ _QUIET_LABELS = {
 """Scripts parse the `--quiet` line, so its wording is fixed."""
 
 
-def mutants_text(mutated: MutationResult, page: RenderOptions) -> str:
-    """Give each mutant that no claim notices, with a run that shows it, and the score."""
-    parts = [part for each in mutated.mutants for part in _survivor(mutated, each, page)]
-    rows = LabeledRows(page)
-    rows.wrapped("mutants", _counts(mutated))
-    rows.add("score", _score(mutated), Style.GOOD if mutated.exit_code == 0 else Style.BAD)
-    rows.add("time", f"{mutated.seconds:.1f} s of CPU time")
-    return "\n\n".join([escape_controls(mutated.spec), *parts, rows.text()])
+def mutants_text(result: MutationResult, options: RenderOptions) -> str:
+    """Return each surviving or undecided mutant with a distinguishing trace, then the score."""
+    parts = [part for each in result.mutants for part in _survivor(result, each, options)]
+    rows = LabeledRows(options)
+    rows.wrapped("mutants", _counts(result))
+    rows.add("score", _score(result), Style.GOOD if result.exit_code == 0 else Style.BAD)
+    rows.add("time", f"{result.seconds:.1f} s of CPU time")
+    return "\n\n".join([escape_controls(result.spec), *parts, rows.text()])
 
 
-def mutation_summary(mutated: MutationResult) -> str:
-    """Give the score in one line."""
-    floor = f"; at least {mutated.floor} % are asked for" if mutated.floor is not None else ""
-    score = f"{mutated.score} % are noticed{floor}"
-    counts = _count_by_status(mutated, _QUIET_LABELS) or "none"
-    return f"{escape_controls(mutated.spec)}: {score}; {counts}"
+def mutation_summary(result: MutationResult) -> str:
+    """Return the score and the counts as the line that `--quiet` prints."""
+    floor = f"; at least {result.floor} % are asked for" if result.floor is not None else ""
+    score = f"{result.score} % are noticed{floor}"
+    counts = _count_by_status(result, _QUIET_LABELS) or "none"
+    return f"{escape_controls(result.spec)}: {score}; {counts}"
 
 
-def _survivor(mutated: MutationResult, mutant: Mutant, page: RenderOptions) -> Iterator[str]:
+def _survivor(result: MutationResult, mutant: Mutant, options: RenderOptions) -> Iterator[str]:
     if mutant.fate not in {MutantStatus.UNNOTICED, MutantStatus.UNDECIDED}:
         return
-    change, rows = mutant.change, LabeledRows(page)
-    place = f"{escape_controls(change.span.path)}:{change.span.line}"
-    rows.headline(mutant.fate.value, change.kind.value, place, Style.BAD)
-    before, after = diff_lines(mutated.source, change.span, change.text)
+    change, rows = mutant.change, LabeledRows(options)
+    location = f"{escape_controls(change.span.path)}:{change.span.line}"
+    rows.headline(mutant.fate.value, change.kind.value, location, Style.BAD)
+    before, after = diff_lines(result.source, change.span, change.text)
     rows.block("", [f"-{escape_controls(each)}" for each in before])
     rows.block("", [f"+{escape_controls(each)}" for each in after])
     if mutant.run is None:
@@ -67,20 +67,20 @@ def _survivor(mutated: MutationResult, mutant: Mutant, page: RenderOptions) -> I
     steps = mutant.run.depth
     rows.wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
     yield rows.text()
-    yield step_table(mutated.module, mutant.run, page)
+    yield step_table(result.module, mutant.run, options)
 
 
-def _score(mutated: MutationResult) -> str:
-    floor = f" (required: {mutated.floor}%)" if mutated.floor is not None else ""
-    return f"{mutated.score}% of mutants killed{floor}"
+def _score(result: MutationResult) -> str:
+    floor = f" (required: {result.floor}%)" if result.floor is not None else ""
+    return f"{result.score}% of mutants killed{floor}"
 
 
-def _counts(mutated: MutationResult) -> str:
-    counted = _count_by_status(mutated, _COUNTED_LABELS)
-    uncounted = _count_by_status(mutated, _UNCOUNTED_LABELS)
+def _counts(result: MutationResult) -> str:
+    counted = _count_by_status(result, _COUNTED_LABELS)
+    uncounted = _count_by_status(result, _UNCOUNTED_LABELS)
     return "; ".join(filter(None, [counted, uncounted and f"not counted: {uncounted}"])) or "none"
 
 
-def _count_by_status(mutated: MutationResult, labels: Mapping[MutantStatus, str]) -> str:
-    counts = [(len(mutated.having(status)), label) for status, label in labels.items()]
+def _count_by_status(result: MutationResult, labels: Mapping[MutantStatus, str]) -> str:
+    counts = [(len(result.having(status)), label) for status, label in labels.items()]
     return ", ".join(f"{count} {label}" for count, label in counts if count)

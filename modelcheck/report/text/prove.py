@@ -42,52 +42,54 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding
 
 
-def proof_report(outcome: Outcome, page: RenderOptions) -> str:
-    """Give the whole report on proofs, without an end of line at its end.
+def proof_report(outcome: Outcome, options: RenderOptions) -> str:
+    """Return the full text report, without a trailing newline.
 
-    Requires: the outcome is that of a proof.
+    Requires: `outcome` is the result of a proof.
     """
     parts = [
-        text for each in outcome.result.properties for text in _counterexample(outcome, each, page)
+        text
+        for each in outcome.result.properties
+        for text in _counterexample(outcome, each, options)
     ]
-    parts += _inferred_lemmas(outcome, page)
-    foot = LabeledRows(page)
+    parts += _inferred_lemmas(outcome, options)
+    footer = LabeledRows(options)
     proofs = {each.name: each for each in outcome.result.proofs}
     lemmas = {each.name for each in outcome.module.claims if each.lemma}
     held = [each for each in outcome.result.properties if isinstance(each.verdict, Holds)]
     for each in held:
         if each.name not in lemmas:
-            _proved(foot, outcome, each, proofs.get(each.name))
-    _add_inconclusive(foot, outcome, proofs)
-    _lemmas(foot, outcome, [each.name for each in held if each.name in lemmas])
+            _proved(footer, outcome, each, proofs.get(each.name))
+    _add_inconclusive(footer, outcome, proofs)
+    _lemmas(footer, outcome, [each.name for each in held if each.name in lemmas])
     others = _unsupported_claims(outcome.module)
     for each in others:
-        foot.wrapped("unproved", each)
+        footer.wrapped("unproved", each)
     if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
-        foot.add("no claims", "only the absence of evaluation errors was checked")
-    foot.wrapped("model", proved_model(outcome))
+        footer.add("no claims", "only the absence of evaluation errors was checked")
+    footer.wrapped("model", proved_model(outcome))
     ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
         outcome.result.stopped is Reason.INTERRUPTED
     )
-    foot.add("time", f"{outcome.seconds.total:.2f} s{ended}")
-    return "\n\n".join([*parts, foot.text()])
+    footer.add("time", f"{outcome.seconds.total:.2f} s{ended}")
+    return "\n\n".join([*parts, footer.text()])
 
 
 def _unsupported_claims(module: Module) -> list[str]:
-    """Give which claims are left to `mc check`, and why."""
-    found = [
+    """Return a line for each kind of claim that only `mc check` supports."""
+    lines = [
         f"{each.name}: use `mc check` to check the refinement of {each.abstract.name}"
         for each in module.refinements
     ]
-    endless = ", ".join(each.name for each in module.temporal)
-    if endless:
+    temporal = ", ".join(each.name for each in module.temporal)
+    if temporal:
         why = "`mc prove` does not support liveness claims; use `mc check`"
-        found.insert(0, f"{endless}: {why}")
-    return found
+        lines.insert(0, f"{temporal}: {why}")
+    return lines
 
 
 def proved_model(outcome: Outcome) -> str:
-    """Give for which parameters something was found out."""
+    """Describe the parameter values for which the result is valid."""
     if outcome.result.method is not Method.FOR_ALL:
         return model_text(outcome)
     sorts = {each.type.name for each in outcome.module.named}
@@ -101,55 +103,64 @@ def proved_model(outcome: Outcome) -> str:
     return f"{text}, subject to the assumptions"
 
 
-def _inferred_lemmas(outcome: Outcome, page: RenderOptions) -> list[str]:
-    """Give the lemmas that were found, as they are pasted."""
+def _inferred_lemmas(outcome: Outcome, options: RenderOptions) -> list[str]:
+    """Return a heading and the source of the inferred lemmas, ready to paste into the spec."""
     lemmas = outcome.result.lemmas
     if not lemmas:
         return []
-    rows = LabeledRows(page)
+    rows = LabeledRows(options)
     them = "1 lemma; paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas; paste them"
     rows.wrapped("found", f"{them} into `{outcome.module.name}`")
     return [rows.text(), *(indent(each.method, "    ") for each in lemmas)]
 
 
-def _counterexample(outcome: Outcome, found: PropertyResult, page: RenderOptions) -> list[str]:
-    """Give the run that breaks a claim, or that stands in the way of its proof."""
-    rows = LabeledRows(page)
-    proof = next((each for each in outcome.result.proofs if each.name == found.name), None)
-    if isinstance(found.verdict, Violated):
-        trace = found.verdict.trace
+def _counterexample(
+    outcome: Outcome, claim_result: PropertyResult, options: RenderOptions
+) -> list[str]:
+    """Return the text blocks of a claim's counterexample or CTI, if it has one."""
+    rows = LabeledRows(options)
+    proof = next((each for each in outcome.result.proofs if each.name == claim_result.name), None)
+    if isinstance(claim_result.verdict, Violated):
+        trace = claim_result.verdict.trace
         module = outcome.module if proof is None or proof.module is None else proof.module
-        rows.headline("violated", violation_title(found), claim_location(outcome, found), Style.BAD)
-        rows.wrapped("", claim_docstring(module, found.name))
-        rows.block("because", explain_violation(module, outcome.sources, found, rows.room))
+        rows.headline(
+            "violated",
+            violation_title(claim_result),
+            claim_location(outcome, claim_result),
+            Style.BAD,
+        )
+        rows.wrapped("", claim_docstring(module, claim_result.name))
+        rows.block("because", explain_violation(module, outcome.sources, claim_result, rows.room))
         if proof is not None and proof.values:
             rows.wrapped("model", values_text(proof.values))
         rows.add("run", steps_text(trace.depth) if trace.depth else "an initial state")
-        return [rows.text(), step_table(module, trace, page)]
+        return [rows.text(), step_table(module, trace, options)]
     if proof is None or proof.obstacle is None:
         return []
-    obstacle = proof.obstacle
-    rows.headline("not inductive", found.name, claim_location(outcome, found), Style.OPEN)
-    rows.wrapped("because", cti_text(outcome, found, obstacle))
+    cti = proof.obstacle
+    rows.headline(
+        "not inductive", claim_result.name, claim_location(outcome, claim_result), Style.OPEN
+    )
+    rows.wrapped("because", cti_text(outcome, claim_result, cti))
     if proof.k is not None and proof.k > 1:
-        raises = obstacle.trace.steps[-1].error is not None
-        place = "followed by the step shown" if raises else "ending with the step shown"
-        rows.add("induction", f"over {proof.k} steps, {place}")
-    if obstacle.values:
-        rows.wrapped("model", values_text(obstacle.values))
-    fields = zip(outcome.module.fields, obstacle.trace.steps[0].state or (), strict=False)
-    for at, (each, value) in enumerate(fields):
-        rows.wrapped("" if at else "from", f"{each.name} = {format_value(value)}")
-    table = step_table(outcome.module, obstacle.trace, page, first=1)
+        raises = cti.trace.steps[-1].error is not None
+        position = "followed by the step shown" if raises else "ending with the step shown"
+        rows.add("induction", f"over {proof.k} steps, {position}")
+    if cti.values:
+        rows.wrapped("model", values_text(cti.values))
+    fields = zip(outcome.module.fields, cti.trace.steps[0].state or (), strict=False)
+    for index, (each, value) in enumerate(fields):
+        rows.wrapped("" if index else "from", f"{each.name} = {format_value(value)}")
+    table = step_table(outcome.module, cti.trace, options, first=1)
     return [rows.text(), table]
 
 
-def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleToInduction) -> str:
-    """Say what the step does that is in the way, and whether a run gets there."""
-    match found.kind:
-        case _ if obstacle.lemma is not None:
-            text = f"it depends on `{obstacle.lemma}`, which this step does not preserve"
-        case ClaimKind.EVALUATION if obstacle.trace.steps[-1].error is not None:
+def cti_text(outcome: Outcome, claim_result: PropertyResult, cti: CounterexampleToInduction) -> str:
+    """Describe a counterexample to induction, and whether its pre-state is reachable."""
+    match claim_result.kind:
+        case _ if cti.lemma is not None:
+            text = f"it depends on `{cti.lemma}`, which this step does not preserve"
+        case ClaimKind.EVALUATION if cti.trace.steps[-1].error is not None:
             text = "this step raises an exception or produces an out-of-bounds value"
         case ClaimKind.EVALUATION:
             text = "the next state is out of bounds, or an action raises an exception in it"
@@ -159,7 +170,7 @@ def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleTo
             text = (
                 "counterexample to induction: the claim is true before this step and false after it"
             )
-    match obstacle.is_reachable:
+    match cti.is_reachable:
         case True if any(each.kind is ClaimKind.CONSTRAINT for each in outcome.module.claims):
             return f"{text}; the pre-state is reachable, but the constraint may exclude it"
         case True:
@@ -171,24 +182,28 @@ def cti_text(outcome: Outcome, found: PropertyResult, obstacle: CounterexampleTo
 
 
 def values_text(values: Binding) -> str:
-    """Give the parameters of a run."""
+    """Format parameter values as `N = 3, F = 1`."""
     return ", ".join(f"{name} = {format_value(value)}" for name, value in values)
 
 
 def _proved(
-    rows: LabeledRows, outcome: Outcome, found: PropertyResult, proof: ClaimProof | None
+    rows: LabeledRows, outcome: Outcome, claim_result: PropertyResult, proof: ClaimProof | None
 ) -> None:
-    is_evaluation = found.kind is ClaimKind.EVALUATION
-    text = f"{found.name}: no exceptions or out-of-bounds values" if is_evaluation else found.name
-    rows.headline("proved", text, claim_location(outcome, found), Style.GOOD)
+    is_evaluation = claim_result.kind is ClaimKind.EVALUATION
+    text = (
+        f"{claim_result.name}: no exceptions or out-of-bounds values"
+        if is_evaluation
+        else claim_result.name
+    )
+    rows.headline("proved", text, claim_location(outcome, claim_result), Style.GOOD)
     if proof is None:
         return
     if proof.k is not None and proof.k > 1:
         rows.add("", f"by induction over {proof.k} steps")
     methods = {each.condition: each.name for each in outcome.result.lemmas}
     rows.wrapped("  lemmas", ", ".join(methods[each] for each in proof.found if each in methods))
-    for at, conjunct in enumerate(each for each in proof.found if each not in methods):
-        rows.add("" if at else "  invariant", conjunct)
+    for index, conjunct in enumerate(each for each in proof.found if each not in methods):
+        rows.add("" if index else "  invariant", conjunct)
     for each in proof.needs:
         if each.is_needed:
             rows.wrapped("  needs", required_assumption_text(each))
@@ -198,24 +213,27 @@ def _proved(
 
 
 def required_assumption_text(need: AssumptionNecessity) -> str:
-    """Give an assumption that a proof needs, with a run that shows it."""
-    shown = need.shown_by
-    if shown is None:
+    """Describe an assumption that a proof needs, and the counterexample without it."""
+    counterexample = need.shown_by
+    if counterexample is None:
         return f"{need.text} (needed by this proof; no counterexample found without it)"
-    instead = "without it" if shown.instead is None else f"with {shown.instead}"
-    steps = steps_text(shown.trace.depth)
-    return f"{need.text}: {instead}, {values_text(shown.values)} has a counterexample of {steps}"
+    instead = "without it" if counterexample.instead is None else f"with {counterexample.instead}"
+    steps = steps_text(counterexample.trace.depth)
+    return (
+        f"{need.text}: {instead}, {values_text(counterexample.values)} "
+        f"has a counterexample of {steps}"
+    )
 
 
 def _add_inconclusive(
     rows: LabeledRows, outcome: Outcome, proofs: Mapping[str, ClaimProof]
 ) -> None:
-    """Add what could not be told, together where that is for the same reason."""
+    """Add the inconclusive claims, grouped by reason."""
     reasons: dict[str, list[str]] = {}
     for each in outcome.result.properties:
         if isinstance(each.verdict, Inconclusive):
-            says = proofs[each.name].says if each.name in proofs else ""
-            why = _why(each.verdict.reason) + (f" ({says})" if says else "")
+            description = proofs[each.name].says if each.name in proofs else ""
+            why = _why(each.verdict.reason) + (f" ({description})" if description else "")
             reasons.setdefault(why, []).append(each.name)
     for why, names in reasons.items():
         rows.wrapped("inconclusive", f"{', '.join(names)}: {why}", Style.OPEN)
@@ -228,7 +246,7 @@ def _why(reason: Reason) -> str:
 
 
 def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
-    """Add the lemmas: those of the spec, and what is known of all fields without them."""
+    """Add the lemmas that were proved or used, including the built-in ones."""
     used = {name for each in outcome.result.proofs for name in each.lemmas}
     claimed = {each.name for each in outcome.result.properties} - {*proved}
     helped = {*proved, *used} - claimed

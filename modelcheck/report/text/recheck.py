@@ -13,21 +13,21 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.certificate_check import RecheckResult
 
 
-def recheck_report(found: RecheckResult, page: RenderOptions, *, brief: bool = False) -> str:
-    """Give what was checked, without an end of line at its end; the sum only, if `brief`."""
-    rows, certificate = LabeledRows(page), found.certificate
+def recheck_report(result: RecheckResult, options: RenderOptions, *, brief: bool = False) -> str:
+    """Return the report, without a trailing newline; `brief` omits the rechecked claims."""
+    rows, certificate = LabeledRows(options), result.certificate
     steps = {name: each.k for each in certificate.inductions for name in each.claims}
-    for name in () if brief else found.claims:
+    for name in () if brief else result.claims:
         how = f"by induction over {steps_text(steps[name])}"
         rows.headline("rechecked", name, how, Style.GOOD)
-    if found.open is not None:
-        what = ", ".join(found.open.claims) or "everything"
-        text = f"{what}: {inconclusive_reason_text(found.open.reason)} ({found.open.says})"
+    if result.open is not None:
+        what = ", ".join(result.open.claims) or "everything"
+        text = f"{what}: {inconclusive_reason_text(result.open.reason)} ({result.open.says})"
         rows.wrapped("inconclusive", text, Style.OPEN)
     if certificate.not_proved:
         rows.wrapped("not in it", ", ".join(certificate.not_proved))
     rows.wrapped("model", f"{certificate.spec}, {_model(certificate)}")
-    rows.wrapped("sum", _summary_line(found))
+    rows.wrapped("sum", _summary_line(result))
     return rows.text()
 
 
@@ -41,10 +41,10 @@ def _model(certificate: Certificate) -> str:
     return f"{under}, {every}" if parameters else every
 
 
-def _summary_line(found: RecheckResult) -> str:
-    claims = f"{len(found.claims)} {'claim' if len(found.claims) == 1 else 'claims'}"
-    many = sum(len(each.obligations) for each in found.certificate.inductions)
-    many += len(found.certificate.sizes)
-    if found.open is None:
-        return f"{claims}; each of {many} obligations is as the proof needs it"
-    return f"{claims}; {found.answered} of {many} obligations are as the proof needs them"
+def _summary_line(result: RecheckResult) -> str:
+    claims = f"{len(result.claims)} {'claim' if len(result.claims) == 1 else 'claims'}"
+    total = sum(len(each.obligations) for each in result.certificate.inductions)
+    total += len(result.certificate.sizes)
+    if result.open is None:
+        return f"{claims}; each of {total} obligations is as the proof needs it"
+    return f"{claims}; {result.answered} of {total} obligations are as the proof needs them"

@@ -25,15 +25,17 @@ if TYPE_CHECKING:
 
 
 Differences: TypeAlias = "Sequence[tuple[str, Value, Value]]"
-"""Fields, the values that they were saved with, and those that they have."""
+"""The name, saved value and actual value of each differing field."""
 
 _INDENT = 15
 
 
-def accepted_text(module: Typed, trace: Trace, page: RenderOptions, loop: int | None = None) -> str:
-    """Give the report on a run all of whose steps are allowed, and which repeats after `loop`."""
-    head = page.paint("allowed", Style.GOOD)
-    table = step_table(module, trace, page, loop=loop)
+def accepted_text(
+    module: Typed, trace: Trace, options: RenderOptions, loop: int | None = None
+) -> str:
+    """Return the report on a trace that the spec allows; a lasso loops back to step `loop`."""
+    head = options.paint("allowed", Style.GOOD)
+    table = step_table(module, trace, options, loop=loop)
     return f"{head}    {format_step_count(trace.depth)} of {module.name}\n\n{table}"
 
 
@@ -42,27 +44,27 @@ def rejected_step_text(
     trace: Trace,
     number: int,
     why: str | Differences,
-    page: RenderOptions,
+    options: RenderOptions,
     guard: Sequence[str] = (),
 ) -> str:
-    """Give the report on a run whose step `number` is the first that is not allowed.
+    """Return the report on a trace whose first disallowed step is `number`.
 
-    `guard` has the lines on the guard that does not allow it, if one does not.
+    `why` is a message, or the fields that differ. `guard` explains the false guard, if any.
     """
     before = Trace(tuple(each for each in trace.steps[:number]))
-    head = page.paint("not allowed", Style.BAD)
-    elsewhere = "the resulting state differs (saved -> actual):"
-    said = why if isinstance(why, str) else elsewhere
+    head = options.paint("not allowed", Style.BAD)
+    mismatch = "the resulting state differs (saved -> actual):"
+    reason = why if isinstance(why, str) else mismatch
     lines = [
         f"{head}  step {number}, {format_step(module, trace.steps[number])}",
-        f"because      {said}",
+        f"because      {reason}",
         *(f"{' ' * (_INDENT - 2)}{line}" for line in guard),
     ]
     if not isinstance(why, str):
         names, saved, actual = zip(*why, strict=True)
-        lines += _indented(diff_states(names, saved, actual), page.width)
+        lines += _indented(diff_states(names, saved, actual), options.width)
     if before.steps:
-        table = step_table(module, before, page)
+        table = step_table(module, before, options)
         lines += ["", f"The preceding steps are allowed:\n\n{table}"]
     return "\n".join(lines)
 
@@ -70,55 +72,56 @@ def rejected_step_text(
 def diverged_text(
     module: Typed,
     before: Trace,
-    told: str | None,
+    step_label: str | None,
     nearest: Step | None,
     differences: Differences,
-    page: RenderOptions,
+    options: RenderOptions,
     target: str,
 ) -> str:
-    """Give the report on a run that another checker tells, of which a state cannot be reached.
+    """Return the report on an external trace with a state that the spec cannot reach.
 
-    `before` is the run to the state before it, and `told` what led to it there.  The step that
-    comes `nearest` to it leads to a state with these differences.  `target` describes the state.
+    `before` is the accepted prefix, `step_label` the external name of the next step, and `target` a
+    description of its state. `nearest` is the spec's closest step; its state has `differences`.
     """
     number = len(before.steps)
-    head = page.paint("not allowed", Style.BAD)
-    by = "" if told is None else f", {told}"
+    head = options.paint("not allowed", Style.BAD)
+    by = "" if step_label is None else f", {step_label}"
     what = "no initial state is" if number == 0 else "no step leads from the previous state to"
     lines = [f"{head}  step {number}{by}", f"because      {what} {target}"]
     if nearest is not None and differences:
         lines.append(f"nearest      {format_step(module, nearest)}, which differs in:")
         names, saved, actual = zip(*differences, strict=True)
-        lines += _indented(diff_states(names, saved, actual), page.width)
+        lines += _indented(diff_states(names, saved, actual), options.width)
     elif nearest is not None:
         lines.append(f"nearest      {format_step(module, nearest)}, which fails: {nearest.error}")
     if before.steps:
-        lines += ["", f"The preceding steps are allowed:\n\n{step_table(module, before, page)}"]
+        lines += ["", f"The preceding steps are allowed:\n\n{step_table(module, before, options)}"]
     return "\n".join(lines)
 
 
 def undecided_text(rounds: int) -> str:
-    """Return the report on a lasso whose omitted fields did not repeat within `rounds` rounds."""
+    """Return the report on a lasso whose omitted fields did not repeat in `rounds` iterations."""
     return (
         f"inconclusive  {rounds} iterations of the loop are allowed, but no state has repeated\n"
         "help          add the omitted fields to the trace"
     )
 
 
-def _indented(found: Iterable[StateChange], width: int) -> list[str]:
-    room = width - _INDENT
+def _indented(changes: Iterable[StateChange], width: int) -> list[str]:
+    available = width - _INDENT
     return [
-        f"{' ' * _INDENT}{line}" for each in found for line in change_text(each, room).split("\n")
+        f"{' ' * _INDENT}{line}"
+        for each in changes
+        for line in change_text(each, available).split("\n")
     ]
 
 
 def format_step_count(number: int) -> str:
-    """Give how many steps there are."""
     return "1 step" if number == 1 else f"{number} steps"
 
 
 def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> str:
-    """Give what a person must know who is about to walk through step `number`."""
+    """Return the text shown before the debugger enters step `number`."""
     head = f"step {number} of {trace.depth} for {name}: {format_step(module, trace.steps[number])}"
     before = trace.steps[number - 1].state if number else None
     chosen = choice_lines(ChoiceLabeler(module).choices(before, trace.steps[number]))
@@ -126,9 +129,9 @@ def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> st
 
 
 def debug_claim_banner(module: Module, trace: Trace, claim: str, binding: Binding) -> str:
-    """Give what a person must know who is about to walk through a claim that raises."""
-    given = f", with {format_binding(binding)}" if binding else ""
-    head = f"{claim}{given}, after step {trace.depth} of {trace.depth}"
+    """Return the text shown before the debugger enters a claim that raises an exception."""
+    binding_text = f", with {format_binding(binding)}" if binding else ""
+    head = f"{claim}{binding_text}, after step {trace.depth} of {trace.depth}"
     return "\n".join([head, *_state_lines(module, "state:", trace.steps[-1].state)])
 
 
@@ -143,15 +146,15 @@ def _state_lines(module: Module, head: str, state: State | None) -> list[str]:
 def debug_step_result(
     module: Module, before: State | None, after: State | None, name: str, binding: Binding
 ) -> str:
-    """Give what a step did that a person walked through, and what `name` says of it."""
+    """Describe the changes of a debugged step, and the value of the claim `name` after it."""
     lines = ["step completed"]
     if after is None:
         return "\n".join([*lines, "a field is unassigned after the step"])
     if before is None:
         lines += _state_lines(module, "state after the step:", after)
     else:
-        found = diff_states([field.name for field in module.fields], before, after)
-        lines += [f"  {each}" for each in found] or ["nothing changes"]
+        changes = diff_states([field.name for field in module.fields], before, after)
+        lines += [f"  {each}" for each in changes] or ["nothing changes"]
     lines += [
         f"{fault}: an evaluation error"
         for field, value in zip(module.fields, after, strict=True)
@@ -167,10 +170,9 @@ def debug_step_result(
 def _said(
     module: Module, claim: Claim, binding: Binding, before: State | None, after: State
 ) -> str:
-    """Give whether a claim is true after a step, for the binding that it is looked at for."""
-    given = f", with {format_binding(binding)}," if binding else ""
+    binding_text = f", with {format_binding(binding)}," if binding else ""
     try:
         held = claim_holds(module, claim, binding, after, before if claim.over_steps else None)
     except EvaluationError as error:
-        return f"{claim.name}{given} raises an exception after the step: {error}"
-    return f"{claim.name}{given} is {'true' if held else 'false'} after the step"
+        return f"{claim.name}{binding_text} raises an exception after the step: {error}"
+    return f"{claim.name}{binding_text} is {'true' if held else 'false'} after the step"

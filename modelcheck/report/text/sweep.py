@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from modelcheck.report.terminal.layout import RenderOptions
 
 
-def sweep_text(sweep: Sweep, page: RenderOptions) -> str:
-    """Give the map, the legend of its marks, and the cells with their figures."""
-    blocks = _grids(sweep, page)
-    legend = [line for text in legend_lines(sweep) for line in _wrapped(text, page)]
-    rows = [_row(cell, page) for cell in sweep.cells]
+def sweep_text(sweep: Sweep, options: RenderOptions) -> str:
+    """Return the verdict grids, their legend, and a table of statistics per cell."""
+    blocks = _grids(sweep, options)
+    legend = [line for text in legend_lines(sweep) for line in _wrapped(text, options)]
+    rows = [_row(cell, options) for cell in sweep.cells]
     names = [axis.name for axis in sweep.axes]
     table = _aligned(
         [[*names, "verdict", "states", "depth", "time", ""], *rows],
@@ -29,7 +29,7 @@ def sweep_text(sweep: Sweep, page: RenderOptions) -> str:
 
 
 def legend_lines(sweep: Sweep) -> list[str]:
-    """Give what the marks of the map mean, and whether the assumption is where claims fail."""
+    """Return the legend of the grid's symbols, and whether the assumption is tight."""
     lines: list[str] = []
     names = dict.fromkeys(name for cell in sweep.cells for name in cell.outside)
     if names:
@@ -53,10 +53,10 @@ def legend_lines(sweep: Sweep) -> list[str]:
 
 def _assumption_tightness(sweep: Sweep) -> str:
     if sweep.astray:
-        said = "; ".join(
+        exceptions = "; ".join(
             f"{point_text(cell.point)} {_describe_exception(cell)}" for cell in sweep.astray
         )
-        return f"The claims do not fail exactly there: {said}."
+        return f"The claims do not fail exactly there: {exceptions}."
     if sweep.undecided:
         return "Tight as far as cells are decided: the claims fail exactly there."
     return "Tight: the claims fail exactly there."
@@ -69,18 +69,18 @@ def _describe_exception(cell: Cell) -> str:
 
 
 def point_text(point: Point) -> str:
-    """Give a point as it is typed: `N=3 F=1`."""
+    """Format a point as command-line parameters: `N=3 F=1`."""
     return " ".join(f"{name}={value}" for name, value in point)
 
 
-def _grids(sweep: Sweep, page: RenderOptions) -> list[str]:
-    """Give a map of the first two axes for each point of the others."""
+def _grids(sweep: Sweep, options: RenderOptions) -> list[str]:
+    """Return a grid over the first two axes for each combination of the other axes."""
     across, *others = sweep.axes
     below = others[0] if others else None
     ordered = sorted(sweep.cells, key=lambda cell: cell.point[2:])
-    maps: list[str] = []
+    grids: list[str] = []
     for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
-        cells = {cell.point[:2]: _verdict(cell, page) for cell in group}
+        cells = {cell.point[:2]: _verdict(cell, options) for cell in group}
         corner = across.name if below is None else f"{below.name} \\ {across.name}"
         rows = [[corner, *map(str, across.values)]]
         for value in [None] if below is None else below.values:
@@ -88,39 +88,38 @@ def _grids(sweep: Sweep, page: RenderOptions) -> list[str]:
             points = [((across.name, each), *down) for each in across.values]
             rows.append(["" if value is None else str(value), *(cells[point] for point in points)])
         table = _aligned(rows, ["right", *("left" for _ in across.values)])
-        maps.append(f"{point_text(rest)}\n{table}" if rest else table)
-    return maps
+        grids.append(f"{point_text(rest)}\n{table}" if rest else table)
+    return grids
 
 
-def _aligned(rows: list[list[str]], sides: list[str]) -> str:
-    return "\n".join(f" {line}".rstrip() for line in table_lines(rows, sides))
+def _aligned(rows: list[list[str]], alignments: list[str]) -> str:
+    return "\n".join(f" {line}".rstrip() for line in table_lines(rows, alignments))
 
 
-def _verdict(cell: Cell, page: RenderOptions) -> str:
-    """Give what the map says of a cell."""
+def _verdict(cell: Cell, options: RenderOptions) -> str:
     marks = f"{' *' if cell.outside else ''}{' -' if cell.unreached else ''}"
     match cell.kind:
         case CellVerdict.HOLDS | CellVerdict.WITHIN:
-            return page.paint(f"{cell.kind.value}{marks}", Style.GOOD)
+            return options.paint(f"{cell.kind.value}{marks}", Style.GOOD)
         case CellVerdict.VIOLATED:
             claims = "\n".join(
                 f"{name} {'forever' if steps is None else steps}" for name, steps in cell.violated
             )
-            return page.paint(f"{claims}{marks}", Style.QUIET if cell.outside else Style.BAD)
+            return options.paint(f"{claims}{marks}", Style.QUIET if cell.outside else Style.BAD)
         case CellVerdict.INCONCLUSIVE:
-            return page.paint(f"..{' *' if cell.outside else ''}", Style.OPEN)
+            return options.paint(f"..{' *' if cell.outside else ''}", Style.OPEN)
         case CellVerdict.REFUSED:
-            return page.paint("refused", Style.BAD)
+            return options.paint("refused", Style.BAD)
         case _:
             assert_never(cell.kind)
 
 
-def _row(cell: Cell, page: RenderOptions) -> list[str]:
-    figures = cell.figures
-    known = ("", "") if figures is None else (f"{figures.distinct:,}", f"{figures.depth}")
+def _row(cell: Cell, options: RenderOptions) -> list[str]:
+    statistics = cell.figures
+    counts = ("", "") if statistics is None else (f"{statistics.distinct:,}", f"{statistics.depth}")
     time = f"{cell.seconds:.2f} s" if cell.seconds else ""
     values = [str(value) for _, value in cell.point]
-    return [*values, _verdict(cell, page), *known, time, _note(cell)]
+    return [*values, _verdict(cell, options), *counts, time, _note(cell)]
 
 
 def _note(cell: Cell) -> str:
@@ -138,10 +137,10 @@ def _reasons(sweep: Sweep) -> str:
     return "; ".join(f"{reason} in {', '.join(points)}" for reason, points in by_reason.items())
 
 
-def _wrapped(text: str, page: RenderOptions) -> list[str]:
+def _wrapped(text: str, options: RenderOptions) -> list[str]:
     return textwrap.wrap(
         text,
-        min(page.width, 80),
+        min(options.width, 80),
         initial_indent=" ",
         subsequent_indent="   ",
         break_long_words=False,

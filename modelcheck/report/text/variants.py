@@ -23,35 +23,37 @@ _STATES = _HEAD.index("states")
 
 
 def variant_table(
-    outcomes: Sequence[Outcome], page: RenderOptions, rejected: Mapping[str, bool]
+    outcomes: Sequence[Outcome], options: RenderOptions, rejected: Mapping[str, bool]
 ) -> str:
-    """Give a row per outcome: a spec declares to break nothing, a twin what it names.
+    """Return a table of the expected and actual violations of each spec and variant.
 
-    Specs of several files stand under the paths of those.  On a page that is too narrow for it,
-    the column of states is left out.  Below is how the twins that are not as declared differ,
-    which were `rejected`, each with whether it is a twin, and how many are as declared.
+    Specs from several files are grouped by path. The `states` column is dropped if the table is too
+    wide. Mismatches, rejected specs and totals follow the table. `rejected` maps each rejected spec
+    to whether it is a variant.
     """
     files = [each.spec.partition("::")[0] for each in outcomes]
     paths = {each.partition("::")[0] for each in rejected}
-    lines = _table(outcomes, page, files if len({*files, *paths}) > 1 else None)
+    lines = _table(outcomes, options, files if len({*files, *paths}) > 1 else None)
     differing = [f"{each.module.name} {each.reason}" for each in outcomes if each.differs]
     differing += [f"{each} was rejected, see above" for each in rejected]
     for text in differing:
         lines += textwrap.wrap(
             text,
-            page.width,
+            options.width,
             subsequent_indent="  ",
             break_long_words=False,
             break_on_hyphens=False,
         )
-    return "\n".join([*lines, *_summary_line(outcomes, page, rejected)])
+    return "\n".join([*lines, *_summary_line(outcomes, options, rejected)])
 
 
-def _table(outcomes: Sequence[Outcome], page: RenderOptions, files: list[str] | None) -> list[str]:
-    """Give the lines of the table, those of each file below its path."""
-    rows = [(number, row) for number, each in enumerate(outcomes) for row in _rows(each, page)]
+def _table(
+    outcomes: Sequence[Outcome], options: RenderOptions, files: list[str] | None
+) -> list[str]:
+    """Return the table's lines, grouped under `files` (one per outcome) if that is given."""
+    rows = [(number, row) for number, each in enumerate(outcomes) for row in _rows(each, options)]
     wide = _aligned([row for _, row in rows], range(len(_HEAD)))
-    if max(map(len, _aligned([row for _, row in rows], range(_STATES + 1)))) > page.width - 13:
+    if max(map(len, _aligned([row for _, row in rows], range(_STATES + 1)))) > options.width - 13:
         wide = _aligned([row for _, row in rows], [n for n in range(len(_HEAD)) if n != _STATES])
     head, *lines = wide
     if files is None:
@@ -68,55 +70,54 @@ def _aligned(rows: list[tuple[str, ...]], columns: Sequence[int]) -> list[str]:
     return table_lines(cells, [_ALIGNMENTS[column] for column in columns])
 
 
-def _rows(outcome: Outcome, page: RenderOptions) -> list[tuple[str, ...]]:
-    """Give a row per claim that is declared to be broken, or is; the first has the spec."""
-    breaks = outcome.declared.breaks if outcome.declared is not None else ()
-    found = {
+def _rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str, ...]]:
+    """Return a row per expected or actual violation; only the first names the spec."""
+    expected = outcome.declared.breaks if outcome.declared is not None else ()
+    actual = {
         each.name: _found(each.verdict)
         for each in outcome.result.properties
         if isinstance(each.verdict, Violated)
     }
     missed = "not violated" if outcome.result.is_answered else "not found"
-    pairs = [(name, found.get(name, missed)) for name in breaks]
+    pairs = [(name, actual.get(name, missed)) for name in expected]
     kinds = {each.name: "lemma " for each in outcome.module.claims if each.lemma}
     kinds |= {each.name: "mapping " for each in outcome.module.refinements}
     pairs += [
         ("", f"{kinds.get(name, '')}{name} {steps}")
-        for name, steps in found.items()
-        if name not in breaks
+        for name, steps in actual.items()
+        if name not in expected
     ]
     (claim, steps), *others = pairs or [("nothing", "nothing")]
     result = outcome.result
     states = f"{result.figures.distinct:,}" if result.method.counts_states else ""
-    first = (outcome.module.name, claim, steps, states, _status(outcome, page))
+    first = (outcome.module.name, claim, steps, states, _status(outcome, options))
     return [first, *(("", *pair, "", "") for pair in others)]
 
 
 def _found(violated: Violated) -> str:
-    """Say how long a run is that breaks a claim; of one without end, that it is none."""
     return f"after {violated.trace.depth}" if violated.loop is None else "forever"
 
 
-def _status(outcome: Outcome, page: RenderOptions) -> str:
+def _status(outcome: Outcome, options: RenderOptions) -> str:
     if outcome.exit_code == 0:
-        return page.paint("as declared", Style.GOOD)
+        return options.paint("as declared", Style.GOOD)
     if outcome.verdict is OverallVerdict.INCONCLUSIVE:
-        return page.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
+        return options.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
     if outcome.verdict in {OverallVerdict.HOLDS, OverallVerdict.WITHIN} and not outcome.differs:
-        return page.paint(outcome.reason or "", Style.BAD)
-    return page.paint("not as declared", Style.BAD)
+        return options.paint(outcome.reason or "", Style.BAD)
+    return options.paint("not as declared", Style.BAD)
 
 
 def _summary_line(
-    outcomes: Sequence[Outcome], page: RenderOptions, rejected: Mapping[str, bool]
+    outcomes: Sequence[Outcome], options: RenderOptions, rejected: Mapping[str, bool]
 ) -> list[str]:
-    """Give the line that sums up a long table."""
-    red = sum(each.exit_code != 0 for each in outcomes) + len(rejected)
-    twins = sum(each.declared is not None for each in outcomes) + sum(rejected.values())
-    specs = len(outcomes) + len(rejected) - twins
+    """Return the totals, unless there is only one spec."""
+    failed = sum(each.exit_code != 0 for each in outcomes) + len(rejected)
+    variants = sum(each.declared is not None for each in outcomes) + sum(rejected.values())
+    specs = len(outcomes) + len(rejected) - variants
     if specs <= 1:
         return []
-    count = f"{specs} specs and {twins} variants"
-    if red:
-        return ["", f"{count}: {page.paint(f'{red} not as declared', Style.BAD)}"]
-    return ["", f"{count}: {page.paint('all as declared', Style.GOOD)}"]
+    count = f"{specs} specs and {variants} variants"
+    if failed:
+        return ["", f"{count}: {options.paint(f'{failed} not as declared', Style.BAD)}"]
+    return ["", f"{count}: {options.paint('all as declared', Style.GOOD)}"]

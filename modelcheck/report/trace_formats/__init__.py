@@ -1,6 +1,4 @@
-"""One run in a form that other programs read or draw.
+"""Export a single trace as ITF, Mermaid or DOT.
 
-    Outcome -- chosen --> Chosen -- itf, mermaid, dot --> the text of a file
-
-What has no run has a file as well: it says why.
+A result without a trace produces a placeholder that says why.
 """

@@ -17,36 +17,36 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State, Step
 
 _WIDTH: Final = 90
-"""How many characters of a sentence are on a line."""
+"""The width to which the description is wrapped."""
 
 
-def dot(run: SelectedTrace) -> str:
-    """Give the run as a graph: the first state whole, of each other what is new.
+def dot(selected: SelectedTrace) -> str:
+    """Return the trace as a graph: the first state in full, later states as diffs.
 
-    Where steps repeat for ever, the last of them leads back.
+    The last edge of a lasso leads back to the start of its loop.
     """
-    steps, depth = run.trace.steps, run.trace.depth
-    names = [each.name for each in run.module.fields]
-    # The state after the last step of a loop is there already.
-    is_endless = run.loop is not None and run.loop < depth
+    steps, depth = selected.trace.steps, selected.trace.depth
+    names = [each.name for each in selected.module.fields]
+    # A lasso's last state is already a node.
+    has_loop = selected.loop is not None and selected.loop < depth
     rows: list[str] = []
     before: State | None = None
-    for number, step in enumerate(steps[:-1] if is_endless else steps):
+    for number, step in enumerate(steps[:-1] if has_loop else steps):
         last = ", peripheries=2" if number == depth else ""
         rows.append(f"{number} [label={_quoted(_state(names, before, step))}{last}];")
         before = step.state
     for number, step in enumerate(steps[1:], 1):
-        back = run.loop if is_endless and number == depth else None
+        back = selected.loop if has_loop and number == depth else None
         end = f"{number}" if back is None else f"{back}"
         style = "" if back is None else ", style=bold"
         rows.append(f"{number - 1} -> {end} [label={_quoted([step_text(number, step)])}{style}];")
-    if run.loop == depth:
+    if selected.loop == depth:
         rows.append(f'{depth} -> {depth} [label="forever", style=dashed];')
-    return _graph([run.title, *wrap(run.sentence, _WIDTH)], rows)
+    return _graph([selected.title, *wrap(selected.sentence, _WIDTH)], rows)
 
 
 def dot_placeholder(text: str) -> str:
-    """Give a graph that is a text and has no nodes."""
+    """Return a graph with `text` as its label and no nodes."""
     return _graph(text.split("\n"), [])
 
 
@@ -71,9 +71,9 @@ def _state(names: Sequence[str], before: State | None, step: Step) -> Iterator[s
 
 
 def _quoted(lines: Iterable[str]) -> str:
-    r"""Give lines as a label, each at the left.
+    r"""Return a quoted label with left-aligned lines.
 
-    In a label `\N` is the name of its node, and `&lt;` a character.
+    In a label, `\N` and `&lt;` are special, so backslashes and ampersands are escaped.
     """
     plain = [
         escape_controls(each).replace("&", "&amp;").replace("\\", "\\\\").replace('"', '\\"')

@@ -23,13 +23,13 @@ _FORMAT: Final[dict[str, Json]] = {
 }
 
 
-def itf(run: SelectedTrace) -> str:
-    """Give the run as one line of JSON.
+def itf(selected: SelectedTrace) -> str:
+    """Return the trace as one line of ITF JSON.
 
-    A last step that has no state is told in `#meta`, as each state of the format has all fields.
+    ITF states must have all fields, so a failed last step without a state goes into `#meta`.
     """
-    steps, names = run.trace.steps, [each.name for each in run.module.fields]
-    types = [each.type for each in run.module.fields]
+    steps, names = selected.trace.steps, [each.name for each in selected.module.fields]
+    types = [each.type for each in selected.module.fields]
     states: list[Json] = [
         {
             "#meta": {"index": number, **_step_metadata(step)},
@@ -38,28 +38,30 @@ def itf(run: SelectedTrace) -> str:
         for number, step in enumerate(steps)
         if step.state is not None
     ]
-    about: dict[str, Json] = {
-        "source": run.spec,
-        "status": run.status,
-        "property": run.name,
-        "description": run.sentence,
-        "binding": _binding(run.binding),
-        "varTypes": {each.name: itf_type(each.type) for each in run.module.fields},
+    metadata: dict[str, Json] = {
+        "source": selected.spec,
+        "status": selected.status,
+        "property": selected.name,
+        "description": selected.sentence,
+        "binding": _binding(selected.binding),
+        "varTypes": {each.name: itf_type(each.type) for each in selected.module.fields},
     }
     if steps[-1].state is None:
-        about["failed"] = _step_metadata(steps[-1])
-    # The last state is that after step `loop`, so what repeats begins with the one after it.
-    loop: dict[str, Json] = {} if run.loop is None else {"loop": min(run.loop + 1, run.trace.depth)}
-    return json_line({"#meta": _FORMAT | about, "vars": [*names], "states": states, **loop})
+        metadata["failed"] = _step_metadata(steps[-1])
+    # The last state equals the one after step `loop`, so the cycle starts one state later.
+    loop: dict[str, Json] = (
+        {} if selected.loop is None else {"loop": min(selected.loop + 1, selected.trace.depth)}
+    )
+    return json_line({"#meta": _FORMAT | metadata, "vars": [*names], "states": states, **loop})
 
 
-def itf_placeholder(about: Mapping[str, Json]) -> str:
-    """Give a trace without states, whose `#meta` says why there are none."""
-    return json_line({"#meta": {**_FORMAT, **about, "varTypes": {}}, "vars": [], "states": []})
+def itf_placeholder(metadata: Mapping[str, Json]) -> str:
+    """Return an ITF trace without states; `metadata` says why there are none."""
+    return json_line({"#meta": {**_FORMAT, **metadata, "varTypes": {}}, "vars": [], "states": []})
 
 
 def _step_metadata(step: Step) -> dict[str, Json]:
-    """Give what led to a state; nothing but an error leads to the first."""
+    """Return the step's action, arguments and error; an initial step has only an error."""
     taken: dict[str, Json] = (
         {}
         if step.action is None

@@ -1,6 +1,6 @@
 """ITF values (Apalache's ADR-015) and their types in Apalache's syntax (ADR-002).
 
-Apalache has no untagged unions. A union whose options differ in type becomes a variant.
+Apalache has no untagged unions. A union whose members differ in type becomes a variant.
 """
 
 from __future__ import annotations
@@ -104,16 +104,20 @@ def itf_value(value: Value, type_: Type = NEVER) -> Json:
         case tuple():
             return [itf_value(each, element) for each in value]
         case MapValue(pairs) | BagValue(pairs):
-            keys, held = (
+            key_type, value_type = (
                 (type_.key, type_.value) if isinstance(type_, MapType) else (element, NEVER)
             )
-            return {"#map": [[itf_value(key, keys), itf_value(each, held)] for key, each in pairs]}
+            return {
+                "#map": [
+                    [itf_value(key, key_type), itf_value(each, value_type)] for key, each in pairs
+                ]
+            }
         case _:
             assert_never(value)
 
 
 def _union_value(value: Value, union: UnionType) -> Json:
-    # The last state of a trace may be out of bounds, and then fits no option.
+    # The last state of a trace may be out of bounds, and then fits no member.
     option = min(
         union.options,
         key=lambda each: (
@@ -128,7 +132,7 @@ def _union_value(value: Value, union: UnionType) -> Json:
 
 
 def _variant_tags(union: UnionType) -> dict[Type, str]:
-    """Return the tag of each option, or nothing if the values need none to be told apart."""
+    """Return the tag of each member, or nothing if the values are distinct without tags."""
     named = [each for each in union.options if isinstance(each, EnumType | SortType)]
     names = [format_value(value) for each in named for value in enumerate_type(each)]
     if len(set(map(itf_type, union.options))) == 1 and len(set(names)) == len(names):

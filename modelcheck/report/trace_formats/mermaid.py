@@ -19,55 +19,56 @@ if TYPE_CHECKING:
     from modelcheck.report.trace_formats.selection import SelectedTrace
 
 _SPECIAL: Final = re.compile(r"[^\w .,()=+/'-]", re.ASCII)
-"""What may mean something to Mermaid, or to the HTML that it writes."""
+"""Characters that may be special in Mermaid or in the HTML that it generates."""
 
 _WIDTH: Final = 60
-"""How many characters of a note are on a line."""
+"""The width to which notes are wrapped."""
 
 
-def mermaid(run: SelectedTrace) -> str:
-    """Give the run as a diagram: an arrow stands where the message arrives, or is lost."""
-    module, trace = run.module, run.trace
-    acting = infer_actors(module, trace)
-    among = processes(module, trace, acting)
-    sent = infer_messages(module, trace, acting, among)
-    columns = lanes(module, trace, acting, among, run.binding)
+def mermaid(selected: SelectedTrace) -> str:
+    """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
+    module, trace = selected.module, selected.trace
+    actors = infer_actors(module, trace)
+    participants = processes(module, trace, actors)
+    messages = infer_messages(module, trace, actors, participants)
+    columns = lanes(module, trace, actors, participants, selected.binding)
     names = [each.name for each in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
-    for number, (step, who) in enumerate(zip(trace.steps, acting, strict=True)):
+    for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         if step.action is not None:
-            rows += [_arrow(each) for each in sent if each.taken == number]
-            lane = len(among) if who is None else among.index(who)
+            rows += [_arrow(each) for each in messages if each.taken == number]
+            lane = len(participants) if actor is None else participants.index(actor)
             rows.append(f"Note over p{lane}: {_escape(step_text(number, step))}")
         for lane, column in enumerate(columns):
             marks = [word for word, since in column.marks if since == number]
             rows += [f"Note over p{lane}: {_escape(word)}" for word in marks]
         if step.error is not None:
             rows.append(_note_over_all_lanes(names, f"error: {step.error}"))
-        if number == run.loop and number < trace.depth:
+        if number == selected.loop and number < trace.depth:
             rows.append("loop forever")
-    if run.loop is not None:
+    if selected.loop is not None:
         rows.append(
             "end"
-            if run.loop < trace.depth
+            if selected.loop < trace.depth
             else _note_over_all_lanes(names, "the last state stutters forever")
         )
-    rows += [_arrow(each) for each in sent if each.taken is None]
+    rows += [_arrow(each) for each in messages if each.taken is None]
     return _diagram(
-        run.title, [*rows, _note_over_all_lanes(names, f"{run.status}: {run.sentence}")]
+        selected.title,
+        [*rows, _note_over_all_lanes(names, f"{selected.status}: {selected.sentence}")],
     )
 
 
 def mermaid_placeholder(text: str) -> str:
-    """Give a diagram that is a text."""
+    """Return a diagram that only shows `text`, with its first line as the title."""
     title, *lines = text.split("\n")
-    said = "<br/>".join(_escape(each) for each in lines if each.strip())
-    note = [f"Note over mc: {said}"] if said else []
+    body = "<br/>".join(_escape(each) for each in lines if each.strip())
+    note = [f"Note over mc: {body}"] if body else []
     return _diagram(title, ["participant mc", *note])
 
 
 def join_diagrams(diagrams: Sequence[str]) -> str:
-    """Give what a file has: a diagram, or Markdown with several."""
+    """Return a single diagram as it is, or several as Markdown code blocks."""
     if len(diagrams) == 1:
         return diagrams[0]
     return "\n\n".join(f"```mermaid\n{each}\n```" for each in diagrams)
@@ -80,7 +81,7 @@ def _diagram(title: str, rows: Sequence[str]) -> str:
 
 
 def _arrow(message: Message) -> str:
-    """Give a message with the step that sent it, as later ones may have overtaken it."""
+    """Return a message's arrow, labeled with the sending step because it may be overtaken."""
     if message.sent == message.taken:
         return f"p{message.source}-)p{message.target}: {_escape(message.what)}"
     line, end = "-)", ""
@@ -98,5 +99,5 @@ def _note_over_all_lanes(names: Sequence[str], text: str) -> str:
 
 
 def _escape(text: str) -> str:
-    """Give a text that stays one: `#59;` for a semicolon."""
-    return _SPECIAL.sub(lambda found: f"#{ord(found[0])};", escape_controls(text))
+    """Escape special characters as Mermaid entities: `#59;` for a semicolon."""
+    return _SPECIAL.sub(lambda match: f"#{ord(match[0])};", escape_controls(text))

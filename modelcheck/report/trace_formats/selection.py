@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class SelectedTrace:
-    """A run of `module`, and the claim that it breaks, or the cover that it reaches.
+    """A trace of `module`, and the claim that it violates or the cover that it reaches.
 
-    The steps after number `loop` repeat for ever; if that is the last, the run ends.
+    The steps after number `loop` repeat forever; if that is the last step, the trace stutters.
     """
 
     spec: str
@@ -35,20 +35,21 @@ class SelectedTrace:
 
     @property
     def status(self) -> str:
-        """What the run shows of the claim or cover."""
+        """The verdict word for the claim or cover."""
         return "violated" if self.is_broken else "reached"
 
     @property
     def title(self) -> str:
-        """The whole of it, on a line: `specs/isis.py::WithoutTieBreak: total_order is violated`."""
-        given = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding)
+        """A one-line title: `specs/isis.py::WithoutTieBreak: total_order is violated`."""
+        binding_text = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding)
         return escape_controls(
-            f"{self.spec}: {self.name} is {self.status}{f' for {given}' if given else ''}"
+            f"{self.spec}: {self.name} is "
+            f"{self.status}{f' for {binding_text}' if binding_text else ''}"
         )
 
 
 def select_trace(outcome: Outcome) -> SelectedTrace | None:
-    """Give the run of the first claim that is violated, or else to the first cover reached."""
+    """Return the first counterexample, or else the trace to the first reached cover."""
     result = outcome.result
     for each in result.properties:
         if isinstance(each.verdict, Violated):
@@ -80,7 +81,7 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
 
 
 def step_text(number: int, step: Step) -> str:
-    """Give a step as `3. deliver(Receiver1, Message2)`."""
+    """Format a step as `3. deliver(Receiver1, Message2)`."""
     return (
         f"{number}. {step.action}({', '.join(format_value(value) for _, value in step.arguments)})"
     )

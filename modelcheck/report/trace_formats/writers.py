@@ -28,26 +28,34 @@ _WRITERS: Final[Mapping[str, Callable[[SelectedTrace], str]]] = {
 
 
 def render_trace(outcome: Outcome, form: str) -> str:
-    """Give the run that an outcome shows, or that it has none.
+    """Return the outcome's selected trace, or a placeholder if it has none.
 
     Requires: `form` is `itf`, `mermaid` or `dot`.
     """
-    run = select_trace(outcome)
-    if run is not None:
-        return _WRITERS[form](run)
+    selected = select_trace(outcome)
+    if selected is not None:
+        return _WRITERS[form](selected)
     verdict = outcome.verdict.value
-    about: dict[str, Json] = {"source": outcome.spec, "status": verdict, "reason": outcome.reason}
+    metadata: dict[str, Json] = {
+        "source": outcome.spec,
+        "status": verdict,
+        "reason": outcome.reason,
+    }
     return _placeholder(
-        about, f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)", form
+        metadata, f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)", form
     )
 
 
-def render_no_verdict_trace(found: NoVerdict, sources: Mapping[str, SourceFile], form: str) -> str:
-    """Give the report of what has no verdict in one of the same forms."""
-    return _placeholder(no_verdict_object(found, "source"), no_verdict_text(found, sources), form)
+def render_no_verdict_trace(
+    no_verdict: NoVerdict, sources: Mapping[str, SourceFile], form: str
+) -> str:
+    """Return a placeholder in the format `form` that says why there is no verdict."""
+    return _placeholder(
+        no_verdict_object(no_verdict, "source"), no_verdict_text(no_verdict, sources), form
+    )
 
 
-def _placeholder(about: Mapping[str, Json], text: str, form: str) -> str:
+def _placeholder(metadata: Mapping[str, Json], text: str, form: str) -> str:
     if form == "itf":
-        return itf_placeholder(about)
+        return itf_placeholder(metadata)
     return mermaid_placeholder(text) if form == "mermaid" else dot_placeholder(text)

@@ -1,7 +1,7 @@
 """Static analysis: find the assignment target of each `oneof` in a function.
 
-`value = oneof(range(5))` is all of `value`; in `votes = {p: oneof(Vote) for p in P}` there are
-several for `votes`.
+In `value = oneof(range(5))` the choice is the whole of `value`; in `votes = {p: oneof(Vote) for p
+in P}` each choice is a part of `votes`.
 """
 
 from __future__ import annotations
@@ -18,26 +18,26 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function, Place, Stmt
 
 ChoiceTarget: TypeAlias = tuple[str | None, bool]
-"""The field, local or parameter that a choice is given to, and whether it is all that this gets."""
+"""The field, local or parameter that receives a choice, and whether that is its whole value."""
 
 _NO_TARGET: Final[ChoiceTarget] = (None, False)
 
 
 def choice_targets(function: Function) -> Mapping[int, ChoiceTarget]:
-    """Give what each choice in a body and its helpers is given to, by the `id` of the choice."""
-    read = _TargetVisitor()
-    read.body(function.body, _NO_TARGET)
-    return read.targets
+    """Map the `id` of each `oneof` in `function` and its helpers to its target."""
+    visitor = _TargetVisitor()
+    visitor.body(function.body, _NO_TARGET)
+    return visitor.targets
 
 
 class _TargetVisitor:
-    """Goes through bodies, and notes where the values of expressions go."""
+    """Propagates assignment targets down to the `oneof` expressions."""
 
     def __init__(self) -> None:
         self.targets: dict[int, ChoiceTarget] = {}
 
     def body(self, body: Iterable[Stmt], returned: ChoiceTarget) -> None:
-        """Read statements; what they return goes to `returned`."""
+        """Visit statements whose return value flows to `returned`."""
         for each in body:
             match each:
                 case Assign(place, value):
@@ -58,12 +58,12 @@ class _TargetVisitor:
                     self._inside(each, _NO_TARGET)
 
     def node(self, node: Node, target: ChoiceTarget) -> None:
-        """Read an expression whose value goes to `target`."""
+        """Visit an expression whose value flows to `target`."""
         match node:
             case OneOf(options):
-                # A helper that several statements call gives to several names.
-                known = self.targets.get(id(node), target)
-                self.targets[id(node)] = target if known == target else _NO_TARGET
+                # A helper with several call sites may have conflicting targets.
+                previous = self.targets.get(id(node), target)
+                self.targets[id(node)] = target if previous == target else _NO_TARGET
                 self.node(options, _NO_TARGET)
             case Convert(operand):
                 self.node(operand, target)

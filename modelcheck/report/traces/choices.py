@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 
 def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
-    """Give the fields whose first value depends on a choice in `@init`.
+    """Return the fields whose initial value depends on a `oneof` in `@init`.
 
-    Cost: that of the normal form, where there is a choice.
+    Cost: normalizes the module if `@init` contains a choice.
     """
     if not any(_contains_choice(each) for each in module.init.body):
         return frozenset()
@@ -50,9 +50,9 @@ def _depends(value: Expr, chosen: set[str]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What a step chose, and the `name` that it was given to, if that is known.
+    """A chosen value and, if known, the variable `name` that receives it.
 
-    It is all that the name got if `is_whole`, and otherwise went into it, as one of several.
+    `is_whole` says that it is the variable's whole value rather than a part of it.
     """
 
     value: Value
@@ -61,17 +61,16 @@ class Choice:
 
 
 class ChoiceLabeler:
-    """Tells what the choices of a spec's steps were for; it reads each body once."""
+    """Labels the choices of steps, caching the analysis of each action."""
 
     def __init__(self, module: Typed) -> None:
-        """Begin without having read any."""
         self.module = module
         self._known: dict[str | None, Mapping[int, ChoiceTarget]] = {}
 
     def choices(self, before: State | None, step: Step) -> tuple[Choice, ...]:
-        """Give the choices of a step out of the state `before`, in their order.
+        """Return the labeled choices of `step` from the state `before`, in order.
 
-        The step is taken again to see which expressions have chosen.
+        The step is re-executed to find out which expression made each choice.
         """
         if not step.choices:
             return ()
@@ -80,35 +79,34 @@ class ChoiceLabeler:
         if name not in self._known:
             self._known[name] = choice_targets(function)
         targets = self._known[name]
-        again = RecordedChoices(step.choices)
+        replayed = RecordedChoices(step.choices)
         if name is None or before is not None:
             fields = {} if before is None else named_fields(module, before)
             with suppress(ActionDisabled, EvaluationError):
-                execute(function.body, Env(fields, dict(step.arguments), choices=again))
-        if len(again.askers) != len(step.choices):
+                execute(function.body, Env(fields, dict(step.arguments), choices=replayed))
+        if len(replayed.askers) != len(step.choices):
             return tuple(map(Choice, step.choices))
-        pairs = zip(step.choices, again.askers, strict=True)
-        return tuple(Choice(value, *targets[id(asker)]) for value, asker in pairs)
+        pairs = zip(step.choices, replayed.askers, strict=True)
+        return tuple(Choice(value, *targets[id(expr)]) for value, expr in pairs)
 
 
 def choice_lines(choices: Iterable[Choice]) -> Iterator[str]:
-    """Say what was chosen: `value=3`, `oneof for votes: YES, NO`, or `oneof: 1, 2`."""
-    for head, group in groupby(choices, _head):
-        found = [
+    """Yield lines such as `value=3`, `oneof for votes: YES, NO` or `oneof: 1, 2`."""
+    for prefix, group in groupby(choices, _head):
+        texts = [
             (f"{each.name}=" if each.is_whole else "") + format_value(each.value) for each in group
         ]
-        yield f"{head}{', '.join(found)}"
+        yield f"{prefix}{', '.join(texts)}"
 
 
 def _head(choice: Choice) -> str:
-    """Give what stands before choices of a kind; nothing before those that have a name each."""
     if choice.is_whole:
         return ""
     return "oneof: " if choice.name is None else f"oneof for {choice.name}: "
 
 
 def _contains_choice(node: Node) -> bool:
-    """Tell whether a choice may be made in `node`, in its helpers too."""
+    """Return whether `node` or a helper that it calls contains a `oneof`."""
     return any(
         isinstance(each, OneOf)
         or (isinstance(each, Call) and any(map(_contains_choice, each.function.body)))

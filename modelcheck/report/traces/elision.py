@@ -1,6 +1,6 @@
 """Shorten long traces for display by collapsing repeats and omitting the middle.
 
-Of the steps a, b, c, b, c, b, c, d the fourth to the seventh repeat the second and third.
+In a, b, c, b, c, b, c, d, steps 4 to 7 repeat steps 2 and 3.
 """
 
 from __future__ import annotations
@@ -14,22 +14,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 MAX_UNELIDED_STEPS: Final = 30
-"""How many steps a run may have that is shown whole."""
+"""Traces up to this length are shown in full."""
 _FIRST, _LAST = 8, 12
-"""How many rows stay at either end where the middle is left out."""
+"""The rows kept at each end when the middle is omitted."""
 _MAX_PERIOD: Final = 12
-"""How many steps are looked at as one thing that repeats: as four of each of three processes."""
+"""The longest repeating pattern that is detected: four steps for each of three processes."""
 _LEAST: Final = 4
-"""How many steps a row must spare that says so."""
+"""Shorter repeats are not worth a row of their own."""
 _NUMBER: Final = re.compile(r"(?<!\w)-?\d+")
 
 
 @dataclass(frozen=True, slots=True)
 class ElidedSteps:
-    """Steps `first` to `last`, which are not shown.
+    """The omitted steps `first` to `last`.
 
-    They repeat the `period` steps before them, if that is not 0; with other numbers in them, unless
-    `is_exact`.
+    If `period` is not 0, they repeat the preceding `period` steps: exactly if `is_exact`, and
+    otherwise up to the numbers in them.
     """
 
     first: int
@@ -39,23 +39,23 @@ class ElidedSteps:
 
 
 TraceRow: TypeAlias = int | ElidedSteps
-"""A row of a run: a step by its number, or those that are left out."""
+"""A row of a step table: a step number, or a range of omitted steps."""
 
 
-def elide_steps(told: Sequence[str], first: int, last: int) -> list[TraceRow]:
-    """Give the rows for the steps `first` to `last`, of which the last one is always shown.
+def elide_steps(summaries: Sequence[str], first: int, last: int) -> list[TraceRow]:
+    """Return the rows for the steps `first` to `last`; the last one is always shown.
 
-    `told` has what is said of each step, by its number.  Steps repeat others if the same is said
-    of them, numbers aside.
+    `summaries` has the text of each step by number. A step repeats another if their texts are equal
+    apart from numbers.
     Cost: linear.
     """
-    rows = list(_without_repeated(told, first, last))
+    rows = list(_without_repeated(summaries, first, last))
     if len(rows) <= MAX_UNELIDED_STEPS:
         return rows
     end = len(rows) - _LAST
-    for at, each in enumerate(rows[end:], end):
-        if isinstance(each, ElidedSteps) and at - end < each.period:
-            end = at + 1  # what it repeats is not shown
+    for index, each in enumerate(rows[end:], end):
+        if isinstance(each, ElidedSteps) and index - end < each.period:
+            end = index + 1  # # The pattern that it refers to is omitted.
     middle = rows[_FIRST:end]
     return [*rows[:_FIRST], ElidedSteps(_first_of(middle[0]), _last_of(middle[-1])), *rows[end:]]
 
@@ -68,40 +68,42 @@ def _last_of(row: TraceRow) -> int:
     return row.last if isinstance(row, ElidedSteps) else row
 
 
-def _without_repeated(told: Sequence[str], first: int, last: int) -> Iterator[TraceRow]:
-    alike = [_NUMBER.sub("#", each) for each in told]
-    at = first
-    while at <= last:
-        # Of several that spare as many, the shortest.
-        period = max(range(1, _MAX_PERIOD + 1), key=lambda each: _repeats(alike, at, each, last))
-        spared = _repeats(alike, at, period, last)
-        if spared < _LEAST:
-            yield at
-            at += 1
+def _without_repeated(summaries: Sequence[str], first: int, last: int) -> Iterator[TraceRow]:
+    patterns = [_NUMBER.sub("#", each) for each in summaries]
+    index = first
+    while index <= last:
+        # On a tie, the shortest period wins.
+        period = max(
+            range(1, _MAX_PERIOD + 1), key=lambda each: _repeats(patterns, index, each, last)
+        )
+        repeated = _repeats(patterns, index, period, last)
+        if repeated < _LEAST:
+            yield index
+            index += 1
             continue
-        begin = at + period
-        yield from range(at, begin)
-        at = begin + spared
-        is_exact = all(told[each] == told[each - period] for each in range(begin, at))
-        yield ElidedSteps(begin, at - 1, period, is_exact)
+        begin = index + period
+        yield from range(index, begin)
+        index = begin + repeated
+        is_exact = all(summaries[each] == summaries[each - period] for each in range(begin, index))
+        yield ElidedSteps(begin, index - 1, period, is_exact)
 
 
-def _repeats(alike: Sequence[str], at: int, period: int, last: int) -> int:
-    """Give how many steps before the `last` repeat the `period` steps from `at` on, wholly."""
-    begin = at + period
-    same = takewhile(lambda each: alike[each] == alike[each - period], range(begin, last))
+def _repeats(patterns: Sequence[str], start: int, period: int, last: int) -> int:
+    """Count the steps before `last` that repeat the `period` steps at `start`, in whole periods."""
+    begin = start + period
+    same = takewhile(lambda each: patterns[each] == patterns[each - period], range(begin, last))
     return sum(1 for _ in same) // period * period
 
 
-def elision_text(fold: ElidedSteps) -> str:
-    """Say which steps are not shown, and how to see them."""
-    number = fold.last - fold.first + 1
-    see = "(use --full to show)"
-    if not fold.period:
-        return f"{number} steps omitted, {fold.first} to {fold.last} {see}"
-    begin, end = fold.first - fold.period, fold.first - 1
-    between = "and" if fold.period == 2 else "to"  # noqa: PLR2004  # a pair
-    pattern = f"step {begin}" if fold.period == 1 else f"steps {begin} {between} {end}"
-    numbers = "" if fold.is_exact else " with different numbers"
-    times = number // fold.period
-    return f"steps {fold.first} to {fold.last} repeat {pattern}{numbers}, {times} times {see}"
+def elision_text(elided: ElidedSteps) -> str:
+    """Describe the omitted steps and how to show them."""
+    number = elided.last - elided.first + 1
+    hint = "(use --full to show)"
+    if not elided.period:
+        return f"{number} steps omitted, {elided.first} to {elided.last} {hint}"
+    begin, end = elided.first - elided.period, elided.first - 1
+    between = "and" if elided.period == 2 else "to"  # noqa: PLR2004  # a pair
+    pattern = f"step {begin}" if elided.period == 1 else f"steps {begin} {between} {end}"
+    numbers = "" if elided.is_exact else " with different numbers"
+    times = number // elided.period
+    return f"steps {elided.first} to {elided.last} repeat {pattern}{numbers}, {times} times {hint}"

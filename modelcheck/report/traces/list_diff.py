@@ -1,6 +1,6 @@
 """Compute a short edit script between two lists.
 
-From [A, B, C] to [B, C, D], A is cut at 0 and D is put at 2.
+From [A, B, C] to [B, C, D], A is removed at 0 and D is inserted at 2.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
 
 _MAX_COMPARISONS: Final = 40_000
-"""How many pairs of elements are compared to find what moved."""
+"""Above this many pairs of elements, only the common prefix and suffix are matched."""
 
 
 @dataclass(frozen=True, slots=True)
 class Edit:
-    """Where `cut` begins in the old list, `put` begins at `to` in the new one in its place."""
+    """Replaces `removed` at `old_index` of the old list by `inserted` at `new_index` of the new."""
 
     at: int
     cut: tuple[Value, ...]
@@ -29,7 +29,7 @@ class Edit:
 
 
 def diff_lists(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ...]:
-    """Give what makes `new` of `old`, with the fewest elements; nothing where they are equal."""
+    """Return the smallest of several edit scripts from `old` to `new`; empty if they are equal."""
     as_queue = tuple(_queue_edits(old, new))
     if _size(as_queue) <= 1:
         return as_queue
@@ -37,52 +37,55 @@ def diff_lists(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ..
     if len(old) != len(new):
         return min(as_queue, moved, key=_size)
     in_place = tuple(
-        Edit(n, (was,), n, (now,))
-        for n, (was, now) in enumerate(zip(old, new, strict=True))
-        if was != now
+        Edit(n, (old_item,), n, (new_item,))
+        for n, (old_item, new_item) in enumerate(zip(old, new, strict=True))
+        if old_item != new_item
     )
-    # Where nothing stays in its place, the list is read as a queue rather than as a row.
-    ways = (as_queue, in_place, moved) if len(in_place) == len(old) else (in_place, as_queue, moved)
-    return min(ways, key=_size)
+    # If every position changed, prefer to read the list as a queue.
+    candidates = (
+        (as_queue, in_place, moved) if len(in_place) == len(old) else (in_place, as_queue, moved)
+    )
+    return min(candidates, key=_size)
 
 
-def _size(found: tuple[Edit, ...]) -> int:
-    """Give how many elements there are to tell; one that gave way to another counts once."""
+def _size(edits: tuple[Edit, ...]) -> int:
+    """Count the edited elements; a replacement counts once."""
     return sum(
         len(each.cut) if len(each.cut) == len(each.put) else len(each.cut) + len(each.put)
-        for each in found
+        for each in edits
     )
 
 
 def _queue_edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
-    """Give what was taken from the front, and what was put at the end."""
-    gone = next(n for n in range(len(old) + 1) if old[n:] == new[: len(old) - n])
-    stays = len(old) - gone
-    if gone:
-        yield Edit(0, old[:gone], 0, ())
-    if stays < len(new):
-        yield Edit(len(old), (), stays, new[stays:])
+    """Yield a removal from the front and an append that turn `old` into `new`."""
+    removed = next(n for n in range(len(old) + 1) if old[n:] == new[: len(old) - n])
+    retained = len(old) - removed
+    if removed:
+        yield Edit(0, old[:removed], 0, ())
+    if retained < len(new):
+        yield Edit(len(old), (), retained, new[retained:])
 
 
 def _matching_block_edits(old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Edit]:
-    """Give what is not in the longest runs of elements that both lists have."""
+    """Yield the edits between the longest matching blocks."""
     if len(old) * len(new) > _MAX_COMPARISONS:
         yield _middle_edit(old, new)
         return
 
-    for what, at, end, to, until in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
-        if what != "equal":
-            yield Edit(at, old[at:end], to, new[to:until])
+    for opcode, old_start, old_end, new_start, new_end in SequenceMatcher(
+        None, old, new, autojunk=False
+    ).get_opcodes():
+        if opcode != "equal":
+            yield Edit(old_start, old[old_start:old_end], new_start, new[new_start:new_end])
 
 
 def _middle_edit(old: tuple[Value, ...], new: tuple[Value, ...]) -> Edit:
-    """Give what is neither in the beginning nor in the end that both lists have."""
+    """Return the single edit between the common prefix and the common suffix."""
     first = _common_prefix_length(old, new)
     last = min(_common_prefix_length(old[::-1], new[::-1]), min(len(old), len(new)) - first)
     return Edit(first, old[first : len(old) - last], first, new[first : len(new) - last])
 
 
 def _common_prefix_length(one: tuple[Value, ...], other: tuple[Value, ...]) -> int:
-    """Give how many elements the lists have in common from their beginning."""
     pairs = enumerate(zip(one, other, strict=False))
     return next((n for n, (a, b) in pairs if a != b), min(len(one), len(other)))

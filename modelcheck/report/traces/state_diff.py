@@ -31,73 +31,74 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StateChange:
-    """A place in the state, and what became of it: what went, what came, or from what to what."""
+    """A path into the state, and its removals, additions or `old -> new` as text."""
 
     place: str
     told: tuple[str, ...]
 
     def __str__(self) -> str:
-        """Give it as one line."""
         return f"{self.place}: {', '.join(self.told)}"
 
 
 def diff_states(names: Sequence[str], before: State, after: State) -> tuple[StateChange, ...]:
-    """Give everything that differs between two states, in the order of the fields.
+    """Return the differences between two states, in field order.
 
-    Requires: `names` are the fields' names, and both states have a value for each.
+    Requires: `names` are the names of the fields, and both states have a value for each.
     """
     fields = state_diff(names, before, after)
     return tuple(each for name, old, new in fields for each in _differences(name, old, new))
 
 
-def _differences(place: str, old: Value, new: Value) -> Iterator[StateChange]:
+def _differences(path: str, old: Value, new: Value) -> Iterator[StateChange]:
     if old == new:
         return
     match old, new:
         case frozenset(), frozenset():
             yield from _added_and_removed(
-                place,
+                path,
                 map(format_value, sorted_canonically(old - new)),
                 map(format_value, sorted_canonically(new - old)),
             )
         case MapValue(), MapValue():
-            yield from _map_differences(place, old, new)
+            yield from _map_differences(path, old, new)
         case BagValue(), BagValue():
-            yield from _bag_differences(place, old, new)
+            yield from _bag_differences(path, old, new)
         case tuple(), tuple():
-            yield from _list_differences(place, old, new)
+            yield from _list_differences(path, old, new)
         case Record(kind, names, values), Record(other, _, others) if kind == other:
-            for name, inner, outer in zip(names, values, others, strict=True):
-                yield from _differences(f"{place}{format_selector(name)}", inner, outer)
+            for name, old_part, new_part in zip(names, values, others, strict=True):
+                yield from _differences(f"{path}{format_selector(name)}", old_part, new_part)
         case _:
-            yield StateChange(place, (f"{format_value(old)} -> {format_value(new)}",))
+            yield StateChange(path, (f"{format_value(old)} -> {format_value(new)}",))
 
 
-def _map_differences(place: str, old: MapValue, new: MapValue) -> Iterator[StateChange]:
-    gone = (format_value(key) for key in old if key not in new)
-    come = (
+def _map_differences(path: str, old: MapValue, new: MapValue) -> Iterator[StateChange]:
+    removed = (format_value(key) for key in old if key not in new)
+    added = (
         f"{format_value(key)} -> {format_value(value)}"
         for key, value in new.items
         if key not in old
     )
-    yield from _added_and_removed(place, gone, come)
+    yield from _added_and_removed(path, removed, added)
     for key, value in new.items:
         if key in old:
-            yield from _differences(f"{place}[{format_value(key)}]", old[key], value)
+            yield from _differences(f"{path}[{format_value(key)}]", old[key], value)
 
 
 def _list_differences(
-    place: str, old: tuple[Value, ...], new: tuple[Value, ...]
+    path: str, old: tuple[Value, ...], new: tuple[Value, ...]
 ) -> Iterator[StateChange]:
-    found = diff_lists(old, new)
-    changed = [each for each in found if each.at == each.to and len(each.cut) == len(each.put)]
-    moved = [each for each in found if each not in changed]
-    gone = (f"{_listed(each.cut)}{_removed_at(each, old, new)}" for each in moved if each.cut)
-    come = (f"{_listed(each.put)}{_inserted_at(each, new)}" for each in moved if each.put)
-    yield from _added_and_removed(place, gone, come)
+    edits = diff_lists(old, new)
+    changed = [each for each in edits if each.at == each.to and len(each.cut) == len(each.put)]
+    moved = [each for each in edits if each not in changed]
+    removed = (f"{_listed(each.cut)}{_removed_at(each, old, new)}" for each in moved if each.cut)
+    added = (f"{_listed(each.put)}{_inserted_at(each, new)}" for each in moved if each.put)
+    yield from _added_and_removed(path, removed, added)
     for each in changed:
-        for number, (inner, outer) in enumerate(zip(each.cut, each.put, strict=True), each.at):
-            yield from _differences(f"{place}[{number}]", inner, outer)
+        for number, (old_part, new_part) in enumerate(
+            zip(each.cut, each.put, strict=True), each.at
+        ):
+            yield from _differences(f"{path}[{number}]", old_part, new_part)
 
 
 def _listed(elements: tuple[Value, ...]) -> str:
@@ -105,7 +106,7 @@ def _listed(elements: tuple[Value, ...]) -> str:
 
 
 def _removed_at(edit: Edit, old: tuple[Value, ...], new: tuple[Value, ...]) -> str:
-    """Say where elements were; nothing if all are gone, or as many could be at either end."""
+    """Describe where elements were removed; "" if that is ambiguous or the list is now empty."""
     if old[len(edit.cut) :] == old[: -len(edit.cut)] == new:
         return ""
     if edit.at == 0:
@@ -114,24 +115,32 @@ def _removed_at(edit: Edit, old: tuple[Value, ...], new: tuple[Value, ...]) -> s
 
 
 def _inserted_at(edit: Edit, new: tuple[Value, ...]) -> str:
-    """Say where elements are now, unless they were appended."""
+    """Describe where elements were inserted; "" if they were appended."""
     if edit.to + len(edit.put) == len(new):
         return ""
     return f" at [{edit.to}]" if edit.to else " at the front"
 
 
-def _bag_differences(place: str, old: BagValue, new: BagValue) -> Iterator[StateChange]:
-    def moves(element: Value) -> bool:  # to no copies or from none, and never below that
+def _bag_differences(path: str, old: BagValue, new: BagValue) -> Iterator[StateChange]:
+    def is_added_or_removed(element: Value) -> bool:  # # added or removed entirely
         return min(old.count(element), new.count(element)) == 0
 
     elements = sorted_canonically({element for each in (old, new) for element, _ in each.counts})
-    gone = (_copies(each, old.count(each)) for each in elements if moves(each) and old.count(each))
-    come = (_copies(each, new.count(each)) for each in elements if moves(each) and new.count(each))
-    yield from _added_and_removed(place, gone, come)
+    removed = (
+        _copies(each, old.count(each))
+        for each in elements
+        if is_added_or_removed(each) and old.count(each)
+    )
+    added = (
+        _copies(each, new.count(each))
+        for each in elements
+        if is_added_or_removed(each) and new.count(each)
+    )
+    yield from _added_and_removed(path, removed, added)
     for each in elements:
-        if not moves(each):
+        if not is_added_or_removed(each):
             yield from _differences(
-                f"{place}[{format_value(each)}]", old.count(each), new.count(each)
+                f"{path}[{format_value(each)}]", old.count(each), new.count(each)
             )
 
 
@@ -140,9 +149,9 @@ def _copies(element: Value, count: int) -> str:
 
 
 def _added_and_removed(
-    place: str, gone: Iterable[str], come: Iterable[str]
+    path: str, removed: Iterable[str], added: Iterable[str]
 ) -> Iterator[StateChange]:
-    """Give the change that something went and came, unless nothing did."""
-    told = (*(f"- {each}" for each in gone), *(f"+ {each}" for each in come))
-    if told:
-        yield StateChange(place, told)
+    """Yield one change that lists the removed and added items, unless there are none."""
+    edits = (*(f"- {each}" for each in removed), *(f"+ {each}" for each in added))
+    if edits:
+        yield StateChange(path, edits)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Step, Trace
 
 _LEAST = 40
-"""How wide the last column is at least, where the others can be narrower."""
+"""The other columns shrink to give the last one this width."""
 _NARROW_WHO, _NARROW_ACTION = 12, 16
 _MOST_ACTION = 28
 _GAPS = 6
@@ -42,70 +42,73 @@ _HEADER = ("step", "who", "action", "what changes")
 def step_table(
     module: Typed,
     trace: Trace,
-    page: RenderOptions,
+    options: RenderOptions,
     *,
     first: int = 0,
     loop: int | None = None,
 ) -> str:
-    """Give the steps of `trace` as a table as wide as the page, where words allow it.
+    """Return the steps of `trace` as a table, wrapped to the width where possible.
 
-    The steps before the `first` one are left out.  Those after step `loop` repeat for ever, and
-    have a line beside them.  Of a long run there is what `elide_steps` keeps, unless the page is
-    full.
-
-    Requires: `trace` is a run of `module`.
+    Steps before `first` are omitted. The steps after `loop` repeat forever and are marked with a
+    bar. Long traces are shortened by `elide_steps` unless `options.is_full`.
+    Requires: `trace` is a trace of `module`.
     """
-    width, paint = page.width, page.paint
-    is_long = trace.depth > MAX_UNELIDED_STEPS and not page.is_full
+    width, paint = options.width, options.paint
+    is_long = trace.depth > MAX_UNELIDED_STEPS and not options.is_full
     shown = _folded(module, trace, loop) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
-    numbers = max(4, digits + (0 if loop is None else 2))
+    number_width = max(4, digits + (0 if loop is None else 2))
     steps = [trace.steps[each] for each in shown if isinstance(each, int)]
-    heads = _heads(module, steps, width - numbers - _GAPS - _LEAST)
-    acted = any(who for who, _ in heads)
-    who = max(3, *(_widest(each) for each, _ in heads)) if acted else -2
-    what = max(6, *(_widest(each) for _, each in heads))
-    left = max(_LEAST // 2, width - numbers - who - what - _GAPS)
+    heads = _heads(module, steps, width - number_width - _GAPS - _LEAST)
+    has_actors = any(actor_width for actor_width, _ in heads)
+    actor_width = max(3, *(_widest(each) for each, _ in heads)) if has_actors else -2
+    action_width = max(6, *(_widest(each) for _, each in heads))
+    changes_width = max(_LEAST // 2, width - number_width - actor_width - action_width - _GAPS)
     head = iter(heads)
-    chooser = ChoiceLabeler(module)
+    labeler = ChoiceLabeler(module)
     rows: list[tuple[str, ...]] = []
     for each in shown:
         if isinstance(each, ElidedSteps):
-            row = ("...", "", "", paint(_wrapped(elision_text(each), left), Style.QUIET))
+            row = ("...", "", "", paint(_wrapped(elision_text(each), changes_width), Style.QUIET))
         else:
             before = trace.steps[each - 1] if each else None
-            row = (str(each), *next(head), _cell(chooser, before, trace.steps[each], left, paint))
+            row = (
+                str(each),
+                *next(head),
+                _cell(labeler, before, trace.steps[each], changes_width, paint),
+            )
         number = each.first if isinstance(each, ElidedSteps) else each
         if number >= first:
             rows.append(row if loop is None or number <= loop else _repeated(row, digits))
     if loop is not None and loop < trace.depth:
         *others, last_cell = rows[-1]
         rows[-1] = (*others, f"{last_cell}\n{paint(_loop_back_row(loop), Style.BAD)}")
-    table = [row if acted else (row[0], *row[2:]) for row in [_HEADER, *rows]]
-    sides = ("right", "left", "left", "left")[: None if acted else 3]
-    return "\n".join(table_lines(table, sides))
+    table = [row if has_actors else (row[0], *row[2:]) for row in [_HEADER, *rows]]
+    alignments = ("right", "left", "left", "left")[: None if has_actors else 3]
+    return "\n".join(table_lines(table, alignments))
 
 
 def _folded(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
-    """Give the rows of a long run: of its steps up to `loop`, and of those that repeat for ever."""
+    """Return the rows of a long trace; a lasso's stem and loop are elided separately."""
     names = [field.name for field in module.fields]
-    told = [_step_summary(module, names, before, step) for before, step in pairwise(trace.steps)]
-    told.insert(0, "")
+    summaries = [
+        _step_summary(module, names, before, step) for before, step in pairwise(trace.steps)
+    ]
+    summaries.insert(0, "")
     end = trace.depth if loop is None else loop
-    return [0, *elide_steps(told, 1, end), *elide_steps(told, end + 1, trace.depth)]
+    return [0, *elide_steps(summaries, 1, end), *elide_steps(summaries, end + 1, trace.depth)]
 
 
 def _step_summary(module: Module, names: Sequence[str], before: Step, step: Step) -> str:
-    """Give all that the table says of a step, on one line."""
-    found: Iterable[StateChange] = ()
+    """Return the step's action, choices and changes on one line, to detect repeats."""
+    changes: Iterable[StateChange] = ()
     if before.state is not None and step.state is not None:
-        found = diff_states(names, before.state, step.state)
-    parts = (*map(format_value, step.choices), *map(str, found), str(step.error))
+        changes = diff_states(names, before.state, step.state)
+    parts = (*map(format_value, step.choices), *map(str, changes), str(step.error))
     return f"{format_step(module, step)}: {'; '.join(parts)}"
 
 
 def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
-    """Give the row of a step that is taken again and again, with a line at its left."""
     number, *others = row
     return (f"| {number:>{digits}}", *others)
 
@@ -116,19 +119,21 @@ def _loop_back_row(loop: int) -> str:
     )
 
 
-def _heads(module: Module, steps: Sequence[Step], room: int) -> list[tuple[str, str]]:
-    """Give who acts and what it does, per step, on lines that together fit into `room`."""
+def _heads(module: Module, steps: Sequence[Step], width: int) -> list[tuple[str, str]]:
+    """Return each step's actor and action, wrapped so that together they fit into `width`."""
     heads = [_actor_and_action(module, step) for step in steps]
-    who = max(len(each) for each, _ in heads)
-    what = min(_MOST_ACTION, max(len(each) for _, each in heads))
-    if who + what > room:
-        what = min(what, max(_NARROW_ACTION, room - who))
-        who = min(who, max(_NARROW_WHO, room - what))
-    return [(_wrap_call(each, who), _wrap_call(action, what)) for each, action in heads]
+    actor_width = max(len(each) for each, _ in heads)
+    action_width = min(_MOST_ACTION, max(len(each) for _, each in heads))
+    if actor_width + action_width > width:
+        action_width = min(action_width, max(_NARROW_ACTION, width - actor_width))
+        actor_width = min(actor_width, max(_NARROW_WHO, width - action_width))
+    return [
+        (_wrap_call(each, actor_width), _wrap_call(action, action_width)) for each, action in heads
+    ]
 
 
 def _wrap_call(text: str, width: int) -> str:
-    """Break a call into lines, after spaces and where its arguments begin."""
+    """Wrap a call after spaces and opening parentheses."""
     lines = [""]
     for piece in re.split(r"(?<=[( ])", text):
         if len((lines[-1] + piece).rstrip()) <= width or not lines[-1].strip():
@@ -143,34 +148,34 @@ def _widest(text: str) -> int:
 
 
 def format_step(module: Module, step: Step) -> str:
-    """Give who does what in a step, on one line: `Receiver1 propose(Message1)`."""
+    """Format a step on one line: `Receiver1 propose(Message1)`."""
     return " ".join(part for part in _actor_and_action(module, step) if part)
 
 
 def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
-    """Give the element that acts, if any, and the action with the other arguments."""
+    """Return the actor, or "", and the action with its other arguments."""
     if step.action is None:
         return "", module.init.name
     action = next((each for each in module.actions if each.name == step.action), None)
     if action is None:  # The step is from the trace of another class.
         return "", step.action
-    acting = action.acting_value(step.arguments)
-    who = "" if acting is None else format_value(acting)
+    actor = action.acting_value(step.arguments)
+    who = "" if actor is None else format_value(actor)
     others = ", ".join(format_value(value) for name, value in step.arguments if name != action.by)
     return action.actor or who, f"{step.action}({others})" if others else step.action
 
 
 def _cell(
-    chooser: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: Styler
+    labeler: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: Styler
 ) -> str:
-    module = chooser.module
+    module = labeler.module
     lines = _initial_state_fields(module, step, width) if before is None else []
     if not lines:
-        chosen = chooser.choices(None if before is None else before.state, step)
+        chosen = labeler.choices(None if before is None else before.state, step)
         lines = [_wrapped(each, width) for each in choice_lines(chosen)]
     if before is not None and before.state is not None and step.state is not None:
-        found = diff_states([field.name for field in module.fields], before.state, step.state)
-        lines += [change_text(each, width) for each in found] or ["nothing"]
+        changes = diff_states([field.name for field in module.fields], before.state, step.state)
+        lines += [change_text(each, width) for each in changes] or ["nothing"]
     if step.error is not None:
         error = _wrapped(f"error: {step.error}", width)
         lines += [paint(line, Style.BAD) for line in error.splitlines()]
@@ -178,7 +183,7 @@ def _cell(
 
 
 def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:
-    """Give the fields of an initial state that are not the same in all of them."""
+    """Format the fields whose value differs between initial states."""
     if step.state is None or not step.choices:
         return []
     chosen = nondeterministic_init_fields(module)
@@ -191,7 +196,7 @@ def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:
 
 
 def change_text(change: StateChange, width: int) -> str:
-    """Give the change on one line if it fits; else what went and came stands in a column."""
+    """Format a change on one line if it fits, and otherwise with one edit per line."""
     line = str(change)
     if len(line) <= width:
         return line

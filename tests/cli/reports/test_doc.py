@@ -73,7 +73,7 @@ At most one lamp burns.
   holds len(on) == 1
 ```
 
-## Broken twins
+## Variants
 
 ### `Bright`
 
