@@ -17,12 +17,12 @@ class FooterRow:
 
     name: str
     values: tuple[str, ...]
-    is_told: bool
+    differs: bool
 
 
 def footer_rows(view: Run) -> tuple[FooterRow, ...]:
     """Return a row for each per-process field that the claim reads."""
-    last = next((each.cells for each in reversed(view.moments) if each.cells), ())
+    last = next((each.cells for each in reversed(view.steps) if each.cells), ())
     rows: dict[str, list[tuple[Place, Cell]]] = {}
     for place, cell in zip(view.places, last, strict=bool(last)):
         if place.is_read and place.row == place.field:

@@ -16,7 +16,7 @@ def drop_idle_lanes(view: Run) -> Run:
     """If there are many lanes, drop those without steps, messages, alias or fault label."""
     if len(view.lanes) <= MAX_UNFILTERED_LANES:
         return view
-    busy = {each.lane for each in view.moments}
+    busy = {each.lane for each in view.steps}
     busy |= {lane for each in view.messages for lane in (each.source, each.target)}
     busy |= {number for number, each in enumerate(view.lanes) if each.alias or each.marks}
     kept = [number for number in range(len(view.lanes)) if number in busy]
@@ -25,9 +25,9 @@ def drop_idle_lanes(view: Run) -> Run:
         view,
         lanes=tuple(view.lanes[number] for number in kept),
         idle=tuple(each.name for number, each in enumerate(view.lanes) if number not in new_index),
-        moments=tuple(
+        steps=tuple(
             each if each.lane is None else replace(each, lane=new_index[each.lane])
-            for each in view.moments
+            for each in view.steps
         ),
         messages=tuple(
             replace(each, source=new_index[each.source], target=new_index[each.target])

@@ -33,19 +33,19 @@ if TYPE_CHECKING:
 _BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 
-def section(chapter: SpecView) -> str:
+def section(spec: SpecView) -> str:
     """Return the HTML section of a spec."""
-    return _template("chapter.html").render(
-        chapter=chapter,
-        drawing=layout_diagram,
-        level=step_y,
-        beside=step_arguments_label,
-        told_in=step_change_labels,
-        feet=footer_rows,
-        many=MAX_UNFILTERED_LANES,
-        data=_trace_json,
-        parts=_split_at_word_breaks,
-        who=_actor_name,
+    return _template("spec.html").render(
+        spec=spec,
+        layout_diagram=layout_diagram,
+        step_y=step_y,
+        arguments_label=step_arguments_label,
+        change_labels=step_change_labels,
+        footer_rows=footer_rows,
+        max_lanes=MAX_UNFILTERED_LANES,
+        trace_json=_trace_json,
+        split_words=_split_at_word_breaks,
+        actor_name=_actor_name,
     )
 
 
@@ -117,18 +117,18 @@ def _escape_invisible(value: object) -> object:
 
 def _trace_json(view: Run) -> Markup:
     """Return the trace data for `page.js`, as JSON that is safe inside a `<script>` element."""
-    states = [each.cells for each in view.moments]
+    states = [each.cells for each in view.steps]
     steps: list[Json] = [
         {
             "who": _actor_name(view, each),
             "action": each.action,
-            "given": each.given,
-            "says": each.says,
+            "given": each.arguments,
+            "says": each.description,
             "error": each.error,
-            "ran": [[number, list(lines)] for number, lines in each.ran],
+            "ran": [[number, list(lines)] for number, lines in each.executed],
             "set": _changed(before, each.cells),
         }
-        for before, each in zip([(), *states], view.moments, strict=False)
+        for before, each in zip([(), *states], view.steps, strict=False)
     ]
     data: dict[str, Json] = {
         "places": [
@@ -136,12 +136,12 @@ def _trace_json(view: Run) -> Markup:
             for each in view.places
         ],
         "steps": steps,
-        "truths": [[each.name, list(each.held), each.is_condition] for each in view.truths],
+        "truths": [[each.name, list(each.held), each.is_condition] for each in view.timelines],
         "extracts": [
-            [each.place, [[number, text] for number, text in each.lines]] for each in view.extracts
+            [each.place, [[number, text] for number, text in each.lines]] for each in view.snippets
         ],
         "loop": view.loop,
-        "broken": list(view.broken),
+        "broken": list(view.violating_steps),
     }
     text = json.dumps(_visible(data), separators=(",", ":"), ensure_ascii=False)
     safe = text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e")

@@ -42,7 +42,7 @@ class Arrow:
 
     what: str
     fate: str
-    matters: bool
+    is_relevant: bool
     sent: int
     until: int
     points: tuple[Point, ...]
@@ -53,7 +53,7 @@ class Arrow:
         return self.what.partition("(")[0]
 
     @property
-    def is_own(self) -> bool:
+    def is_self_message(self) -> bool:
         """Whether the sender is also the receiver."""
         return self.points[0][0] == self.points[-1][0]
 
@@ -86,7 +86,7 @@ class Diagram:
     height: int
     columns: tuple[Lifeline, ...]
     arrows: tuple[Arrow, ...]
-    chips: Mapping[int, StepLabel]
+    step_labels: Mapping[int, StepLabel]
 
     @property
     def names(self) -> frozenset[str]:
@@ -96,21 +96,21 @@ class Diagram:
 
 def _named(arrows: Sequence[Arrow]) -> frozenset[str]:
     """Return the names of relevant arrows, except names so frequent that they would clutter."""
-    counts = Counter(each.name for each in arrows if each.matters)
+    counts = Counter(each.name for each in arrows if each.is_relevant)
     return frozenset(name for name, count in counts.items() if count <= _NAMED)
 
 
 def layout_diagram(view: Run) -> Diagram:
     """Lay out the lifelines, arrows and step labels of a trace."""
-    height = len(view.moments) * ROW_HEIGHT + _BELOW
+    height = len(view.steps) * ROW_HEIGHT + _BELOW
     arrows = tuple(_arrow(view, each, height) for each in view.messages)
     names = _named(arrows)
     named = [
         (each.name, each.label, each.goes_right)
         for each in arrows
-        if each.matters and each.name in names
+        if each.is_relevant and each.name in names
     ]
-    dots = [(_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.moments)]
+    dots = [(_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.steps)]
     return Diagram(
         height,
         tuple(_column(view, number, height) for number, _ in enumerate(view.lanes)),
@@ -145,8 +145,10 @@ def _arrow(view: Run, message: Message, height: int) -> Arrow:
         (x, y), (to_x, to_y) = points[-2:]
         points[-1] = round(x + (to_x - x) * _LOST, 2), round(y + (to_y - y) * _LOST)
     fate = "open" if message.taken is None else "lost" if message.is_lost else "got"
-    until = len(view.moments) if message.taken is None else message.taken
-    is_relevant = fate == "got" and (until in view.broken or bool(view.moments[until].marks))
+    until = len(view.steps) if message.taken is None else message.taken
+    is_relevant = fate == "got" and (
+        until in view.violating_steps or bool(view.steps[until].key_changes)
+    )
     return Arrow(message.what, fate, is_relevant, message.sent, until, tuple(points))
 
 
@@ -158,8 +160,8 @@ def _detour_points(view: Run, start: Point, end: Point) -> list[Point]:
         if not min(start[0], end[0]) < x < max(start[0], end[0]):
             continue
         crossing = start[1] + (end[1] - start[1]) * (x - start[0]) / (end[0] - start[0])
-        step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(view.moments) - 1)
+        step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(view.steps) - 1)
         dot = step_y(step)
-        if view.moments[step].lane == lane and abs(dot - crossing) < _NEAR:
+        if view.steps[step].lane == lane and abs(dot - crossing) < _NEAR:
             points.append((x, dot + (_ASIDE if crossing >= dot else -_ASIDE)))
     return points if start[0] < end[0] else points[::-1]

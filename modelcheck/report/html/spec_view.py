@@ -75,17 +75,17 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
     return SpecView(
         spec=outcome.spec,
         name=outcome.module.name,
-        says=first_paragraph(outcome.module.doc),
+        description=first_paragraph(outcome.module.doc),
         declared=_declared(outcome),
         verdict=outcome.verdict.value,
         reason=outcome.reason or "",
         model=proved_model(outcome),
-        known=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
+        verdicts=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
         findings=(*(violations or reached), *_cuts(outcome)),
         figures=statistics.text(),
         text=text,
         is_proof=is_proof,
-        obstacles=tuple(cti_views(outcome)),
+        ctis=tuple(cti_views(outcome)),
         lemmas=tuple(each.method for each in result.lemmas),
     )
 
@@ -148,18 +148,18 @@ def _cuts(outcome: Outcome) -> Iterator[Finding]:
         )
         span = module.evaluated_claims()[each.name].span
         yield Finding(
-            is_broken=False,
+            is_violation=False,
             name=f"the cut ({each.name})",
             sentence=vacuity_line(each, module, sources),
-            happened="",
+            headline="",
             place=f"{span.path}:{span.line}",
             length=cut_text(trace),
             model=model_text(outcome),
             because=(),
-            waiting=(),
+            blocked=(),
             notes=(),
-            look=(),
-            run=run(module, sources, trace, context),
+            debug_command=(),
+            trace=run(module, sources, trace, context),
         )
 
 
@@ -208,20 +208,20 @@ def _violation_view(
         notes.append(missing_fairness_text(loop))
     length = length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
     return Finding(
-        is_broken=True,
+        is_violation=True,
         name=violation_title(claim_result),
         sentence=claim_description(outcome, claim_result),
-        happened=headline.said,
+        headline=headline.said,
         place=claim_location(outcome, claim_result),
         length=length if proof is None else steps_text(trace.depth),
         model=model_text(outcome) if proof is None else values_text(proof.values),
         because=tuple(explain_violation_unwrapped(module, outcome.sources, claim_result)),
-        waiting=tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated)),
+        blocked=tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated)),
         notes=tuple(notes),
-        look=tuple(debug_command_lines(outcome, claim_result.name, trace.depth))
+        debug_command=tuple(debug_command_lines(outcome, claim_result.name, trace.depth))
         if proof is None
         else (),
-        run=None if is_again else run(module, outcome.sources, trace, context),
+        trace=None if is_again else run(module, outcome.sources, trace, context),
     )
 
 
@@ -240,18 +240,18 @@ def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> Finding:
     binding_text = ", ".join(f"{name} = {format_value(value)}" for name, value in cover.binding)
     function = outcome.module.evaluated_claims()[cover.name]
     return Finding(
-        is_broken=False,
+        is_violation=False,
         name=cover.name,
         sentence=docstring_summary(function) or cover.name,
-        happened="",
+        headline="",
         place=f"{function.span.path}:{function.span.line}",
         length=length_text(outcome, trace),
         model=model_text(outcome),
         because=(),
-        waiting=(),
+        blocked=(),
         notes=(f"with {binding_text}",) if binding_text else (),
-        look=tuple(debug_command_lines(outcome, cover.name, trace.depth)),
-        run=run(outcome.module, outcome.sources, trace, context),
+        debug_command=tuple(debug_command_lines(outcome, cover.name, trace.depth)),
+        trace=run(outcome.module, outcome.sources, trace, context),
     )
 
 

@@ -53,15 +53,15 @@ def place_step_labels(
 
     `dots` has the position of each step, `lines` the arrows, and `names` the arrows' labels.
     """
-    texts = [each.marks[0] for each in view.moments if each.marks]
+    texts = [each.key_changes[0] for each in view.steps if each.key_changes]
     segments = [(_pixels(a), _pixels(b)) for line in lines for a, b in pairwise(line)]
     placed: dict[int, StepLabel] = {}
     occupied = [_bounding_box(*_pixels(dot)) for dot in dots]
     occupied += [_around_name(*each) for each in names]
-    for number, step in enumerate(view.moments):
-        if not step.marks:
+    for number, step in enumerate(view.steps):
+        if not step.key_changes:
             continue
-        text = truncate_label(step.marks[0], texts, _LETTERS)
+        text = truncate_label(step.key_changes[0], texts, _LETTERS)
         width = round(len(text) * _LETTER) + 10
         x, y = _pixels(dots[number])
         # Ties go to the first candidate: below, on the side with more space.

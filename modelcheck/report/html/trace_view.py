@@ -39,8 +39,8 @@ class TraceContext:
 
     functions: tuple[Function, ...]
     binding: Binding
-    truths: tuple[ClaimTimeline, ...]
-    broken: tuple[int, ...]
+    timelines: tuple[ClaimTimeline, ...]
+    violating_steps: tuple[int, ...]
     fields: frozenset[str] = frozenset()
     loop: int | None = None
     lost: int | None = None
@@ -78,19 +78,19 @@ def run(
             StepView(
                 lane=None if step.action is None else lane,
                 action=step.action or function.name,
-                given=", ".join(
+                arguments=", ".join(
                     format_value(each)
                     for name, each in step.arguments
                     if name != by or actor is None
                 ),
-                says=first_paragraph(function.doc),
-                marks=tuple(text for field, text in changes if field in key_fields),
-                told=(
+                description=first_paragraph(function.doc),
+                key_changes=tuple(text for field, text in changes if field in key_fields),
+                other_changes=(
                     *choice_lines(each for each in chosen if each.is_whole),
                     *(text for field, text in changes if field not in key_fields),
                 ),
                 cells=new_cells,
-                ran=tuple(
+                executed=tuple(
                     (snippets.number(each.function), each.lines)
                     for each in executed_lines(module, before, step)
                     if each.function.span.path in sources
@@ -102,12 +102,12 @@ def run(
         before, old_cells = state, new_cells
     view = Run(
         lanes=lanes(module, trace, actors, participants, context.binding),
-        moments=tuple(step_views),
+        steps=tuple(step_views),
         messages=messages,
         places=shown,
-        extracts=snippets.found,
-        truths=context.truths,
-        broken=context.broken,
+        snippets=snippets.found,
+        timelines=context.timelines,
+        violating_steps=context.violating_steps,
         loop=context.loop,
         lost=context.lost,
     )

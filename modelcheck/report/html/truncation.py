@@ -26,15 +26,17 @@ _FAULT: Final = 6
 
 def step_arguments_label(view: Run, step: StepView) -> str:
     """Return the step's arguments, truncated to fit after its action."""
-    alike = [each.given for each in view.moments if each.action == step.action]
+    alike = [each.arguments for each in view.steps if each.action == step.action]
     width = _LINE - len(step.action) - 2 - step.is_fault * _FAULT
-    return truncate_label(step.given, alike, max(width, _FAULT))
+    return truncate_label(step.arguments, alike, max(width, _FAULT))
 
 
 def step_change_labels(view: Run, step: StepView) -> list[str]:
     """Return a truncated line for each change that is not the step's label in the diagram."""
-    every = [text for each in view.moments for text in (*each.marks, *each.told)]
-    return [truncate_label(each, every, _LINE) for each in (*step.marks[1:], *step.told)]
+    every = [text for each in view.steps for text in (*each.key_changes, *each.other_changes)]
+    return [
+        truncate_label(each, every, _LINE) for each in (*step.key_changes[1:], *step.other_changes)
+    ]
 
 
 def truncate_label(text: str, others: Iterable[str], width: int) -> str:

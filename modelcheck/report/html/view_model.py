@@ -48,12 +48,12 @@ class StepView:
 
     lane: int | None
     action: str
-    given: str
-    says: str
-    marks: tuple[str, ...]
-    told: tuple[str, ...]
+    arguments: str
+    description: str
+    key_changes: tuple[str, ...]
+    other_changes: tuple[str, ...]
     cells: tuple[Cell, ...]
-    ran: tuple[tuple[int, tuple[int, ...]], ...]
+    executed: tuple[tuple[int, tuple[int, ...]], ...]
     error: str | None = None
     is_fault: bool = False
 
@@ -79,12 +79,12 @@ class Run:
     """
 
     lanes: tuple[Lane, ...]
-    moments: tuple[StepView, ...]
+    steps: tuple[StepView, ...]
     messages: tuple[Message, ...]
     places: tuple[Place, ...]
-    extracts: tuple[Snippet, ...]
-    truths: tuple[ClaimTimeline, ...]
-    broken: tuple[int, ...]
+    snippets: tuple[Snippet, ...]
+    timelines: tuple[ClaimTimeline, ...]
+    violating_steps: tuple[int, ...]
     loop: int | None = None
     idle: tuple[str, ...] = ()
     lost: int | None = None
@@ -99,18 +99,18 @@ class Finding:
     equals that of the previous result.
     """
 
-    is_broken: bool
+    is_violation: bool
     name: str
     sentence: str
-    happened: str
+    headline: str
     place: str
     length: str
     model: str
     because: tuple[Line, ...]
-    waiting: tuple[Line, ...]
+    blocked: tuple[Line, ...]
     notes: tuple[str, ...]
-    look: tuple[str, ...]
-    run: Run | None
+    debug_command: tuple[str, ...]
+    trace: Run | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,16 +157,16 @@ class SpecView:
 
     spec: str
     name: str
-    says: str
+    description: str
     declared: str
     verdict: str
     reason: str
     model: str
-    known: tuple[VerdictView, ...]
+    verdicts: tuple[VerdictView, ...]
     findings: tuple[Finding, ...]
     figures: str
     text: str
     is_proof: bool
-    obstacles: tuple[CtiView, ...] = ()
+    ctis: tuple[CtiView, ...] = ()
     lemmas: tuple[str, ...] = ()
     """The source of the inferred lemmas, ready to paste."""

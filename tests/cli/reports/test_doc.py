@@ -79,7 +79,7 @@ At most one lamp burns.
 
 Switch on whatever else is on.
 
-It breaks `one_lamp`.
+Violates `one_lamp`.
 
 ```text
 switch_on(lamp: Lamp)

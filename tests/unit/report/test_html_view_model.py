@@ -307,23 +307,23 @@ class Told:
         return finding
 
     def run(self, spec: str, *properties: str) -> Run:
-        found = self.finding(spec, *properties).run
+        found = self.finding(spec, *properties).trace
         assert found is not None
         return found
 
 
 def ran(run: Run, step: int) -> list[str]:
     """Give the lines that ran in a step."""
-    extracts = ((run.extracts[number], lines) for number, lines in run.moments[step].ran)
+    extracts = ((run.snippets[number], lines) for number, lines in run.steps[step].executed)
     return [dict(extract.lines)[line].strip() for extract, lines in extracts for line in lines]
 
 
 def test_a_message_goes_from_who_sends_it_over_links_to_who_gets_it_or_is_lost(told: Told) -> None:
     finding = told.finding(CRASH)
     assert finding.sentence.startswith("In the end, of two nodes")
-    run = finding.run
+    run = finding.trace
     assert run is not None
-    assert [(each.lane, each.action) for each in run.moments] == [
+    assert [(each.lane, each.action) for each in run.steps] == [
         (None, "start"),
         (0, "tell"),
         (1, "links.receive"),
@@ -334,22 +334,22 @@ def test_a_message_goes_from_who_sends_it_over_links_to_who_gets_it_or_is_lost(t
         Message("NEWS", source=0, target=2, sent=1, taken=3, is_lost=True),
         Message("NEWS", source=0, target=0, sent=1, taken=None),
     )
-    assert run.moments[2].given == "Node1, NEWS"
+    assert run.steps[2].arguments == "Node1, NEWS"
 
 
 def test_the_steps_that_the_run_is_about_have_marks_and_the_messages_to_them_matter(
     told: Told,
 ) -> None:
     finding = told.finding(CRASH)
-    assert "True in `heard`" in finding.happened or "False in `heard`" in finding.happened
-    run = finding.run
+    assert "True in `heard`" in finding.headline or "False in `heard`" in finding.headline
+    run = finding.trace
     assert run is not None
-    assert [each.marks for each in run.moments] == [(), (), ("heard = True",), ()]
+    assert [each.key_changes for each in run.steps] == [(), (), ("heard = True",), ()]
     arrows = layout_diagram(run).arrows
-    assert {step: each.text for step, each in layout_diagram(run).chips.items()} == {
+    assert {step: each.text for step, each in layout_diagram(run).step_labels.items()} == {
         2: "heard = True"
     }
-    assert [each.matters for each in arrows] == [True, False, False]
+    assert [each.is_relevant for each in arrows] == [True, False, False]
 
 
 def test_who_crashes_is_marked_and_who_the_claim_is_about_has_its_name(told: Told) -> None:
@@ -361,13 +361,13 @@ def test_who_crashes_is_marked_and_who_the_claim_is_about_has_its_name(told: Tol
 
 def test_what_stays_is_a_message_to_who_asks_for_it(told: Told) -> None:
     run = told.run(BOARD, "unread")
-    writer, reader = run.moments[1].lane, run.moments[2].lane
+    writer, reader = run.steps[1].lane, run.steps[2].lane
     assert run.messages == (Message(f"Note(Node{writer + 1})", writer, reader, 1, 2),)
 
 
 def test_the_body_of_a_loop_goes_by_what_it_asks_for(told: Told) -> None:
     run = told.run(SHELF, "unread")
-    first, second, reader = (each.lane or 0 for each in run.moments[1:])
+    first, second, reader = (each.lane or 0 for each in run.steps[1:])
     assert run.messages == (
         Message("notes: True", first, reader, 1, 3),
         Message("notes: True", second, reader, 2, 3),
@@ -376,41 +376,41 @@ def test_the_body_of_a_loop_goes_by_what_it_asks_for(told: Told) -> None:
 
 def test_what_a_fault_takes_away_is_lost(told: Told) -> None:
     run = told.run(POST, "none_lost")
-    writer = run.moments[1].lane
+    writer = run.steps[1].lane
     assert writer is not None
     (message,) = run.messages
     assert (message.source, message.taken, message.is_lost) == (writer, 2, True)
-    assert run.lanes[run.moments[2].lane or 0].name == "the postman"
-    assert [each.is_fault for each in run.moments] == [False, False, True]
+    assert run.lanes[run.steps[2].lane or 0].name == "the postman"
+    assert [each.is_fault for each in run.steps] == [False, False, True]
 
 
 def test_what_is_counted_is_heard_of_and_nothing_else(told: Told) -> None:
     run = told.run(VOTE, "undecided")
-    votes = {each.given: (number, each.lane) for number, each in enumerate(run.moments[:3])}
+    votes = {each.arguments: (number, each.lane) for number, each in enumerate(run.steps[:3])}
     step, voter = votes["True"]
     assert voter is not None
-    assert run.messages == (Message("votes: True", voter, run.moments[3].lane or 0, step, 3),)
+    assert run.messages == (Message("votes: True", voter, run.steps[3].lane or 0, step, 3),)
 
 
 def test_claims_that_one_run_breaks_show_it_once(told: Told) -> None:
     first, second = told.chapter(VOTE).findings
     assert (first.name, second.name) == ("undecided", "open_to_all")
-    assert first.run is not None
-    assert second.run is None
+    assert first.trace is not None
+    assert second.trace is None
 
 
 def test_what_is_on_links_is_listed_in_one_place(told: Told) -> None:
     run = told.run(CRASH)
     (net,) = [number for number, each in enumerate(run.places) if each.field == "links.net"]
-    assert run.moments[2].cells[net] == ("Node1 to Node1: NEWS", "Node1 to Node3: NEWS")
+    assert run.steps[2].cells[net] == ("Node1 to Node1: NEWS", "Node1 to Node3: NEWS")
 
 
 def test_who_learns_of_a_process_and_has_no_name_has_a_lane(told: Told) -> None:
     run = told.run(COMMIT)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3", "others"]
-    sender = run.moments[1].lane
+    sender = run.steps[1].lane
     assert sender is not None
-    assert run.moments[2].given == f"Node{sender + 1}"
+    assert run.steps[2].arguments == f"Node{sender + 1}"
     assert run.messages == (Message(f"Ready(Node{sender + 1})", sender, 3, 1, 2),)
 
 
@@ -427,15 +427,15 @@ def test_the_lines_of_a_step_are_those_that_ran_in_helpers_too(told: Told) -> No
 
 def test_a_claim_is_true_until_the_step_that_breaks_it(told: Told) -> None:
     run = told.run(CRASH)
-    assert run.truths == (ClaimTimeline("nobody_is_left_out", (True, True, True, False)),)
-    assert run.broken == (3,)
+    assert run.timelines == (ClaimTimeline("nobody_is_left_out", (True, True, True, False)),)
+    assert run.violating_steps == (3,)
 
 
 def test_the_state_has_a_cell_for_each_process(told: Told) -> None:
     run = told.run(CRASH)
     heard = [
         (place.column, cell)
-        for place, cell in zip(run.places, run.moments[-1].cells, strict=True)
+        for place, cell in zip(run.places, run.steps[-1].cells, strict=True)
         if place.row == "heard"
     ]
     names = [each.name for each in run.lanes]
@@ -443,16 +443,16 @@ def test_the_state_has_a_cell_for_each_process(told: Told) -> None:
     assert sorted(cell for _, cell in heard) == ["False", "False", "True"]
     (foot,) = [each for each in footer_rows(run) if each.name == "heard"]
     assert foot.values == tuple(cell for _, cell in heard)
-    assert foot.is_told
+    assert foot.differs
 
 
 def test_a_loop_has_its_conditions_along_the_run_and_what_fairness_says(told: Told) -> None:
     finding = told.finding(LOCK)
-    run = finding.run
+    run = finding.trace
     assert run is not None
     assert run.loop is not None
-    assert run.broken == tuple(range(run.loop + 1, len(run.moments)))
-    waits, holds = run.truths
+    assert run.violating_steps == tuple(range(run.loop + 1, len(run.steps)))
+    waits, holds = run.timelines
     assert (waits.name, holds.name) == ("n in self.waiting", "self.holder == n")
     assert all(waits.held[run.loop :])
     assert not any(holds.held[run.loop :])
@@ -466,13 +466,13 @@ def test_where_a_run_is_over_it_is_said_what_a_process_waits_for() -> None:
     (outcome,) = check(asked)
     assert isinstance(outcome, Outcome)
     (finding,) = build_spec_view(outcome, "the text").findings
-    lead, clause = finding.waiting
+    lead, clause = finding.blocked
     assert "cannot take deliver(" in lead.text
     assert clause.values == "2 >= 3"
     # The traitor is nowhere in the state, and what it says comes from somewhere all the same.
-    assert finding.run is not None
-    assert [each.name for each in finding.run.lanes] == ["Process1", "Process2", "a traitor"]
-    heard = [each for each in finding.run.messages if each.source == 2]
+    assert finding.trace is not None
+    assert [each.name for each in finding.trace.lanes] == ["Process1", "Process2", "a traitor"]
+    heard = [each for each in finding.trace.messages if each.source == 2]
     assert [(each.what, each.sent, each.taken) for each in heard] == [
         ("ONE", step, step) for step in (3, 4, 5)
     ]
@@ -484,18 +484,18 @@ def test_the_step_after_which_there_is_no_way_back_is_told() -> None:
         (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_pictures=has_pictures))
         assert isinstance(outcome, Outcome)
         (finding,) = build_spec_view(outcome, "the text").findings
-        assert finding.run is not None
-        assert finding.run.lost == lost
+        assert finding.trace is not None
+        assert finding.trace.lost == lost
 
 
 def test_where_nothing_is_broken_the_runs_to_covers_are_shown(told: Told) -> None:
     found = told.chapter(BOARD, "written")
     assert found.verdict == "holds"
-    assert [(each.verdict, each.name, each.detail) for each in found.known] == [
+    assert [(each.verdict, each.name, each.detail) for each in found.verdicts] == [
         ("reached", "written", "after 1 step")
     ]
     (finding,) = found.findings
-    assert (finding.is_broken, finding.sentence) == (False, "Somebody writes.")
+    assert (finding.is_violation, finding.sentence) == (False, "Somebody writes.")
 
 
 def test_of_many_processes_those_that_take_part_have_a_lane() -> None:
@@ -505,7 +505,7 @@ def test_of_many_processes_those_that_take_part_have_a_lane() -> None:
     found = drop_idle_lanes(Run(lanes, moments, (message,), (), (), (), ()))
     assert [each.name for each in found.lanes] == ["Node3", "Node9"]
     assert len(found.idle) == 10
-    assert [each.lane for each in found.moments] == [None, 0, 1]
+    assert [each.lane for each in found.steps] == [None, 0, 1]
     assert [(each.source, each.target) for each in found.messages] == [(0, 1)]
 
 
@@ -526,7 +526,7 @@ def test_a_box_stands_where_it_hides_no_message() -> None:
     )
     message = Message("NEWS", source=0, target=1, sent=1, taken=2)
     below, above = (
-        layout_diagram(Run(lanes, moments, sent, (), (), (), ())).chips[1]
+        layout_diagram(Run(lanes, moments, sent, (), (), (), ())).step_labels[1]
         for sent in ((), (message,))
     )
     assert below.y > 0 > above.y + 17
