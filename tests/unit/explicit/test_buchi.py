@@ -1,4 +1,4 @@
-"""Automata for formulas: small, and true to the definition on every run."""
+"""LTL negation, and the size of the Büchi automata."""
 
 from __future__ import annotations
 
@@ -23,20 +23,22 @@ p, q, r, s = (Proposition(number) for number in range(4))
 
 
 @given(formulas(), lassos())
-def test_a_formula_is_true_where_its_opposite_is_false(formula: Formula, lasso: Lasso) -> None:
+def test_a_lasso_satisfies_exactly_one_of_a_formula_and_its_negation(
+    formula: Formula, lasso: Lasso
+) -> None:
     assert satisfies(negate(formula), lasso) != satisfies(formula, lasso)
 
 
 def states_of(formula: Formula) -> int:
-    """Count the states of the automaton that looks for runs which break a formula."""
+    """Count the reachable states of the automaton for the negation of `formula`."""
     automaton = BuchiAutomaton(negate(formula))
-    seen, left = {automaton.start}, [automaton.start]
-    while left:
-        state = left.pop()
+    seen, stack = {automaton.start}, [automaton.start]
+    while stack:
+        state = stack.pop()
         for truths in range(16):
-            new = {way.target for way in automaton.transitions(state, truths)} - seen
+            new = {transition.target for transition in automaton.transitions(state, truths)} - seen
             seen |= new
-            left += new
+            stack += new
     return len(seen)
 
 
@@ -57,10 +59,10 @@ def states_of(formula: Formula) -> int:
         (Disjunction(tuple(Always(Eventually(each)) for each in (p, q, r))), 2),
     ],
 )
-def test_few_states_are_made(formula: Formula, states: int) -> None:
+def test_the_automaton_is_small(formula: Formula, states: int) -> None:
     assert states_of(formula) == states
 
 
-def test_only_the_form_of_opposites_is_read() -> None:
+def test_a_formula_that_is_not_in_negation_normal_form_is_rejected() -> None:
     with pytest.raises(ValueError, match="not in negation normal form"):
         BuchiAutomaton(Implies(p, q)).transitions(0, 1)

@@ -1,4 +1,4 @@
-"""What is kept is deleted once nobody uses it; files have the times that the tests give them."""
+"""Eviction of unused cache entries, with modification times set by the tests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ OLD, NEW = cache_key(["old"]), cache_key(["new"])
 
 
 def aged(path: Path, days: float) -> Path:
-    """Have a file be as if it was last changed so many days ago."""
+    """Create `path` if needed, and set its modification time to `days` days ago."""
     path.touch()
     then = time.time() - days * DAY
     os.utime(path, (then, then))
@@ -26,14 +26,14 @@ def names(folder: Path) -> set[str]:
     return {each.name for each in folder.iterdir() if each.name != ".pruned"}
 
 
-def test_what_was_not_used_for_two_weeks_is_deleted(tmp_path: Path) -> None:
+def test_an_entry_unused_for_two_weeks_is_evicted(tmp_path: Path) -> None:
     aged(tmp_path / OLD, 15)
     aged(tmp_path / cache_key(["younger"]), 13)
     Cache(tmp_path).store(NEW, b"code")
     assert names(tmp_path) == {cache_key(["younger"]), NEW}
 
 
-def test_what_is_used_stays(tmp_path: Path) -> None:
+def test_loading_an_entry_protects_it_from_eviction(tmp_path: Path) -> None:
     cache = Cache(tmp_path)
     cache.store(OLD, b"code")
     aged(tmp_path / OLD, 15)
@@ -43,7 +43,7 @@ def test_what_is_used_stays(tmp_path: Path) -> None:
     assert cache.load(OLD) == b"code"
 
 
-def test_unused_entries_are_looked_for_once_a_day(tmp_path: Path) -> None:
+def test_eviction_runs_at_most_once_a_day(tmp_path: Path) -> None:
     cache = Cache(tmp_path)
     cache.store(NEW, b"code")
     aged(tmp_path / OLD, 15)
@@ -57,14 +57,14 @@ def test_unused_entries_are_looked_for_once_a_day(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "name", ["notes.txt", "0123", f"{OLD}.txt", ".gitignore", ".0123456789abcdef"]
 )
-def test_files_that_are_no_entries_stay(tmp_path: Path, name: str) -> None:
+def test_files_that_are_not_entries_are_kept(tmp_path: Path, name: str) -> None:
     aged(tmp_path / name, 400)
     (tmp_path / "folder").mkdir()
     Cache(tmp_path).store(NEW, b"code")
     assert names(tmp_path) == {name, "folder", NEW}
 
 
-def test_entries_that_were_never_finished_are_deleted_after_a_day(tmp_path: Path) -> None:
+def test_partially_written_entries_are_deleted_after_a_day(tmp_path: Path) -> None:
     aged(tmp_path / f".{OLD[:16]}-abcd1234", 2)
     being_written = aged(tmp_path / f".{OLD[:16]}-efgh5678", 0.1)
     Cache(tmp_path).store(NEW, b"code")

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 
 
 class Rank(Ordered, size=12):
-    """A sort with more elements than CPython keeps in a row."""
+    """A sort large enough that CPython's set order differs from the canonical one."""
 
 
 class Colour(Enum):
@@ -50,7 +50,7 @@ THINGS: list[Any] = [  # Any: values of every kind
 ]
 
 
-def test_the_order_of_objects_is_that_of_the_values_they_stand_for() -> None:
+def test_objects_sort_like_their_ir_values() -> None:
     assert [place_of(each) for each in THINGS] == [canonical_key(to_value(each)) for each in THINGS]
 
 
@@ -69,20 +69,20 @@ def test_sets_of_sets_are_iterated_by_size_and_then_by_their_elements() -> None:
 
 
 def test_a_dict_is_iterated_in_the_order_of_its_keys() -> None:
-    made = dict(zip(RANKS[::-1], range(12), strict=True))
-    for each in (made, Map(made)):
+    mapping = dict(zip(RANKS[::-1], range(12), strict=True))
+    for each in (mapping, Map(mapping)):
         assert list(in_order(each)) == list(RANKS)
         assert list(in_order(each.keys())) == list(RANKS)
         assert list(in_order(each.values())) == list(range(12))[::-1]
         assert next(iter(in_order(each.items()))) == (RANKS[0], 11)
 
 
-def test_what_has_an_order_and_what_is_no_value_stay_as_they_are() -> None:
-    for thing in ([3, 1], range(3), Rank, {"b", "a"}):
-        assert in_order(thing) is thing
+def test_sequences_and_non_values_are_returned_unchanged() -> None:
+    for value in ([3, 1], range(3), Rank, {"b", "a"}):
+        assert in_order(value) is value
 
 
-# What `all` comes to depends on the order of the set: CPython's depends on PYTHONHASHSEED.
+# The result of `all` depends on the set's order, which in CPython depends on PYTHONHASHSEED.
 SPEC = """
 from __future__ import annotations
 
@@ -208,17 +208,19 @@ def shop(tmp_path: Path) -> Path:
     return tmp_path / "shop.py"
 
 
-def test_where_all_stops_before_an_element_that_raises_the_meanings_agree(shop: Path) -> None:
+def test_the_engines_agree_where_all_short_circuits_before_an_element_that_raises(
+    shop: Path,
+) -> None:
     loaded = load_spec_file(shop, {})
     assert Comparison(Reachable(lower(loaded, "Shop"))).explore().errors > 0
 
 
-def test_of_several_members_that_raise_the_first_in_order_is_named(shop: Path) -> None:
+def test_the_error_of_the_canonically_first_member_is_reported(shop: Path) -> None:
     loaded = lower(load_spec_file(shop, {}), "Shop")
     program = Program(
         loaded.module, loaded.spec_class, loaded.classes, loaded.domains, loaded.components
     )
-    colours = [Atom("Colour", name, at) for at, name in enumerate(("RED", "BLUE", "GREEN"))]
+    colours = [Atom("Colour", name, index) for index, name in enumerate(("RED", "BLUE", "GREEN"))]
     steps = successors(program, (frozenset(colours), MapValue(())))
     (error,) = [each.error for each in steps if each.action == "give"]
     assert error is not None
@@ -226,7 +228,7 @@ def test_of_several_members_that_raise_the_first_in_order_is_named(shop: Path) -
 
 
 TURNED = ("113", "263")
-"""Seeds of which one has each two colours, and each two pairs of them, in the other order."""
+"""Two hash seeds that iterate any two colours, and any two pairs of colours, in opposite order."""
 ALL_AT_ONCE = """
 import sys
 from modelcheck.cli.main import run
@@ -236,7 +238,7 @@ for call in ([shop, "--engine=python"], [groups, "--engine=python"], [groups, "-
 """
 
 
-def test_where_all_stops_does_not_depend_on_the_seed_of_the_hashes(shop: Path) -> None:
+def test_short_circuiting_does_not_depend_on_the_hash_seed(shop: Path) -> None:
     (shop.parent / "groups_helper.py").write_text(GROUPS_HELPER, encoding="utf-8")
     groups = shop.with_name("groups.py")
     groups.write_text(GROUPS, encoding="utf-8")
@@ -249,8 +251,8 @@ def test_where_all_stops_does_not_depend_on_the_seed_of_the_hashes(shop: Path) -
         ).stdout
         for seed in TURNED
     ]
-    said = {
+    distinct_reports = {
         tuple(line.partition(b'"seconds"')[0] for line in each.splitlines()) for each in reports
     }
-    assert len(said) == 1
-    assert len(said.pop()) == 3
+    assert len(distinct_reports) == 1
+    assert len(distinct_reports.pop()) == 3

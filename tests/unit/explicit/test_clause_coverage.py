@@ -1,4 +1,4 @@
-"""Which clauses were asked is known exactly, though claims are asked in few of the states."""
+"""Clause coverage is exact, although claims are evaluated in only a few states."""
 
 from __future__ import annotations
 
@@ -23,59 +23,66 @@ SOME = [each for each in SPECS if each.stem in {"two_phase_commit", "isis", "g_s
 
 
 def asked_by(
-    module: Module, marks: InstrumentedClaims, now: State, old: State | None = None
+    module: Module, instrumented: InstrumentedClaims, now: State, old: State | None = None
 ) -> set[int]:
-    """Give the clauses that a state asks, or a step: each claim is asked for each binding."""
-    asked: set[int] = set()
-    for claim in marks.claims:
+    """Return the clauses that evaluating every claim and binding hits in a state or step."""
+    evaluated: set[int] = set()
+    for claim in instrumented.claims:
         if claim.over_steps is (old is not None):
             for binding in bindings(claim.function.parameters, Env({}, {})):
                 assert not isinstance(binding, DomainError)
                 with suppress(EvaluationError):
-                    moment = claim_env(module, binding, now, old)
-                    execute(claim.function.body, replace(moment, marks=asked))
-    return asked
+                    env = claim_env(module, binding, now, old)
+                    execute(claim.function.body, replace(env, marks=evaluated))
+    return evaluated
 
 
 def left(
-    module: Module, marks: InstrumentedClaims, seen: Sequence[State], *, by_look: bool
+    module: Module, instrumented: InstrumentedClaims, seen: Sequence[State], *, incremental: bool
 ) -> set[int]:
-    """Give what is left after these states, told one by one or at the end."""
-    asking: ClauseCoverage[State] = ClauseCoverage(module, marks, None, lambda state: state)
-    for each in seen if by_look else ():
-        asking.look(each)
-    asking.finish(() if by_look else seen)
-    return asking.unasked
+    """Return the clauses still uncovered after `seen`, fed one by one or all at the end."""
+    coverage: ClauseCoverage[State] = ClauseCoverage(
+        module, instrumented, None, lambda state: state
+    )
+    for each in seen if incremental else ():
+        coverage.look(each)
+    coverage.finish(() if incremental else seen)
+    return coverage.unasked
 
 
 @pytest.mark.parametrize("path", SOME, ids=[each.stem for each in SOME])
-def test_a_clause_is_unasked_if_no_state_asks_it(path: Path) -> None:
+def test_a_clause_is_uncovered_if_no_state_evaluates_it(path: Path) -> None:
     module = spec_of(path, main(path)).module
-    marks = instrument_claims(module)
-    unasked = set(range(len(marks.clauses)))
+    instrumented = instrument_claims(module)
+    uncovered = set(range(len(instrumented.clauses)))
     seen: list[State] = []
     for state, _ in visited(module, 60):
-        asked = unasked & asked_by(module, marks, state)
-        if asked:  # as long as nothing is, the answer stays the same
-            for by_look in (False, True):
-                assert left(module, marks, seen, by_look=by_look) == unasked
-                assert left(module, marks, [*seen, state], by_look=by_look) == unasked - asked
-        unasked -= asked
+        evaluated = uncovered & asked_by(module, instrumented, state)
+        if evaluated:  # otherwise the answer is unchanged
+            for incremental in (False, True):
+                assert left(module, instrumented, seen, incremental=incremental) == uncovered
+                assert (
+                    left(module, instrumented, [*seen, state], incremental=incremental)
+                    == uncovered - evaluated
+                )
+        uncovered -= evaluated
         seen.append(state)
-    for by_look in (False, True):
-        assert left(module, marks, seen, by_look=by_look) == unasked
+    for incremental in (False, True):
+        assert left(module, instrumented, seen, incremental=incremental) == uncovered
 
 
 @pytest.mark.parametrize("path", SOME, ids=[each.stem for each in SOME])
-def test_a_clause_is_unasked_if_no_step_asks_it(path: Path) -> None:
+def test_a_clause_is_uncovered_if_no_step_evaluates_it(path: Path) -> None:
     module = spec_of(path, main(path)).module
-    marks = instrument_claims(module)
-    unasked = set(range(len(marks.clauses)))
-    asking: ClauseCoverage[State] = ClauseCoverage(module, marks, None, lambda state: state)
+    instrumented = instrument_claims(module)
+    uncovered = set(range(len(instrumented.clauses)))
+    coverage: ClauseCoverage[State] = ClauseCoverage(
+        module, instrumented, None, lambda state: state
+    )
     for state, steps in visited(module, 60):
         for step in steps:
             if step.state is not None and step.error is None:
-                unasked -= asked_by(module, marks, step.state, state)
-                asking.look(step.state, state)
-    asking.finish()
-    assert asking.unasked == unasked
+                uncovered -= asked_by(module, instrumented, step.state, state)
+                coverage.look(step.state, state)
+    coverage.finish()
+    assert coverage.unasked == uncovered

@@ -1,4 +1,4 @@
-"""Which steps of a run are needed, and since which one every way on breaks the claim."""
+"""Counterexample explanation: the necessary steps, and the point of no return."""
 
 from __future__ import annotations
 
@@ -85,90 +85,93 @@ class House(Spec):
 
 
 def run(program: Program, *calls: tuple[Any, ...]) -> Trace:
-    """Give the run that takes these actions, each with its arguments as values."""
+    """Return the replayed trace of these (action, *arguments) calls."""
     parameters = {
-        each.name: [one.name for one in each.function.parameters] for each in program.module.actions
+        each.name: [parameter.name for parameter in each.function.parameters]
+        for each in program.module.actions
     }
     steps = [
         Step(name, tuple(zip(parameters[name], values, strict=True)), (), None)
         for name, *values in calls
     ]
-    found = replay(spec_model(program), Trace((Step(None, (), (), None), *steps)))
-    assert isinstance(found, Accepted), found
-    return found.trace
+    result = replay(spec_model(program), Trace((Step(None, (), (), None), *steps)))
+    assert isinstance(result, Accepted), result
+    return result.trace
 
 
 def explained(limits: Limits = NO_LIMITS) -> TraceAnalysis:
     program = program_of(House)
-    looks: list[tuple[Any, ...]] = [("look",), ("push", ONE), ("push", TWO), ("look",)]
-    trace = run(program, *looks, ("shut", ONE), ("switch_off",), ("look",), ("walk",))
-    found = explain(program, trace, "safe", (), None, limits)
-    assert found is not None
-    return found
+    prefix: list[tuple[Any, ...]] = [("look",), ("push", ONE), ("push", TWO), ("look",)]
+    trace = run(program, *prefix, ("shut", ONE), ("switch_off",), ("look",), ("walk",))
+    result = explain(program, trace, "safe", (), None, limits)
+    assert result is not None
+    return result
 
 
-def test_steps_that_are_not_needed_are_left_out() -> None:
-    found = explained()
-    assert found.is_smallest
-    assert found.whole == 8
-    assert found.kept == (NecessaryStep(3, 8), NecessaryStep(6, 8), NecessaryStep(8, None))
-    assert isinstance(found.found.verdict, Violated)
-    assert found.found.verdict.trace.depth == 3
+def test_unnecessary_steps_are_removed() -> None:
+    result = explained()
+    assert result.is_smallest
+    assert result.whole == 8
+    assert result.kept == (NecessaryStep(3, 8), NecessaryStep(6, 8), NecessaryStep(8, None))
+    assert isinstance(result.found.verdict, Violated)
+    assert result.found.verdict.trace.depth == 3
 
 
-def test_steps_that_lead_back_to_a_state_are_left_out_together() -> None:
+def test_a_cycle_is_removed_as_a_whole() -> None:
     program = program_of(House)
     there_and_back = [("push", TWO), ("shut", TWO)]
     trace = run(program, ("push", ONE), *there_and_back, ("switch_off",), ("walk",))
-    found = explain(program, trace, "safe", (), None, NO_LIMITS)
-    assert found is not None
-    assert [each.number for each in found.kept] == [1, 4, 5]
+    result = explain(program, trace, "safe", (), None, NO_LIMITS)
+    assert result is not None
+    assert [each.number for each in result.kept] == [1, 4, 5]
 
 
-def test_without_any_step_that_is_needed_a_random_run_breaks_nothing() -> None:
+def test_the_subtrace_of_a_random_counterexample_is_1_minimal() -> None:
     program = program_of(House)
-    rng = random.Random(3)  # noqa: S311  # cases, no secrets
+    rng = random.Random(3)  # noqa: S311  # not for cryptography
     sizes: set[int] = set()
     for _ in range(15):
         trace = fallen(program, rng)
-        found = explain(program, trace, "safe", (), None, Limits(states=1))
-        assert found is not None
-        kept = [each.number for each in found.kept]
+        result = explain(program, trace, "safe", (), None, Limits(states=1))
+        assert result is not None
+        kept = [each.number for each in result.kept]
         sizes.add(trace.depth - len(kept))
         for left_out in kept:
             steps = [trace.steps[each] for each in (0, *kept) if each != left_out]
-            again = replay(
+            replayed = replay(
                 spec_model(program), Trace(tuple(replace(each, state=None) for each in steps))
             )
-            last = again.trace.steps[-1].state if isinstance(again, Accepted) else None
+            last = replayed.trace.steps[-1].state if isinstance(replayed, Accepted) else None
             assert last is None or last[3] is False
     assert len(sizes) > 3
 
 
 def fallen(program: Program, rng: random.Random) -> Trace:
-    """Give a random run to where somebody has fallen."""
+    """Return a random trace that violates `safe`."""
     while True:
         steps = [initial_states(program)[0]]
-        while ways := successors(program, steps[-1].state or ()):
-            steps.append(rng.choice(ways))
+        while enabled := successors(program, steps[-1].state or ()):
+            steps.append(rng.choice(enabled))
             if (steps[-1].state or ())[3] is True:
                 return Trace(tuple(steps))
 
 
-def test_all_is_lost_with_the_step_after_which_every_way_on_breaks_the_claim() -> None:
+def test_the_point_of_no_return_is_the_step_after_which_every_extension_violates_the_claim() -> (
+    None
+):
     lost = explained().lost
     assert lost is not None
     assert (lost.number, lost.is_first) == (6, True)
-    assert [[each.action for each in way] for way in lost.instead] == [["shut"]]
+    assert [[each.action for each in extension] for extension in lost.instead] == [["shut"]]
 
 
-def test_what_would_take_too_many_states_is_not_known() -> None:
-    found = explained(Limits(states=1))
-    assert found.is_smallest
-    assert found.lost is None or not found.lost.is_first
+def test_the_state_limit_leaves_the_point_of_no_return_unconfirmed() -> None:
+    result = explained(Limits(states=1))
+    assert result.is_smallest
+    assert result.lost is None or not result.lost.is_first
 
 
-def test_a_run_that_does_not_break_the_claim_is_not_explained() -> None:
+def test_a_trace_that_does_not_violate_the_claim_is_not_explained() -> None:
     program = program_of(House)
     trace = run(program, ("push", ONE))
     assert explain(program, trace, "safe", (), None, NO_LIMITS) is None
@@ -213,36 +216,38 @@ class Turns(Spec):
 
 
 def explained_loop(folder: Path, text: str) -> TraceAnalysis:
-    """Explain a run that closes the door, and then calls and calls again for ever."""
+    """Explain a lasso that closes the door and then repeats `call` forever."""
     path = folder / "turns.py"
     path.write_text(text, encoding="utf-8")
     program = program_of_file(path, "Turns")
     trace = run(program, ("close",), ("call",), ("serve", ONE), ("call",), ("call",), ("call",))
-    found = explain(program, trace, "all_served", (("c", TWO),), 4, NO_LIMITS)
-    assert found is not None
-    return found
+    result = explain(program, trace, "all_served", (("c", TWO),), 4, NO_LIMITS)
+    assert result is not None
+    return result
 
 
-def test_the_steps_that_a_loop_needs_and_those_that_it_never_takes(tmp_path: Path) -> None:
-    found = explained_loop(tmp_path, TURNS)
-    assert [each.number for each in found.kept] == [5, 6]
-    assert (found.lost, found.is_told) == (None, True)
-    assert StarvedAction("serve", (("c", TWO),), 5, 0) in found.idle
+def test_a_lasso_is_explained_by_its_necessary_steps_and_starved_actions(tmp_path: Path) -> None:
+    result = explained_loop(tmp_path, TURNS)
+    assert [each.number for each in result.kept] == [5, 6]
+    assert (result.lost, result.is_told) == (None, True)
+    assert StarvedAction("serve", (("c", TWO),), 5, 0) in result.idle
 
 
-def test_all_is_lost_in_a_run_without_end_once_no_fair_one_keeps_the_claim(tmp_path: Path) -> None:
-    found = explained_loop(
+def test_a_lasso_is_doomed_once_no_fair_extension_satisfies_the_claim(tmp_path: Path) -> None:
+    result = explained_loop(
         tmp_path, TURNS.replace('"weak")\n    def serve', '"strong")\n    def serve')
     )
-    # Unless the first door is served, it is unfair to call for ever.
-    assert [each.number for each in found.kept] == [1, 2, 3, 5, 6]
-    assert found.lost is not None
-    assert (found.lost.number, found.lost.is_first) == (1, True)
-    assert [[each.action for each in way] for way in found.lost.instead] == [["call", "serve"]]
+    # Calling forever is unfair unless the first door is served.
+    assert [each.number for each in result.kept] == [1, 2, 3, 5, 6]
+    assert result.lost is not None
+    assert (result.lost.number, result.lost.is_first) == (1, True)
+    assert [[each.action for each in extension] for extension in result.lost.instead] == [
+        ["call", "serve"]
+    ]
 
 
 class _Good:
-    """The moves of a graph that do not break a claim, as what `find_lasso` asks of a graph."""
+    """The subgraph of the states that satisfy the claim, with the interface of `find_lasso`."""
 
     def __init__(self, moves: dict[int, set[int]], bad: set[int], start: int) -> None:
         self.starts = (start,)
@@ -266,7 +271,7 @@ MANY: Final = 7
 
 
 def graph_of(moves: dict[int, set[int]], bad: set[int]) -> type[Spec]:
-    """Give a spec that goes from state to state."""
+    """Return a spec whose state graph is `moves`."""
 
     class Graph(Spec):
         at: Small
@@ -287,8 +292,8 @@ def graph_of(moves: dict[int, set[int]], bad: set[int]) -> type[Spec]:
     return Graph
 
 
-def test_whether_a_claim_can_be_kept_agrees_with_the_search_for_fair_runs() -> None:
-    rng = random.Random(7)  # noqa: S311  # cases, no secrets
+def test_viability_agrees_with_the_fair_lasso_search() -> None:
+    rng = random.Random(7)  # noqa: S311  # not for cryptography
     answers: set[bool] = set()
     for _ in range(60):
         moves = {
@@ -298,11 +303,11 @@ def test_whether_a_claim_can_be_kept_agrees_with_the_search_for_fair_runs() -> N
         bad = {state for state in range(1, MANY) if rng.random() < 0.4}
         machine = TransitionSystem(program_of(graph_of(moves, bad)))
         with use_context(machine.run):
-            onwards = SafetyViability(machine, SafetyMonitor(machine, "good"), 1000)
+            viability = SafetyViability(machine, SafetyMonitor(machine, "good"), 1000)
             for state in set(range(MANY)) - bad:
                 graph = _Good(moves, bad, state)
-                run = find_lasso(Eventually(Proposition(0)), ("weak",) * MANY, graph)
-                found = onwards.is_open([machine.instances.packed((state,))])
-                assert found is (run is not None), (moves, bad, state)
-                answers.add(found)
+                lasso = find_lasso(Eventually(Proposition(0)), ("weak",) * MANY, graph)
+                result = viability.is_open([machine.instances.packed((state,))])
+                assert result is (lasso is not None), (moves, bad, state)
+                answers.add(result)
     assert answers == {True, False}

@@ -1,4 +1,4 @@
-"""The numbers of states: which width is taken, and that no number is cut off."""
+"""State ids: the choice between 32 and 64 bits, and the absence of truncation."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ hashes = st.integers(0, (1 << 64) - 1)
 counts = st.integers(1, 1 << 62) | st.integers(0, 62).map(lambda power: 1 << power)
 
 
-def test_wide_indexes_are_taken_where_memory_holds_more_states_with_them() -> None:
-    # A word, a parent of 8 bytes and a quarter of a bucket: 32 bytes, for 2**31 states and more.
+def test_ids_are_64_bit_if_memory_then_holds_more_states() -> None:
+    # A word, an 8-byte parent and a quarter of a bucket: 32 bytes a state, from 2**31 states up.
     assert state_id_format(1, ALL_BITS, 16 * GIB) == IDS_32
     assert state_id_format(1, ALL_BITS, 63 * GIB) == IDS_32
     assert state_id_format(1, ALL_BITS, 65 * GIB) == IDS_64
@@ -38,25 +38,27 @@ def test_wide_indexes_are_taken_where_memory_holds_more_states_with_them() -> No
     assert state_id_format(3, ALL_BITS, 97 * GIB) == IDS_64
 
 
-def test_narrow_indexes_are_taken_where_bits_cannot_tell_more_states_apart() -> None:
+def test_ids_are_32_bit_if_the_state_has_too_few_bits_to_need_more() -> None:
     assert state_id_format(1, 30, 1 << 50) == IDS_32
     assert state_id_format(1, 31, 1 << 50) == IDS_64
     assert state_id_format(40, 2500, 1 << 50) == IDS_64
 
 
 @given(st.integers(1, 64), st.integers(0, 1 << 50))
-def test_no_indexes_number_more_states_than_those_that_are_taken(words: int, size: int) -> None:
-    most = {each: min(each.most_states(words, size), each.no_parent) for each in (IDS_32, IDS_64)}
-    assert most[state_id_format(words, words * 64, size)] == max(most.values())
+def test_the_chosen_id_format_holds_the_most_states(words: int, size: int) -> None:
+    capacities = {
+        each: min(each.most_states(words, size), each.no_parent) for each in (IDS_32, IDS_64)
+    }
+    assert capacities[state_id_format(words, words * 64, size)] == max(capacities.values())
 
 
 @given(hashes, counts)
-def test_every_hash_points_to_a_bucket_that_there_is(hash_: int, buckets: int) -> None:
+def test_every_hash_maps_to_an_existing_bucket(hash_: int, buckets: int) -> None:
     assert bucket(hash_, buckets) == hash_ * buckets >> 64 < buckets
 
 
 @given(st.data(), st.integers(1, 1 << 62))
-def test_every_bucket_is_pointed_to(data: st.DataObject, buckets: int) -> None:
+def test_every_bucket_is_the_image_of_some_hash(data: st.DataObject, buckets: int) -> None:
     number = data.draw(st.integers(0, buckets - 1))
     first = -(-(number << 64) // buckets)
     assert bucket(first, buckets) == number
@@ -65,7 +67,7 @@ def test_every_bucket_is_pointed_to(data: st.DataObject, buckets: int) -> None:
 
 @cache
 def _pick() -> tuple[Kernel, Callable[[int, int], int]]:
-    """Give `bucket_of`, compiled, and what owns its code."""
+    """Return the kernel that owns the compiled `bucket_of`, and the function."""
 
     def pick(code: FunctionBuilder, hash_: U64, buckets: U64) -> None:
         code.give(bucket_of(hash_, buckets))
@@ -82,12 +84,12 @@ def bucket(hash_: int, buckets: int) -> int:
 
 
 @pytest.mark.parametrize("limit", [None, 1 << 30, 1 << 60])
-def test_no_budget_is_above_what_the_width_was_chosen_for(limit: int | None) -> None:
+def test_no_budget_exceeds_the_size_that_the_id_format_was_chosen_for(limit: int | None) -> None:
     assert Budget.of(limit).bytes <= max_budget_bytes(limit)
     assert limit is None or max_budget_bytes(limit) <= limit
 
 
-def test_buckets_of_either_width_are_full_lines() -> None:
+def test_a_bucket_fills_a_cache_line_in_both_formats() -> None:
     assert [(each.slots, each.first_slot, each.filled) for each in (IDS_32, IDS_64)] == [
         (12, 4, 9),
         (6, 2, 4),
@@ -95,41 +97,41 @@ def test_buckets_of_either_width_are_full_lines() -> None:
 
 
 FAR = (1 << 32) + 5
-"""A number of a state for which 32 bits are not enough."""
+"""A state id that does not fit in 32 bits."""
 
 
 @pytest.mark.parametrize("words", [1, 3])
-def test_states_past_four_billion_are_found_again_with_their_parents(words: int) -> None:
-    # No state is written but those that are added here: the others are address space.
+def test_states_with_ids_above_32_bits_are_found_with_their_parents(words: int) -> None:
+    # Only the states added here are written; the rest is untouched address space.
     kernel = grid_kernel(5, words, IDS_64)
-    arrays = ArrayStateStore(words, IDS_64, 5, 16, Budget(1 << 40))
-    assert arrays.left > (FAR + 4) * (words * 8 + IDS_64.bytes)
-    desk = WorkerBuffers(0, words, IDS_64, 4)
-    for place, value in (
+    store = ArrayStateStore(words, IDS_64, 5, 16, Budget(1 << 40))
+    assert store.left > (FAR + 4) * (words * 8 + IDS_64.bytes)
+    buffers = WorkerBuffers(0, words, IDS_64, 4)
+    for field, value in (
         (SearchField.STORED, FAR),
         (SearchField.CAPACITY, FAR + 4),
         (SearchField.LIMIT, (1 << 64) - 1),
     ):
-        arrays.numbers[place] = value
+        store.numbers[field] = value
     steps = ((5, IDS_64.no_parent, 1), (0, FAR, 2), (1, FAR + 1, 3), (2, FAR + 2, 1))
     for position, (action, parent, state) in enumerate(steps):
-        desk.put(position, action, parent, state)
-    desk.numbers[WorkerField.COUNT] = len(steps)
-    for again in (1, 2):
-        assert kernel.follow(arrays.numbers.address, desk.numbers.address) == Status.DONE
-        assert arrays.numbers[SearchField.GENERATED] == again * len(steps)
-        assert arrays.stored == FAR + 3
-    assert [arrays.state(FAR + at) for at in range(3)] == [1, 2, 3]
-    assert arrays.path(FAR + 2) == [FAR, FAR + 1, FAR + 2]
-    assert arrays.grow_table(FAR + 4)
-    kernel.refill(arrays.numbers.address, FAR, FAR + 3)
-    assert kernel.follow(arrays.numbers.address, desk.numbers.address) == Status.DONE
-    assert arrays.stored == FAR + 3
-    assert not arrays.is_outside(FAR + 2)
+        buffers.put(position, action, parent, state)
+    buffers.numbers[WorkerField.COUNT] = len(steps)
+    for repeat in (1, 2):
+        assert kernel.follow(store.numbers.address, buffers.numbers.address) == Status.DONE
+        assert store.numbers[SearchField.GENERATED] == repeat * len(steps)
+        assert store.stored == FAR + 3
+    assert [store.state(FAR + offset) for offset in range(3)] == [1, 2, 3]
+    assert store.path(FAR + 2) == [FAR, FAR + 1, FAR + 2]
+    assert store.grow_table(FAR + 4)
+    kernel.refill(store.numbers.address, FAR, FAR + 3)
+    assert kernel.follow(store.numbers.address, buffers.numbers.address) == Status.DONE
+    assert store.stored == FAR + 3
+    assert not store.is_outside(FAR + 2)
 
 
-def test_narrow_numbers_end_before_they_say_something_else() -> None:
-    arrays = ArrayStateStore(1, IDS_32, 5, 16, Budget(1 << 40))
-    assert arrays.left > 1 << 39
-    assert not arrays.grow_table(IDS_32.no_parent + 1)
-    assert arrays.numbers[SearchField.CAPACITY] == 16 * IDS_32.filled
+def test_the_store_refuses_to_grow_beyond_the_32_bit_ids() -> None:
+    store = ArrayStateStore(1, IDS_32, 5, 16, Budget(1 << 40))
+    assert store.left > 1 << 39
+    assert not store.grow_table(IDS_32.no_parent + 1)
+    assert store.numbers[SearchField.CAPACITY] == 16 * IDS_32.filled

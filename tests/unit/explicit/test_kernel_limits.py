@@ -1,4 +1,4 @@
-"""Numbers at the ends of what the kernel can hold: met exactly, or said, never wrapped."""
+"""Values at the kernel's numeric limits are handled exactly or reported, and never wrap."""
 
 from __future__ import annotations
 
@@ -26,63 +26,63 @@ from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_c
 from modelcheck.semantics.results.verdict import Limits, Reason
 
 
-@pytest.mark.parametrize("most", [(1 << 64) - 1, 1 << 64, (1 << 64) + 1])
-def test_a_limit_of_more_states_than_can_be_counted_is_none(most: int) -> None:
-    # Found by reading: 2**64 + 1 was taken as a limit of one state.
-    effort = SearchConfig(2, Limits(states=most))
-    found = search(grid_kernel(2, 1), ClaimMasks(final=1), [bytes(8)], NoFallback(), effort)
-    assert (found.stopped, found.distinct) == (None, 64)
+@pytest.mark.parametrize("max_states", [(1 << 64) - 1, 1 << 64, (1 << 64) + 1])
+def test_a_state_limit_beyond_64_bits_is_no_limit(max_states: int) -> None:
+    # 2**64 + 1 must not wrap to a limit of one state.
+    config = SearchConfig(2, Limits(states=max_states))
+    result = search(grid_kernel(2, 1), ClaimMasks(final=1), [bytes(8)], NoFallback(), config)
+    assert (result.stopped, result.distinct) == (None, 64)
 
 
-def test_the_last_actions_are_told_from_no_action() -> None:
+def test_the_highest_action_index_is_distinct_from_no_action() -> None:
     last = MOST_ACTIONS - 1
     steps = ((0, 0), (last, 1), (last, 0))
     graph = Graph((Node(steps=steps), Node(FINAL)), (0,))
-    found = search(graph_kernel(graph), MEANING, [bytes(8)], graph, SearchConfig(MOST_ACTIONS))
-    assert found.taken == (1, *[0] * (MOST_ACTIONS - 2), 2)
-    assert found.generated == 4
+    result = search(graph_kernel(graph), MEANING, [bytes(8)], graph, SearchConfig(MOST_ACTIONS))
+    assert result.taken == (1, *[0] * (MOST_ACTIONS - 2), 2)
+    assert result.generated == 4
 
 
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
-def test_more_successors_than_there_is_memory_for_end_the_search(indexes: StateIdFormat) -> None:
-    kernel, asked = bottomless_kernel(indexes)
+def test_more_successors_than_fit_in_memory_stop_the_search(indexes: StateIdFormat) -> None:
+    kernel, requested = bottomless_kernel(indexes)
     spare = 32 << 20
     limit = psutil.Process().memory_info().rss + spare
-    effort = SearchConfig(1, Limits(memory_bytes=limit), room=1)
-    found = search(kernel, ClaimMasks(), [bytes(8)], NoFallback(), effort)
-    assert (found.stopped, found.distinct, found.generated) == (Reason.MEMORY, 1, 1)
-    assert 1 << 10 < asked[0] <= max_buffer_capacity(1, indexes, spare)
+    config = SearchConfig(1, Limits(memory_bytes=limit), room=1)
+    result = search(kernel, ClaimMasks(), [bytes(8)], NoFallback(), config)
+    assert (result.stopped, result.distinct, result.generated) == (Reason.MEMORY, 1, 1)
+    assert 1 << 10 < requested[0] <= max_buffer_capacity(1, indexes, spare)
 
 
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 @pytest.mark.parametrize("words", [1, 3])
-def test_a_worker_has_room_for_what_it_can_number_and_hold(
+def test_the_buffer_capacity_is_limited_by_memory_and_index_width(
     words: int, indexes: StateIdFormat
 ) -> None:
-    each = words * 8 + 2 + indexes.bytes + 3 * 8 + 4
-    assert max_buffer_capacity(words, indexes, 10 * each) == 10
-    assert max_buffer_capacity(words, indexes, 10 * each - 1) == 9
+    entry_bytes = words * 8 + 2 + indexes.bytes + 3 * 8 + 4
+    assert max_buffer_capacity(words, indexes, 10 * entry_bytes) == 10
+    assert max_buffer_capacity(words, indexes, 10 * entry_bytes - 1) == 9
     assert max_buffer_capacity(words, indexes, 1 << 60) == 1 << 32
 
 
-def test_a_call_ends_once_its_work_is_done_whatever_its_chunks() -> None:
-    # A chunk is as many states as had few steps so far; the next ones may have many.
-    kernel, states, room = grid_kernel(5, 1), 300, 5
-    arrays = ArrayStateStore(1, IDS_32, 5, 1 << 10, Budget(1 << 24))
-    desk, first = WorkerBuffers(0, 1, IDS_32, room), WorkerBuffers(0, 1, IDS_32, states)
+def test_a_kernel_call_pauses_at_its_work_quota_whatever_the_chunk_size() -> None:
+    # The chunk size assumes few successors per state, but later states may have many.
+    kernel, states, capacity = grid_kernel(5, 1), 300, 5
+    store = ArrayStateStore(1, IDS_32, 5, 1 << 10, Budget(1 << 24))
+    buffers, first = WorkerBuffers(0, 1, IDS_32, capacity), WorkerBuffers(0, 1, IDS_32, states)
     for state in range(states):
         first.put(state, 5, IDS_32.no_parent, state)
     first.numbers[WorkerField.COUNT] = states
-    for place, value in (
+    for field, value in (
         (SearchField.LIMIT, (1 << 64) - 1),
         (SearchField.UNTIL, states),
         (SearchField.CHUNK, 256),
         (SearchField.PAUSE_AT, states + 7),
     ):
-        arrays.numbers[place] = value
-    assert kernel.follow(arrays.numbers.address, first.numbers.address) == Status.DONE
-    assert arrays.stored == arrays.numbers[SearchField.GENERATED] == states
-    kernel.explore(arrays.numbers.address, desk.numbers.address)
-    assert arrays.numbers[SearchField.STATUS] == Status.PAUSE
-    assert states + 7 <= arrays.numbers[SearchField.GENERATED] < states + 7 + room
-    assert 1 <= arrays.numbers[SearchField.AT] <= 3
+        store.numbers[field] = value
+    assert kernel.follow(store.numbers.address, first.numbers.address) == Status.DONE
+    assert store.stored == store.numbers[SearchField.GENERATED] == states
+    kernel.explore(store.numbers.address, buffers.numbers.address)
+    assert store.numbers[SearchField.STATUS] == Status.PAUSE
+    assert states + 7 <= store.numbers[SearchField.GENERATED] < states + 7 + capacity
+    assert 1 <= store.numbers[SearchField.AT] <= 3

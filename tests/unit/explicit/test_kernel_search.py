@@ -41,24 +41,24 @@ pytestmark = pytest.mark.slow
 SMALL = SearchConfig(ACTIONS, keep_going=True, buckets=1, room=1, work=1, shared=1)
 
 
-def searched(graph: Graph, effort: SearchConfig = SMALL, indexes: StateIdFormat = IDS_32) -> Facts:
+def searched(graph: Graph, config: SearchConfig = SMALL, indexes: StateIdFormat = IDS_32) -> Facts:
     kernel = graph_kernel(graph, indexes)
     initial = [words_of(graph.packed(node), graph.words) for node in graph.initial]
-    return facts(search(kernel, MEANING, initial, graph, effort), graph)
+    return facts(search(kernel, MEANING, initial, graph, config), graph)
 
 
 def chain(*nodes: Node) -> Graph:
-    """Give a graph in which each node but the last steps to the next."""
+    """Return a graph in which each node steps to the next."""
     last = len(nodes) - 1
     joined = (
-        node if at == last else dataclasses.replace(node, steps=((0, at + 1),))
-        for at, node in enumerate(nodes)
+        node if index == last else dataclasses.replace(node, steps=((0, index + 1),))
+        for index, node in enumerate(nodes)
     )
     return Graph(tuple(joined), (0,))
 
 
-def _within(number: int | None, most: int) -> int | None:
-    return None if number is None else min(number, most)
+def _within(number: int | None, maximum: int) -> int | None:
+    return None if number is None else min(number, maximum)
 
 
 @st.composite
@@ -86,7 +86,7 @@ limits = st.builds(
     states=st.none() | st.integers(1, 12),
     depth=st.none() | st.integers(0, 6),
 )
-efforts = st.builds(
+configs = st.builds(
     SearchConfig,
     st.just(ACTIONS),
     limits,
@@ -99,12 +99,12 @@ efforts = st.builds(
 )
 
 
-@settings(deadline=None)  # the first example of a width compiles its kernel
-@given(graphs(), efforts, st.sampled_from([IDS_32, IDS_64]))
-def test_the_kernel_finds_what_the_plainest_search_finds(
-    graph: Graph, effort: SearchConfig, indexes: StateIdFormat
+@settings(deadline=None)  # the first example of each width compiles a kernel
+@given(graphs(), configs, st.sampled_from([IDS_32, IDS_64]))
+def test_the_kernel_agrees_with_a_naive_bfs(
+    graph: Graph, config: SearchConfig, indexes: StateIdFormat
 ) -> None:
-    assert searched(graph, effort, indexes) == Search(graph, effort).facts()
+    assert searched(graph, config, indexes) == Search(graph, config).facts()
 
 
 def test_a_state_without_a_step_is_a_deadlock_unless_it_is_final() -> None:
@@ -113,14 +113,14 @@ def test_a_state_without_a_step_is_a_deadlock_unless_it_is_final() -> None:
 
 
 def test_the_first_violation_ends_the_search_with_its_level() -> None:
-    found = searched(chain(Node(), Node(CLAIM), Node()), SearchConfig(ACTIONS))
-    assert (found.stopped, found.distinct, found.depth) == (Reason.STOPPED, 2, 1)
+    result = searched(chain(Node(), Node(CLAIM), Node()), SearchConfig(ACTIONS))
+    assert (result.stopped, result.distinct, result.depth) == (Reason.STOPPED, 2, 1)
 
 
-def test_a_state_outside_of_a_constraint_is_judged_and_not_expanded() -> None:
-    found = searched(chain(Node(), Node(OUTSIDE | CLAIM), Node()))
-    assert (found.stopped, found.distinct, found.generated) == (Reason.CONSTRAINT, 1, 2)
-    assert found.first[2] == 1
+def test_a_state_excluded_by_a_constraint_is_checked_but_not_expanded() -> None:
+    result = searched(chain(Node(), Node(OUTSIDE | CLAIM), Node()))
+    assert (result.stopped, result.distinct, result.generated) == (Reason.CONSTRAINT, 1, 2)
+    assert result.first[2] == 1
 
 
 @pytest.mark.parametrize(("raises", "raising"), [(0, 0), (1, None)])
@@ -128,8 +128,8 @@ def test_a_limit_ends_the_search_before_a_later_step_raises(
     raises: int, raising: int | None
 ) -> None:
     graph = Graph((Node(steps=((0, 1),), raises=raises), Node(FINAL)), (0,))
-    found = searched(graph, dataclasses.replace(SMALL, limits=Limits(states=1)))
-    assert (found.stopped, found.raising) == (Reason.STATES, raising)
+    result = searched(graph, dataclasses.replace(SMALL, limits=Limits(states=1)))
+    assert (result.stopped, result.raising) == (Reason.STATES, raising)
 
 
 @pytest.mark.parametrize("workers", [1, 2, 3])
@@ -139,23 +139,25 @@ def test_a_grid_has_all_its_states_and_steps(
     words: int, indexes: StateIdFormat, workers: int
 ) -> None:
     counters = 5
-    effort = SearchConfig(counters, workers=workers, buckets=1, room=1)
+    config = SearchConfig(counters, workers=workers, buckets=1, room=1)
     kernel = grid_kernel(counters, words, indexes)
-    found = search(kernel, ClaimMasks(final=1), [bytes(8 * words)], NoFallback(), effort)
-    assert found.distinct == 8**counters
-    assert found.generated == 1 + counters * 7 * 8 ** (counters - 1)
-    assert found.depth == 7 * counters
-    assert found.taken == (7 * 8 ** (counters - 1),) * counters
-    assert found.stopped is None
-    assert found.first == {0: 8**counters - 1}
-    path = found.path(8**counters - 1)
+    result = search(kernel, ClaimMasks(final=1), [bytes(8 * words)], NoFallback(), config)
+    assert result.distinct == 8**counters
+    assert result.generated == 1 + counters * 7 * 8 ** (counters - 1)
+    assert result.depth == 7 * counters
+    assert result.taken == (7 * 8 ** (counters - 1),) * counters
+    assert result.stopped is None
+    assert result.first == {0: 8**counters - 1}
+    path = result.path(8**counters - 1)
     assert len(path) == 7 * counters + 1
-    packed, size = found.arrays.packed(), 8 * words
-    assert len({packed[at : at + size] for at in range(0, len(packed), size)}) == 8**counters
+    packed, size = result.arrays.packed(), 8 * words
+    assert (
+        len({packed[index : index + size] for index in range(0, len(packed), size)}) == 8**counters
+    )
 
 
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
-def test_the_numbers_of_states_depend_neither_on_workers_nor_on_their_width(
+def test_state_ids_depend_on_neither_the_worker_count_nor_the_id_width(
     indexes: StateIdFormat,
 ) -> None:
     one, two = (
@@ -169,44 +171,44 @@ def test_the_numbers_of_states_depend_neither_on_workers_nor_on_their_width(
         for kernel, n in ((grid_kernel(5, 1), 1), (grid_kernel(5, 1, indexes), 2))
     )
     assert one.arrays.packed() == two.arrays.packed()
-    assert [one.arrays.path(at) for at in range(0, one.distinct, 97)] == [
-        two.arrays.path(at) for at in range(0, one.distinct, 97)
+    assert [one.arrays.path(index) for index in range(0, one.distinct, 97)] == [
+        two.arrays.path(index) for index in range(0, one.distinct, 97)
     ]
 
 
-def test_time_that_is_used_up_ends_the_search() -> None:
-    effort = SearchConfig(5, Limits(seconds=0), work=1)
-    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
-    assert found.stopped is Reason.TIME
+def test_a_zero_time_limit_stops_the_search() -> None:
+    config = SearchConfig(5, Limits(seconds=0), work=1)
+    result = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), config)
+    assert result.stopped is Reason.TIME
 
 
-def test_a_search_that_may_take_no_memory_says_so() -> None:
-    effort = SearchConfig(5, Limits(memory_bytes=1))
-    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
-    assert (found.stopped, found.distinct) == (Reason.MEMORY, 0)
+def test_a_tiny_memory_limit_stops_the_search_before_the_first_state() -> None:
+    config = SearchConfig(5, Limits(memory_bytes=1))
+    result = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), config)
+    assert (result.stopped, result.distinct) == (Reason.MEMORY, 0)
 
 
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
-def test_a_search_ends_before_it_takes_more_than_its_memory(indexes: StateIdFormat) -> None:
+def test_a_search_stops_before_it_exceeds_its_memory_limit(indexes: StateIdFormat) -> None:
     spare = 16 << 20
     kernel = grid_kernel(7, 3, indexes)  # compiling it takes memory too
     limit = psutil.Process().memory_info().rss + spare
-    effort = SearchConfig(7, Limits(memory_bytes=limit))
-    found = search(kernel, ClaimMasks(), [bytes(24)], NoFallback(), effort)
-    assert found.stopped is Reason.MEMORY
-    assert spare / 4 < found.bytes <= spare
+    config = SearchConfig(7, Limits(memory_bytes=limit))
+    result = search(kernel, ClaimMasks(), [bytes(24)], NoFallback(), config)
+    assert result.stopped is Reason.MEMORY
+    assert spare / 4 < result.bytes <= spare
 
 
 @pytest.mark.parametrize("size", range(1000, 200_000, 7919))
-def test_a_budget_of_any_size_is_used_up_and_ends_the_search(size: int) -> None:
-    # The table grew again and again where whole pages left no room for what was wanted.
+def test_exhausting_a_budget_of_any_size_stops_the_search(size: int) -> None:
+    # The table must not keep growing when rounding to pages leaves no usable capacity.
     with patch.object(Budget, "of", return_value=Budget(size)):
-        found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
-    assert found.stopped is Reason.MEMORY
+        result = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
+    assert result.stopped is Reason.MEMORY
 
 
 class Scarce(Region):
-    """A region of an address space that ends, as `ulimit -v` makes it."""
+    """A region in a limited address space, as under `ulimit -v`."""
 
     space = 0
 
@@ -223,20 +225,20 @@ class Scarce(Region):
 
 
 @pytest.mark.parametrize("megabytes", [66, 80, 100, 200, 1000])
-def test_an_address_space_that_ends_ends_the_search_at_most(megabytes: int) -> None:
-    # Found with `ulimit -v`: the states had all of it, and the table none.
+def test_a_limited_address_space_at_worst_stops_the_search(megabytes: int) -> None:
+    # The state array must leave address space for the hash table.
     Scarce.space = megabytes << 20
     with (
         patch("modelcheck.explicit.store.array_store.Region", Scarce),
         patch("modelcheck.explicit.store.worker_buffers.Region", Scarce),
     ):
-        found = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
+        result = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     enough = megabytes > 66
-    assert found.stopped is (None if enough else Reason.MEMORY)
-    assert found.distinct == 8**6 if enough else 0 < found.distinct < 8**6
+    assert result.stopped is (None if enough else Reason.MEMORY)
+    assert result.distinct == 8**6 if enough else 0 < result.distinct < 8**6
 
 
-def test_an_address_space_without_room_for_anything_begins_no_search() -> None:
+def test_an_address_space_too_small_to_start_raises_memory_error() -> None:
     Scarce.space = 1 << 20
     with (
         patch("modelcheck.explicit.store.array_store.Region", Scarce),
@@ -246,39 +248,39 @@ def test_an_address_space_without_room_for_anything_begins_no_search() -> None:
         search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
 
 
-@pytest.mark.parametrize("most", [0, 1, 2, 3])
-def test_a_system_that_gives_fewer_threads_is_searched_by_fewer(
-    most: int, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("max_threads", [0, 1, 2, 3])
+def test_the_search_uses_fewer_threads_if_the_system_refuses_more(
+    max_threads: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Found with `ulimit -v`: "can't start new thread" came out as a bug of the checker.
-    begin, begun = threading.Thread.start, list[threading.Thread]()
+    # Under `ulimit -v`, "can't start new thread" must not be an internal error.
+    real_start, started = threading.Thread.start, list[threading.Thread]()
 
     def start(self: threading.Thread) -> None:
-        if sum(each.is_alive() for each in begun) >= most:
+        if sum(each.is_alive() for each in started) >= max_threads:
             message = "can't start new thread"
             raise RuntimeError(message)
-        begin(self)
-        begun.append(self)
+        real_start(self)
+        started.append(self)
 
     monkeypatch.setattr(threading.Thread, "start", start)
-    effort = SearchConfig(5, workers=4, shared=1)
-    found = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
-    assert (found.stopped, found.distinct) == (None, 8**5)
+    config = SearchConfig(5, workers=4, shared=1)
+    result = search(grid_kernel(5, 1), ClaimMasks(), [bytes(8)], NoFallback(), config)
+    assert (result.stopped, result.distinct) == (None, 8**5)
 
 
-def test_a_limit_of_states_is_met_exactly() -> None:
-    effort = SearchConfig(7, Limits(states=100_000), buckets=1, workers=2)
-    found = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort)
-    assert (found.stopped, found.distinct) == (Reason.STATES, 100_000)
-    assert sum(found.taken) + 1 == found.generated
+def test_a_state_limit_is_met_exactly() -> None:
+    config = SearchConfig(7, Limits(states=100_000), buckets=1, workers=2)
+    result = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config)
+    assert (result.stopped, result.distinct) == (Reason.STATES, 100_000)
+    assert sum(result.taken) + 1 == result.generated
 
 
-def test_ctrl_c_ends_the_search_and_leaves_what_was_found() -> None:
+def test_ctrl_c_stops_the_search_and_keeps_the_partial_result() -> None:
     def interrupt(_: Progress) -> None:
         raise KeyboardInterrupt
 
-    effort = SearchConfig(7, work=1)
-    watch = LimitMonitor(effort.limits, interrupt)
-    found = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), effort, watch)
-    assert found.stopped is Reason.INTERRUPTED
-    assert 0 < found.distinct < 8**7
+    config = SearchConfig(7, work=1)
+    monitor = LimitMonitor(config.limits, interrupt)
+    result = search(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config, monitor)
+    assert result.stopped is Reason.INTERRUPTED
+    assert 0 < result.distinct < 8**7

@@ -1,8 +1,8 @@
-"""The search for runs, by hand: a graph is a text such as "0-1: p, 1-0".
+"""The fair lasso search on hand-written graphs, such as "0-1: p, 1-0".
 
-Each step has the conditions `p` and `q` that are true when it has been taken, and the fair sets `S`
-and `T` that it is in.  "0-0: p" says what is true in state 0 where no step led there, and "0: S"
-that a step of S begins in it that is not among these.  Runs begin in state 0.
+Each edge lists the propositions (`p`, `q`) that hold after it and the fairness constraints (`S`,
+`T`) that it belongs to. "0-0: p" gives the propositions of state 0 at an initial or stuttering
+position. "0: S" says that S is enabled in state 0 by an edge outside the graph. State 0 is initial.
 """
 
 from __future__ import annotations
@@ -29,50 +29,50 @@ FALSE = Disjunction(())
 
 
 @dataclass(frozen=True)
-class Written:
-    """A graph as it is written."""
+class LabelledGraph:
+    """A graph given by its edge labels."""
 
-    said: dict[str, str]
+    labels: dict[str, str]
     starts = (0,)
 
     def ways(self, state: int) -> list[int]:
-        steps = [tuple(map(int, each.split("-"))) for each in self.said if "-" in each]
+        steps = [tuple(map(int, each.split("-"))) for each in self.labels if "-" in each]
         return [after for before, after in steps if before == state != after]
 
     def truths(self, before: int, after: int) -> int:
-        return bits(self.said.get(f"{before}-{after}", ""), "pq")
+        return bits(self.labels.get(f"{before}-{after}", ""), "pq")
 
     def taken(self, before: int, after: int) -> int:
-        return bits(self.said[f"{before}-{after}"], "ST")
+        return bits(self.labels[f"{before}-{after}"], "ST")
 
     def possible(self, state: int) -> int:
-        begin = [text for name, text in self.said.items() if name.split("-")[0] == str(state)]
-        return bits("".join(begin), "ST")
+        outgoing = [text for name, text in self.labels.items() if name.split("-")[0] == str(state)]
+        return bits("".join(outgoing), "ST")
 
 
 def bits(text: str, names: str) -> int:
     return sum(1 << number for number, name in enumerate(names) if name in text)
 
 
-def graph(text: str) -> Written:
+def graph(text: str) -> LabelledGraph:
     parts = [each.partition(":") for each in text.split(", ")]
-    return Written({name: said for name, _, said in parts})
+    return LabelledGraph({name: labels for name, _, labels in parts})
 
 
-def test_a_run_without_fairness_may_end_at_once() -> None:
+def test_without_fairness_a_trace_may_stutter_from_the_start() -> None:
     assert find_lasso(Eventually(p), (), graph("0-1: p")) == StateLasso((0,), 0)
 
 
-def test_a_run_ends_where_fairness_lets_it() -> None:
+def test_a_trace_stutters_where_fairness_allows_it() -> None:
     steps = graph("0-1: S, 1-2: S, 2-0: q")
     assert find_lasso(Eventually(p), ("weak",), steps) == StateLasso((0, 1, 2), 2)
 
 
-def test_a_run_does_not_end_where_a_fair_step_leads_out_of_the_graph() -> None:
+def test_a_trace_cannot_stutter_where_a_fair_step_leaves_the_graph() -> None:
     assert find_lasso(Eventually(p), ("weak",), graph("0-1: S, 1: S")) is None
 
 
-def test_a_run_that_ends_repeats_the_moment_without_a_step() -> None:
+def test_a_finite_trace_repeats_a_stuttering_position() -> None:
     steps = graph("0-1: pS")
     assert positions_of(StateLasso((0, 1), 1), steps) == Lasso(
         (Position(0, 0, 1), Position(1, 1, 0), Position(0)), 2
@@ -81,61 +81,61 @@ def test_a_run_that_ends_repeats_the_moment_without_a_step() -> None:
     assert find_lasso(Eventually(p), ("weak",), steps) is None
 
 
-def test_the_step_that_first_leads_to_a_loop_is_not_in_it() -> None:
+def test_the_step_that_enters_a_loop_is_not_part_of_it() -> None:
     steps = graph("0-1: p, 1-2, 2-1")
-    run = StateLasso((0, 1, 2), 1)
-    assert positions_of(run, steps) == Lasso(
+    lasso = StateLasso((0, 1, 2), 1)
+    assert positions_of(lasso, steps) == Lasso(
         (Position(0), Position(1), Position(0), Position(0)), 2
     )
 
 
-def test_strong_fairness_asks_for_more_than_weak() -> None:
-    """In state 0 one can go round by S, or leave by T, which is impossible in state 1."""
+def test_strong_fairness_excludes_more_lassos_than_weak() -> None:
+    """From state 0, S cycles and T leaves; T is disabled in state 1."""
     leaves = Eventually(p)
     steps = graph("0-1: S, 1-0: S, 0-2: pT")
     assert find_lasso(leaves, ("weak", "weak"), steps) == StateLasso((0, 1), 0)
     assert find_lasso(leaves, ("weak", "strong"), steps) is None
 
 
-def test_a_loop_may_avoid_the_states_where_a_strong_set_is_possible() -> None:
+def test_a_loop_may_avoid_the_states_where_a_strongly_fair_action_is_enabled() -> None:
     steps = graph("0-1: S, 1-0: S, 1-2: S, 2-1: S, 0: T")
     assert find_lasso(Eventually(p), ("weak", "strong"), steps) == StateLasso((0, 1, 2), 1)
 
 
-def test_a_loop_that_is_left_when_strong_sets_are_avoided_must_break_the_formula_too() -> None:
-    """Only in state 2 `p` is false, and there T is possible and never taken."""
+def test_the_loop_left_after_pruning_for_strong_fairness_must_still_violate_the_formula() -> None:
+    """`p` is false only in state 2, where T is enabled and never taken."""
     steps = graph("0-0: p, 0-1: pS, 1-0: pS, 1-2: S, 2-1: pS, 2: T")
     assert find_lasso(Eventually(Always(p)), ("weak", "weak"), steps) == StateLasso((0, 1, 2), 1)
     assert find_lasso(Eventually(Always(p)), ("weak", "strong"), steps) is None
 
 
-def test_a_loop_has_all_that_fairness_and_the_formula_ask_for() -> None:
-    """A fair run that is in 1 and in 2 again and again goes through 0 in between."""
+def test_a_loop_visits_every_acceptance_set_and_fairness_constraint() -> None:
+    """A fair trace that visits 1 and 2 infinitely often passes through 0 in between."""
     steps = graph("0-1: pS, 1-0: S, 0-2: qS, 2-0: S, 0-3: T, 3-0")
-    often = Conjunction((Always(Eventually(p)), Always(Eventually(q))))
-    run = find_lasso(Implies(often, FALSE), ("weak", "strong"), steps)
-    assert run is not None
-    assert run.loop == 0
-    assert sorted(run.states) == [0, 0, 0, 1, 2, 3]
+    infinitely_often = Conjunction((Always(Eventually(p)), Always(Eventually(q))))
+    lasso = find_lasso(Implies(infinitely_often, FALSE), ("weak", "strong"), steps)
+    assert lasso is not None
+    assert lasso.loop == 0
+    assert sorted(lasso.states) == [0, 0, 0, 1, 2, 3]
 
 
-def test_the_way_to_the_loop_is_short() -> None:
+def test_the_stem_is_short() -> None:
     steps = graph("0-1: S, 1-2: S, 2-3: S, 3-2: S, 0-4: S, 4-5: S, 5-4: S")
     assert find_lasso(Eventually(p), ("weak",), steps) == StateLasso((0, 4, 5), 1)
 
 
 @dataclass(frozen=True)
 class Ring:
-    """A ring of states, in whose last `p` is true; all steps are in one fair set."""
+    """A ring with `p` true in its last state and all edges in one fairness constraint."""
 
-    many: int
+    size: int
     starts = (0,)
 
     def ways(self, state: int) -> tuple[int]:
-        return ((state + 1) % self.many,)
+        return ((state + 1) % self.size,)
 
     def truths(self, before: int, after: int) -> int:
-        return int(before != after == self.many - 1)
+        return int(before != after == self.size - 1)
 
     def taken(self, before: int, after: int) -> int:
         return 1
@@ -144,30 +144,30 @@ class Ring:
         return 1
 
 
-def test_a_long_loop_takes_no_recursion() -> None:
-    run = find_lasso(Eventually(Always(p)), ("strong",), Ring(20_000))
-    assert run == StateLasso(tuple(range(20_000)), 0)
+def test_a_long_loop_needs_no_recursion() -> None:
+    lasso = find_lasso(Eventually(Always(p)), ("strong",), Ring(20_000))
+    assert lasso == StateLasso(tuple(range(20_000)), 0)
 
 
-class Failing(Written):
-    """A graph that fails when it is first asked what is true where a run has ended in state 1."""
+class Failing(LabelledGraph):
+    """A graph that raises on the first query for the stuttering position of state 1."""
 
     def truths(self, before: int, after: int) -> int:
-        if before == after == 1 and "failed" not in self.said:
-            self.said["failed"] = ""
+        if before == after == 1 and "failed" not in self.labels:
+            self.labels["failed"] = ""
             raise TimeoutError
         return super().truths(before, after)
 
 
-def test_a_search_that_was_cut_short_misses_nothing_when_it_is_asked_again() -> None:
-    steps = Failing(graph("0-1: S").said)
+def test_an_aborted_search_can_be_repeated_without_losing_a_lasso() -> None:
+    steps = Failing(graph("0-1: S").labels)
     search, fair = EmptinessCheck(Eventually(p), steps), fairness_masks(("weak",), steps)
     with pytest.raises(TimeoutError):
         search.fair_run(fair)
     assert search.fair_run(fair) == StateLasso((0, 1), 1)
 
 
-def test_a_search_is_asked_about_more_and_more_fair_sets() -> None:
+def test_one_search_answers_queries_with_different_fairness_constraints() -> None:
     steps = graph("0-1: S, 1-0: T, 1-2: pS")
     search, fair = EmptinessCheck(Eventually(p), steps), fairness_masks(("weak", "strong"), steps)
     assert search.fair_run(fair.only(0)) == StateLasso((0,), 0)

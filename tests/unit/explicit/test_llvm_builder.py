@@ -1,4 +1,4 @@
-"""What the builder of LLVM's language leaves out or computes: LLVM would have found the same."""
+"""Constant folding in the LLVM IR builder preserves each operation's result."""
 
 from __future__ import annotations
 
@@ -42,8 +42,8 @@ RELATIONS: Final[dict[str, Callable[[int, int], bool]]] = {
 
 def operation(builder: llvm.IRBuilder, name: str, a: llvm.Operand, b: llvm.Operand) -> llvm.Operand:
     if name in MEANINGS:
-        made: llvm.Operand = getattr(builder, name)(a, b)
-        return made
+        emitted: llvm.Operand = getattr(builder, name)(a, b)
+        return emitted
     kind, _, relation = name.partition(" ")
     compared: llvm.Operand = getattr(builder, f"icmp_{kind}")(relation, a, b)
     return compared
@@ -65,36 +65,36 @@ NAMES: Final = (
 
 
 @pytest.mark.parametrize("width", [1, 8, 64])
-def test_an_operation_gives_the_same_whichever_operands_are_constants(width: int) -> None:
+def test_an_operation_has_the_same_result_whichever_operands_are_constants(width: int) -> None:
     top = (1 << width) - 1
     numbers = sorted({0, 1, top >> 1, top - 1 & top, top})
     type_ = llvm.integer(width)
     module = llvm.Module("operations")
-    wanted: dict[str, tuple[int, int, int]] = {}
+    expected: dict[str, tuple[int, int, int]] = {}
     for name in NAMES:
         for a in numbers:
             for b in numbers:
                 if name in {"shl", "lshr"} and b >= width:
-                    continue  # of which nothing is known
-                for known in ("", "a", "b", "ab"):
-                    called = f"{name} {a} {b} {known}"
-                    function = llvm.Function(module, WORD, called)
+                    continue  # undefined in LLVM
+                for constants in ("", "a", "b", "ab"):
+                    function_name = f"{name} {a} {b} {constants}"
+                    function = llvm.Function(module, WORD, function_name)
                     builder = llvm.IRBuilder(function.block("entry"))
                     left, right = (builder.trunc(each, type_) for each in function.arguments)
-                    left = llvm.Constant(type_, a) if "a" in known else left
-                    right = llvm.Constant(type_, b) if "b" in known else right
-                    found = operation(builder, name, left, right)
-                    assert isinstance(found, llvm.Constant) or known != "ab"
-                    builder.ret(builder.zext(found, I64))
-                    wanted[called] = a, b, meaning(name, a, b, width)
+                    left = llvm.Constant(type_, a) if "a" in constants else left
+                    right = llvm.Constant(type_, b) if "b" in constants else right
+                    value = operation(builder, name, left, right)
+                    assert isinstance(value, llvm.Constant) or constants != "ab"
+                    builder.ret(builder.zext(value, I64))
+                    expected[function_name] = a, b, meaning(name, a, b, width)
     call = compiled(module)
-    assert {each: call(each, a, b) for each, (a, b, _) in wanted.items()} == {
-        each: result for each, (_, _, result) in wanted.items()
+    assert {each: call(each, a, b) for each, (a, b, _) in expected.items()} == {
+        each: result for each, (_, _, result) in expected.items()
     }
 
 
 def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
-    """Give what calls a function of the module."""
+    """Compile `module` and return a function that calls into it by name."""
     binding.initialize_native_target()
     binding.initialize_native_asmprinter()
     parsed = binding.parse_assembly(str(module))
@@ -112,14 +112,14 @@ def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
     return call
 
 
-def test_operands_of_different_types_do_not_go_together() -> None:
+def test_mismatched_operand_types_are_rejected() -> None:
     function = llvm.Function(llvm.Module("types"), WORD, "wrong")
     builder = llvm.IRBuilder(function.block("entry"))
     with pytest.raises(TypeError, match="mismatched operand types i64 and i8"):
         builder.add(function.arguments[0], llvm.Constant(llvm.integer(8), 1))
 
 
-def test_two_things_of_one_name_have_two_in_the_text() -> None:
+def test_duplicate_names_are_made_unique() -> None:
     function = llvm.Function(llvm.Module("names"), WORD, "twice")
     builder = llvm.IRBuilder(function.block("größe"))
     texts = [builder.alloca(I64, name="größe").text, builder.alloca(I64, name="m").text]

@@ -13,7 +13,7 @@ from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache, cache_key, defau
 KEY = cache_key(["spec", "version"])
 
 
-def test_what_is_kept_is_found_again(tmp_path: Path) -> None:
+def test_a_stored_entry_is_loaded(tmp_path: Path) -> None:
     cache = Cache(tmp_path / "new" / "folder")
     assert cache.load(KEY) is None
     cache.store(KEY, b"code")
@@ -21,28 +21,28 @@ def test_what_is_kept_is_found_again(tmp_path: Path) -> None:
     assert cache.load(cache_key(["spec", "another version"])) is None
 
 
-def test_a_damaged_entry_is_no_code(tmp_path: Path) -> None:
+def test_a_corrupt_entry_is_a_miss(tmp_path: Path) -> None:
     cache = Cache(tmp_path)
     cache.store(KEY, b"code" * 100)
     entry = tmp_path / KEY
-    whole = entry.read_bytes()
-    for damaged in (b"", whole[:-1], whole[:20], whole + b"x", whole[:-1] + b"\x00"):
+    intact = entry.read_bytes()
+    for damaged in (b"", intact[:-1], intact[:20], intact + b"x", intact[:-1] + b"\x00"):
         entry.write_bytes(damaged)
         assert cache.load(KEY) is None
 
 
-def test_an_entry_of_another_spec_is_no_code(tmp_path: Path) -> None:
-    # A copied entry was loaded, and its states had other words.
+def test_an_entry_stored_under_another_key_is_a_miss(tmp_path: Path) -> None:
+    # A copied entry would be code for a different state layout.
     cache, other = Cache(tmp_path), cache_key(["another spec", "version"])
     cache.store(other, b"code")
     (tmp_path / other).rename(tmp_path / KEY)
     assert cache.load(KEY) is None
 
 
-def test_an_entry_that_others_may_have_written_is_no_code(
+def test_an_entry_writable_or_owned_by_others_is_a_miss(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # In a folder that many share, whoever wrote an entry chose what the next one runs.
+    # In a shared folder, whoever writes an entry would choose the code that others run.
     cache, entry = Cache(tmp_path), tmp_path / KEY
     cache.store(KEY, b"code")
     for mode in (0o620, 0o602):
@@ -55,15 +55,15 @@ def test_an_entry_that_others_may_have_written_is_no_code(
     assert cache.load(KEY) is None
 
 
-def test_what_is_no_file_is_no_code(tmp_path: Path) -> None:
-    # Whoever opened a pipe that nobody writes to waited, and Ctrl-C did not end that.
+def test_an_entry_that_is_not_a_regular_file_is_a_miss(tmp_path: Path) -> None:
+    # Opening a FIFO without a writer would block, and Ctrl-C would not interrupt it.
     cache, entry = Cache(tmp_path), tmp_path / KEY
     os.mkfifo(entry, 0o600)
     with ThreadPoolExecutor(1) as pool:
         loading = pool.submit(cache.load, KEY)
         done, _ = wait([loading], timeout=5)
         if not done:
-            entry.write_bytes(b"")  # it opens now, and reads nothing
+            entry.write_bytes(b"")  # unblock the reader
     assert done
     assert loading.result() is None
     entry.unlink()
@@ -73,14 +73,14 @@ def test_what_is_no_file_is_no_code(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == [entry]
 
 
-def test_a_new_folder_is_closed_to_others(tmp_path: Path) -> None:
+def test_a_new_cache_folder_is_private(tmp_path: Path) -> None:
     folder = tmp_path / "new"
     Cache(folder).store(KEY, b"code")
     assert not folder.stat().st_mode & 0o077
     assert not (folder / KEY).stat().st_mode & 0o077
 
 
-def test_a_folder_that_cannot_be_written_to_keeps_nothing(tmp_path: Path) -> None:
+def test_an_unwritable_folder_stores_nothing(tmp_path: Path) -> None:
     blocked = tmp_path / "file"
     blocked.write_text("no folder", encoding="utf-8")
     cache = Cache(blocked / "inside")
@@ -88,7 +88,9 @@ def test_a_folder_that_cannot_be_written_to_keeps_nothing(tmp_path: Path) -> Non
     assert cache.load(KEY) is None
 
 
-def test_no_disk_room_leaves_no_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_full_disk_leaves_no_partial_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def full(*_: object) -> object:
         raise OSError(28, "No space left on device")
 
@@ -97,7 +99,7 @@ def test_no_disk_room_leaves_no_trace(tmp_path: Path, monkeypatch: pytest.Monkey
     assert list(tmp_path.iterdir()) == []
 
 
-def test_runs_at_the_same_time_leave_a_whole_entry(tmp_path: Path) -> None:
+def test_concurrent_stores_leave_a_complete_entry(tmp_path: Path) -> None:
     cache = Cache(tmp_path)
     codes = [bytes([number]) * 100_000 for number in range(8)]
     with ThreadPoolExecutor(8) as pool:
@@ -107,7 +109,7 @@ def test_runs_at_the_same_time_leave_a_whole_entry(tmp_path: Path) -> None:
     assert {each.name for each in tmp_path.iterdir()} == {KEY, ".pruned"}
 
 
-def test_the_environment_names_the_folder_or_none(
+def test_the_environment_sets_or_disables_the_cache_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path))
@@ -117,7 +119,7 @@ def test_the_environment_names_the_folder_or_none(
         assert default_cache() == Cache(None)
 
 
-def test_somebody_without_a_home_keeps_nothing(monkeypatch) -> None:
+def test_the_cache_is_disabled_without_a_home_directory(monkeypatch) -> None:
     def unknown(_: str) -> Path:
         message = "could not determine the home directory"
         raise RuntimeError(message)
@@ -128,7 +130,7 @@ def test_somebody_without_a_home_keeps_nothing(monkeypatch) -> None:
     assert default_cache() == Cache(None)
 
 
-def test_parts_do_not_run_into_each_other() -> None:
+def test_the_parts_of_a_key_are_delimited() -> None:
     assert cache_key(["ab", "c"]) != cache_key(["a", "bc"])
 
 
@@ -142,7 +144,7 @@ def test_parts_do_not_run_into_each_other() -> None:
         {},
     ],
 )
-def test_the_folder_is_that_of_the_platform(
+def test_the_default_folder_is_the_platform_cache_directory(
     monkeypatch: pytest.MonkeyPatch, variables: dict[str, str]
 ) -> None:
     for name in (CACHE_DIR_ENV, "XDG_CACHE_HOME", "HOME"):
@@ -153,8 +155,8 @@ def test_the_folder_is_that_of_the_platform(
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems have no such variable")
-def test_a_folder_without_its_place_is_passed_over(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As the standard for such folders asks, and later releases of `platformdirs` do."""
+def test_a_relative_xdg_cache_home_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The XDG specification requires this, and later releases of `platformdirs` do it."""
     monkeypatch.delenv(CACHE_DIR_ENV, raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", "caches")
     monkeypatch.setenv("HOME", "/home/ada")

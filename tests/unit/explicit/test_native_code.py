@@ -1,4 +1,4 @@
-"""What is compiled for a search, and how well."""
+"""Which modules are compiled for a search, and at which optimisation level."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from modelcheck.explicit.store.memory import max_budget_bytes
 ISIS = Path(__file__).parents[3] / "specs" / "isis.py"
 
 
-def test_all_is_compiled_quickly_and_then_once_for_searches_that_go_on(
+def test_code_is_compiled_unoptimised_first_and_optimised_once_on_demand(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    # The better code was linked with a kernel that was compiled again, to the same code.
-    asked: list[OptLevel] = []
+    # The kernel must not be recompiled at the same level when the optimised tier is linked.
+    levels: list[OptLevel] = []
 
-    def compile_quickly(text: str, care: OptLevel) -> bytes:
-        asked.append(care)
+    def compile_quickly(text: str, level: OptLevel) -> bytes:
+        levels.append(level)
         return compile_module(text, OptLevel.QUICK)
 
     monkeypatch.setattr(
@@ -31,28 +31,28 @@ def test_all_is_compiled_quickly_and_then_once_for_searches_that_go_on(
     )
     program = program_of(ISIS, "Isis")
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
-    assert asked == [OptLevel.QUICK] * 3
+    assert levels == [OptLevel.QUICK] * 3
     assert code.better is not None
     code.better()
-    assert asked[3:] == [OptLevel.PLAIN, OptLevel.FULL, OptLevel.FULL]
+    assert levels[3:] == [OptLevel.PLAIN, OptLevel.FULL, OptLevel.FULL]
 
 
-def test_the_claims_of_a_twin_are_compiled_with_those_of_its_spec(
+def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     texts: list[str] = []
 
-    def compile_quickly(text: str, care: OptLevel) -> bytes:
+    def compile_quickly(text: str, level: OptLevel) -> bytes:
         texts.append(text)
-        return compile_module(text, care)
+        return compile_module(text, level)
 
     monkeypatch.setattr(
         "modelcheck.explicit.jit.tiered_compilation.compile_module", compile_quickly
     )
-    for name, parts in (("Isis", 3), ("WithoutHoldingBack", 1)):
+    for name, module_count in (("Isis", 3), ("WithoutHoldingBack", 1)):
         module = program_of(ISIS, name).module
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
-        assert len(texts) == parts
+        assert len(texts) == module_count
         texts.clear()
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
         assert not texts

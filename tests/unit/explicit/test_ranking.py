@@ -1,4 +1,4 @@
-"""The numbers that sets have bits for follow the canonical order of values."""
+"""Ranks, the bit positions of set elements, follow the canonical order of values."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ TYPES: tuple[Type, ...] = (
 
 
 @pytest.mark.parametrize("type_", TYPES, ids=[str(at) for at in range(len(TYPES))])
-def test_values_come_in_canonical_order(type_: Type) -> None:
+def test_unranking_yields_values_in_canonical_order(type_: Type) -> None:
     values = [unrank(number, type_) for number in range(cardinality(type_))]
     assert len(set(values)) == len(values)
     assert values == sorted_canonically(values)

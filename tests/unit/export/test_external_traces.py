@@ -1,4 +1,4 @@
-"""Runs that TLC and tools around TLA+ tell, taken by the class of a spec."""
+"""Parsing traces from TLC and other TLA+ tools, and replaying them on a spec."""
 
 from __future__ import annotations
 
@@ -63,51 +63,52 @@ def test_a_value_is_read_as_tlc_prints_it(text: str, value: RawValue) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "{1,", "(1 :> )", "1 2", "?"])
-def test_a_value_that_is_cut_off_is_refused(text: str) -> None:
+def test_a_malformed_value_is_rejected(text: str) -> None:
     with pytest.raises(TraceParseError):
         parse_value(text)
 
 
-def test_an_ordered_sort_is_numbers_and_a_dict_of_it_a_sequence() -> None:
+def test_an_ordered_sort_is_decoded_from_numbers_and_a_dict_over_it_from_a_sequence() -> None:
     first, second = (Atom("Rank", f"Rank{n + 1}", n) for n in range(2))
-    kept = MapValue([(first, True), (second, False)])
-    assert decode_value((True, False), MapType(RANK, BOOL)) == kept
+    expected = MapValue([(first, True), (second, False)])
+    assert decode_value((True, False), MapType(RANK, BOOL)) == expected
     assert decode_value(("Rank2", 1), SetType(RANK)) == frozenset({first, second})
     assert decode_value("None", UnionType((RANK, NONE))) is None
 
 
-def test_a_value_of_another_type_is_refused() -> None:
+def test_a_value_of_the_wrong_type_is_rejected() -> None:
     with pytest.raises(TraceParseError, match="3 is not a value of Rank"):
         decode_value(3, RANK)
     with pytest.raises(TraceParseError, match=r"True is not a value of 0\.\.1"):
         decode_value(True, IntType(0, 1))
 
 
-def taken(told: RawTrace | None) -> Accepted | NoMatchingStep:
-    """Take the run by two-phase commit."""
-    assert told is not None
+def taken(trace: RawTrace | None) -> Accepted | NoMatchingStep:
+    """Replay a parsed trace on the two-phase commit spec."""
+    assert trace is not None
     path = next(each for each in SPECS if each.stem == "two_phase_commit")
     program = program_of(spec_of(path, "TwoPhaseCommit"))
     types = {each.name: each.type for each in program.module.fields}
     states = [
-        {name: decode_value(raw, types[name]) for name, raw in each.items()} for each in told.states
+        {name: decode_value(raw, types[name]) for name, raw in each.items()}
+        for each in trace.states
     ]
     return infer_actions(program, states)
 
 
-def test_the_first_state_that_no_step_leads_to_is_named() -> None:
-    told = parse_trace(PRINTED)
-    found = taken(told)
-    assert isinstance(found, NoMatchingStep)
-    assert (found.number, told.actions[found.number]) == (2, "rm_receive_commit")
-    assert [each.action for each in found.before.steps] == [None, "rm_prepare"]
-    assert [format_value(value) for _, value in found.before.steps[1].arguments] == [
+def test_the_first_state_without_a_matching_step_is_reported() -> None:
+    trace = parse_trace(PRINTED)
+    outcome = taken(trace)
+    assert isinstance(outcome, NoMatchingStep)
+    assert (outcome.number, trace.actions[outcome.number]) == (2, "rm_receive_commit")
+    assert [each.action for each in outcome.before.steps] == [None, "rm_prepare"]
+    assert [format_value(value) for _, value in outcome.before.steps[1].arguments] == [
         "ResourceManager2"
     ]
 
 
-def test_a_run_is_the_same_in_every_form() -> None:
-    told = parse_trace(PRINTED.partition("State 3")[0])
+def test_tlc_text_tlc_json_and_itf_parse_to_the_same_trace() -> None:
+    trace = parse_trace(PRINTED.partition("State 3")[0])
     states = [
         {
             "rm": {f"ResourceManager{n}": kind if n == 2 else "WORKING" for n in (1, 2, 3)},
@@ -133,24 +134,26 @@ def test_a_run_is_the_same_in_every_form() -> None:
             ],
         }
     )
-    runs = [taken(each) for each in (told, parse_trace(written), parse_trace(itf))]
-    assert isinstance(runs[0], Accepted)
-    assert runs == [runs[0]] * 3
+    outcomes = [taken(each) for each in (trace, parse_trace(written), parse_trace(itf))]
+    assert isinstance(outcomes[0], Accepted)
+    assert outcomes == [outcomes[0]] * 3
 
 
-def test_a_saved_report_is_in_none_of_these_forms() -> None:
+def test_a_saved_report_is_not_an_external_trace() -> None:
     assert parse_trace('{"schema": "modelcheck/1", "spec": "a.py::A"}') is None
     assert parse_trace("no run at all") is None
 
 
-def test_where_a_run_goes_on_for_ever_is_known() -> None:
-    told = parse_trace(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
-    assert told is not None
-    assert told.loop == 0
-    assert len(told.states) == 2
+def test_the_loop_start_of_a_lasso_is_parsed() -> None:
+    trace = parse_trace(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
+    assert trace is not None
+    assert trace.loop == 0
+    assert len(trace.states) == 2
 
 
-def test_the_command_names_the_step(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_names_the_step_that_is_not_allowed(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     from modelcheck.cli.main import run
 
     path = next(each for each in SPECS if each.stem == "two_phase_commit")

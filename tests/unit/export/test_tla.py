@@ -1,4 +1,4 @@
-"""What Python says, in TLA+: the meaning is kept where the two differ."""
+"""Export to TLA+ preserves Python's semantics where the two languages differ."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class Things(Spec):
 
 
 def exported(tmp_path: Path, *methods: str) -> TlaModule:
-    """Give a spec with these methods as a module."""
+    """Export the sample spec with these methods added."""
     body = "\n\n".join(methods)
     path = tmp_path / "things.py"
     path.write_text(HEAD + "".join(f"    {line}\n" for line in body.splitlines()), "utf-8")
@@ -94,13 +94,13 @@ def exported(tmp_path: Path, *methods: str) -> TlaModule:
 
 
 def said(tmp_path: Path, condition: str) -> str:
-    """Give what an invariant is in TLA+."""
+    """Return the TLA+ text of an invariant that returns `condition`."""
     text = exported(tmp_path, f"@invariant\ndef claim(self) -> bool:\n    return {condition}")
     return " ".join(text.definitions["claim"].removeprefix("claim ==").split())
 
 
 def done(tmp_path: Path, *lines: str, parameters: str = "") -> str:
-    """Give what an action is in TLA+, without what it leaves unchanged."""
+    """Return the TLA+ text of an action, without its UNCHANGED clause."""
     body = "".join(f"\n    {line}" for line in lines)
     module = exported(tmp_path, f"@action\ndef act(self{parameters}) -> None:{body}")
     text = " ".join(module.definitions["act"].partition("==")[2].split())
@@ -135,7 +135,7 @@ def done(tmp_path: Path, *lines: str, parameters: str = "") -> str:
         ("any(r in self.log for r in Rank)", r"\E r \in Rank : r \in Range(log)"),
     ],
 )
-def test_a_condition_reads_as_in_tla(tmp_path: Path, python: str, tla: str) -> None:
+def test_a_condition_is_translated_to_idiomatic_tla(tmp_path: Path, python: str, tla: str) -> None:
     assert said(tmp_path, python) == tla
 
 
@@ -153,16 +153,18 @@ def test_a_condition_reads_as_in_tla(tmp_path: Path, python: str, tla: str) -> N
         (["self.n = 1", "self.whole[p] = self.n"], "n' = 1 /\\ whole' = [whole EXCEPT ![p] = 1]"),
     ],
 )
-def test_a_step_reads_as_in_tla(tmp_path: Path, lines: list[str], tla: str) -> None:
+def test_an_action_is_translated_to_idiomatic_tla(
+    tmp_path: Path, lines: list[str], tla: str
+) -> None:
     assert done(tmp_path, *lines, parameters=", p: P") == tla
 
 
-def test_a_failure_stops_tlc(tmp_path: Path) -> None:
-    found = done(tmp_path, "if self.n > 1:", "    fail('too many')", "self.n += 1")
-    assert found == r"""Assert(n <= 1, "too many") /\ n' = n + 1"""
+def test_fail_becomes_an_assert(tmp_path: Path) -> None:
+    text = done(tmp_path, "if self.n > 1:", "    fail('too many')", "self.n += 1")
+    assert text == r"""Assert(n <= 1, "too many") /\ n' = n + 1"""
 
 
-def test_a_claim_about_a_step_has_primes(tmp_path: Path) -> None:
+def test_a_step_invariant_uses_primed_variables(tmp_path: Path) -> None:
     module = exported(
         tmp_path,
         "@step_invariant\ndef grows(self) -> bool:\n    return old(self).n <= self.n",
@@ -176,27 +178,27 @@ def test_a_claim_about_a_step_has_primes(tmp_path: Path) -> None:
     ]
 
 
-def test_names_that_mean_something_in_tla_are_changed_and_listed(tmp_path: Path) -> None:
+def test_reserved_names_are_renamed_and_listed(tmp_path: Path) -> None:
     module = exported(tmp_path, "@invariant\ndef Len(self) -> bool:\n    return self.n == 0")
     assert "Len_2 == n = 0" in module.text
     assert "Len is Len_2" in module.about
 
 
-def test_what_has_no_words_in_tla_is_refused_with_its_place(tmp_path: Path) -> None:
+def test_an_inexpressible_construct_is_rejected_with_its_location(tmp_path: Path) -> None:
     with pytest.raises(SpecError) as raised:
         exported(
             tmp_path,
             "@temporal\ndef rings(self) -> Formula:\n    return eventually(lambda: happened())",
         )
-    (finding,) = raised.value.diagnostics
-    assert finding.code == "MC610"
-    assert finding.span.line > 0
+    (diagnostic,) = raised.value.diagnostics
+    assert diagnostic.code == "MC610"
+    assert diagnostic.span.line > 0
 
 
-def test_a_twin_says_in_what_it_differs() -> None:
+def test_a_variant_module_lists_the_definitions_that_differ() -> None:
     path = next(each for each in SPECS if each.stem == "isis")
-    base, twin = (export(spec_of(path, name).module) for name in ("Isis", "WithoutHoldingBack"))
-    assert "It differs from Isis in learn." in variant_module(twin, base).about
+    base, variant = (export(spec_of(path, name).module) for name in ("Isis", "WithoutHoldingBack"))
+    assert "It differs from Isis in learn." in variant_module(variant, base).about
     assert variant_module(base, base).body == "EXTENDS Isis\n"
 
 
@@ -230,7 +232,9 @@ def test_a_twin_says_in_what_it_differs() -> None:
         ),
     ],
 )
-def test_a_claim_about_runs_reads_as_in_tla(tmp_path: Path, formula: str, tla: str) -> None:
+def test_a_temporal_property_is_translated_to_idiomatic_tla(
+    tmp_path: Path, formula: str, tla: str
+) -> None:
     module = exported(tmp_path, f"@temporal\ndef told(self) -> Formula:\n    return {formula}")
     assert " ".join(module.definitions["told"].split()) == f"told == {tla}"
 
@@ -246,7 +250,7 @@ def test_the_command_writes_modules_and_replaces_only_its_own(tmp_path: Path) ->
     assert run(call) == 2
 
 
-def test_a_helper_is_not_asked_of_the_state_after_a_step_for_a_name_of_that_state(
+def test_a_helper_is_inlined_instead_of_primed_if_its_argument_is_already_primed(
     tmp_path: Path,
 ) -> None:
     helper = "def few(self, p: P) -> bool:\n    return self.whole[p] < 2"
@@ -268,7 +272,9 @@ def claim(self) -> bool:
         ("happened(self.go, the(self.seen))", r"Next /\ go(The(seen'))"),
     ],
 )
-def test_a_fair_set_has_only_steps_of_next(tmp_path: Path, condition: str, tla: str) -> None:
+def test_a_fairness_constraint_covers_only_steps_of_next(
+    tmp_path: Path, condition: str, tla: str
+) -> None:
     module = exported(
         tmp_path,
         "def gone(self) -> bool:\n    return len(self.seen) == 2",
@@ -278,7 +284,7 @@ def test_a_fair_set_has_only_steps_of_next(tmp_path: Path, condition: str, tla: 
     assert module.definitions["Fairness"].split() == f"Fairness == WF_vars({tla})".split()
 
 
-def test_a_record_field_is_no_reference_to_the_definition_of_its_name(tmp_path: Path) -> None:
+def test_a_record_field_does_not_depend_on_a_definition_of_the_same_name(tmp_path: Path) -> None:
     module = exported(
         tmp_path,
         "def by(self) -> bool:\n    return self.billed()",
@@ -308,7 +314,7 @@ def test_a_library_definition_declares_what_it_uses(name: str) -> None:
     assert {each for each in tokens if each.isalpha()} <= RESERVED | BOUND_NAMES
 
 
-def test_a_union_of_a_list_and_a_dict_is_refused(tmp_path: Path) -> None:
+def test_a_union_of_a_list_and_a_dict_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "things.py"
     either = "Annotated[list[Rank], MaxLen(1)] | dict[Rank, Rank] | None"
     path.write_text(HEAD.replace("Note | Signal | None", either), "utf-8")

@@ -1,4 +1,4 @@
-"""The digest of a spec: all that counts of it, and nothing that differs between processes."""
+"""A spec's digest covers all of its semantics and is the same in every process."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ KINDS = [
     )
     if isinstance(kind, type) and is_dataclass(kind)
 ]
-TOLD = {"span", "doc", "path", "given_in", "_index", "idle", "fixed"}
-"""What no step and no claim depends on: it is told to people, or follows from the rest."""
+NON_SEMANTIC_FIELDS = {"span", "doc", "path", "given_in", "_index", "idle", "fixed"}
+"""Fields that no step or claim depends on: documentation, locations and derived data."""
 
 EMPTY = Module(
     name="Empty",
@@ -51,30 +51,32 @@ EMPTY = Module(
 )
 
 
-def with_value(value: object) -> str:
+def digest_with_constant(value: object) -> str:
     constant = NamedConstant("X", 0, parameter=False)
     object.__setattr__(constant, "value", value)
     return digest_of(replace(EMPTY, constants=(constant,)))
 
 
 @pytest.mark.parametrize("kind", dict.fromkeys(KINDS), ids=lambda kind: kind.__name__)
-def test_every_part_of_a_node_counts_that_is_not_only_told(kind: type) -> None:
+def test_every_semantic_field_of_a_node_affects_the_digest(kind: type) -> None:
     def node(changed: str | None) -> object:
-        made = object.__new__(kind)
+        instance = object.__new__(kind)
         for each in fields(kind):
-            object.__setattr__(made, each.name, "new" if each.name == changed else each.name)
-        return made
+            object.__setattr__(instance, each.name, "new" if each.name == changed else each.name)
+        return instance
 
-    as_it_is = with_value(node(None))
-    ignored = {each.name for each in fields(kind) if with_value(node(each.name)) == as_it_is}
-    assert ignored <= TOLD
+    baseline = digest_with_constant(node(None))
+    ignored = {
+        each.name for each in fields(kind) if digest_with_constant(node(each.name)) == baseline
+    }
+    assert ignored <= NON_SEMANTIC_FIELDS
 
 
-def test_nodes_of_different_kinds_have_different_names() -> None:
+def test_node_classes_have_unique_names() -> None:
     assert len({kind.__name__ for kind in KINDS}) == len(set(KINDS))
 
 
-def test_all_nodes_are_looked_at() -> None:
+def test_every_expression_class_is_covered_by_these_tests() -> None:
     assert set(expr.Expr.__args__) <= set(KINDS)
 
 
@@ -103,25 +105,25 @@ DIFFERENT: list[Value] = [
 
 
 def test_different_values_have_different_digests() -> None:
-    assert len({with_value(each) for each in DIFFERENT}) == len(DIFFERENT)
+    assert len({digest_with_constant(each) for each in DIFFERENT}) == len(DIFFERENT)
 
 
-def test_a_number_of_any_length_has_a_digest() -> None:
-    assert with_value(10**5000) != with_value(10**5000 + 1)
+def test_an_arbitrarily_large_integer_has_a_digest() -> None:
+    assert digest_with_constant(10**5000) != digest_with_constant(10**5000 + 1)
 
 
-def test_equal_modules_have_one_digest_whatever_they_share() -> None:
+def test_the_digest_ignores_docs_paths_and_object_sharing() -> None:
     same = Function("one", (), (Return(None),), None)
-    other = Function("one", (), (Return(None),), None, doc="Told to people.")
+    other = Function("one", (), (Return(None),), None, doc="Documentation only.")
     assert digest_of(replace(EMPTY, init=same, doc="An empty spec.")) == digest_of(
         replace(EMPTY, init=other, path="elsewhere.py")
     )
-    assert with_value(((1, 2), (1, 2))) == with_value((pair := (1, 2), pair))
+    assert digest_with_constant(((1, 2), (1, 2))) == digest_with_constant((pair := (1, 2), pair))
 
 
-def test_a_helper_that_calls_lead_to_in_many_ways_is_looked_at_once() -> None:
+def test_a_helper_reached_through_many_call_paths_is_hashed_once() -> None:
     helper = Function("leaf", (), (Return(None),), BOOL)
-    for depth in range(60):  # 2 to the 60 ways lead to the leaf
+    for depth in range(60):  # 2**60 call paths lead to the leaf
         call = expr.Call(helper, (), old=False, type=BOOL)
         helper = Function(f"at{depth}", (), (Return(expr.And((call, call))),), BOOL)
     assert digest_of(replace(EMPTY, init=helper)) != digest_of(EMPTY)
@@ -129,17 +131,17 @@ def test_a_helper_that_calls_lead_to_in_many_ways_is_looked_at_once() -> None:
 
 SCRIPT = """
 from dataclasses import replace
-from test_digest import EMPTY, with_value
+from test_digest import EMPTY, digest_with_constant
 from modelcheck.ir.values import Atom
 names = "north", "east", "south", "west"
-print(with_value(frozenset(Atom("Side", name, at) for at, name in enumerate(names))))
+print(digest_with_constant(frozenset(Atom("Side", name, at) for at, name in enumerate(names))))
 """
 
 
-def test_every_process_gives_the_same_digest() -> None:
-    # Sets are iterated in another order in each.
+def test_the_digest_is_the_same_in_every_process() -> None:
+    # Set iteration order depends on the hash seed.
     path = f"import sys; sys.path.insert(0, {str(Path(__file__).parent)!r})"
-    found = {
+    digests = {
         subprocess.run(
             [sys.executable, "-c", path + SCRIPT],
             env={"PYTHONHASHSEED": seed},
@@ -149,9 +151,9 @@ def test_every_process_gives_the_same_digest() -> None:
         ).stdout
         for seed in ("1", "2")
     }
-    assert len(found) == 1
+    assert len(digests) == 1
 
 
-def test_a_bound_and_a_type_count() -> None:
+def test_the_bounds_of_a_field_affect_the_digest() -> None:
     one = replace(EMPTY, fields=(Field("n", INT),))
     assert digest_of(one) != digest_of(replace(EMPTY, fields=(Field("n", replace(INT, high=3)),)))

@@ -1,4 +1,4 @@
-"""Names that expressions bind are told from those around them."""
+"""Free variables of expressions that bind names."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ def free(expr: Expr) -> list[str]:
     return [each.name for each in free_variables(expr)]
 
 
-def test_a_comprehension_reads_its_first_container_before_it_binds_its_names() -> None:
+def test_the_first_iterable_of_a_comprehension_is_outside_its_scope() -> None:
     assert free(every_one(less(a, b), over("a", a))) == ["b", "a"]
 
 
-def test_later_containers_and_conditions_read_the_names_that_are_bound_before() -> None:
-    rounds = (over("a", read("seen"), less(a, b)), over("b", a, within(b, b)))
-    assert free(every_one(plus(a, b), *rounds)) == ["b"]
+def test_later_iterables_and_conditions_see_earlier_targets() -> None:
+    generators = (over("a", read("seen"), less(a, b)), over("b", a, within(b, b)))
+    assert free(every_one(plus(a, b), *generators)) == ["b"]
 
 
-def test_a_name_stands_for_its_value_in_the_body_only() -> None:
+def test_a_let_binds_its_name_only_in_the_body() -> None:
     assert free(Let("a", plus(a, num(1)), less(a, b), INT)) == ["a", "b"]
 
 
-def test_a_loop_binds_its_names_in_every_round_but_not_before() -> None:
+def test_a_fold_binds_its_names_in_the_body_but_not_in_its_initial_values() -> None:
     loop = Fold(("a",), (a,), ("b",), b, plus(a, b), less(a, b), TupleType((INT,)))
     assert free(loop) == ["a", "b"]

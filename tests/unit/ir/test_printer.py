@@ -1,4 +1,4 @@
-"""The IR as text: what precedence needs and no more, and lines that end before column 100."""
+"""The IR pretty-printer: minimal parentheses, and lines wrapped at 100 columns."""
 
 from __future__ import annotations
 
@@ -180,19 +180,17 @@ def times(left: Expr, right: Expr) -> Expr:
         (ListLiteral((p, p), ListType(P)), "[p, p]"),
     ],
 )
-def test_an_expression_reads_as_python_with_the_parentheses_that_it_needs(
-    expr: Expr, text: str
-) -> None:
+def test_an_expression_prints_as_python_with_minimal_parentheses(expr: Expr, text: str) -> None:
     assert show_expr(expr) == text
 
 
-def test_a_loop_as_a_value_names_what_it_carries() -> None:
+def test_a_fold_prints_its_accumulators_by_name() -> None:
     step = MakeTuple((plus(local("k"), num(1)), done), PAIR)
     fold = Fold(("k", "end"), (num(0), done), ("p",), log, step, local("end", BOOL), PAIR)
     text = "fold k = 0, end = done over p in log until end with k + 1, done"
     assert show_expr(fold) == text
-    apart = replace(fold, unpack=True)
-    assert show_expr(apart) == text.replace("over p in", "over p, in")
+    unpacking = replace(fold, unpack=True)
+    assert show_expr(unpacking) == text.replace("over p in", "over p, in")
     last = TupleItem(local("loop", PAIR), 0, INT)
     assert show_expr(Let("loop", fold, last, INT)) == f"let loop = ({text}) in loop.k"
 
@@ -202,7 +200,7 @@ def test_spans_are_never_shown() -> None:
     assert show_expr(Not(done, span=here)) == "not done"
 
 
-def test_a_typed_body_reads_as_it_was_written() -> None:
+def test_a_typed_body_prints_like_its_source() -> None:
     helper = function(
         "grow", Return(plus(n, local("k"))), parameters=(parameter("k", INT),), result=INT
     )
@@ -260,7 +258,7 @@ spec Sample
 """
 
 
-def test_a_normal_spec_shows_steps_then_claims() -> None:
+def test_a_normalised_spec_prints_actions_then_claims() -> None:
     action = function("act", Require(done), to_field("n", num(1)), doc="Do it.")
     claim = function("safe", Return(within(p, seen)), parameters=(parameter("p"),), result=BOOL)
     assert (
@@ -281,7 +279,7 @@ invariant safe(p: P)
     )
 
 
-def test_long_lines_are_wrapped_at_the_width_with_operators_in_front() -> None:
+def test_long_lines_are_wrapped_with_leading_operators() -> None:
     parts = tuple(every_one(within(p, seen), over("p", log)) for _ in range(4))
     action = function(
         "act", Require(And((*parts, flag(value=True)))), to_field("n", Size(And(parts)))

@@ -1,4 +1,4 @@
-"""Every kind of fault is found, and a sound module has none."""
+"""The IR verifier finds every kind of fault, and none in a well-formed module."""
 
 from __future__ import annotations
 
@@ -99,18 +99,18 @@ def faults(module_: Typed | NormalModule) -> list[str]:
 
 
 def in_body(*body: Stmt) -> list[str]:
-    """Give the faults of an action of `p`, as written."""
+    """Return the faults of a typed action `act(p)` with this body."""
     return faults(module(function("act", *body, parameters=(parameter("p"),))))
 
 
 def in_step(*clauses: Clause, updates: tuple[tuple[str, Expr], ...] = ()) -> list[str]:
-    """Give the faults of an action of `p` in normal form."""
+    """Return the faults of an action `act(p)` in normal form."""
     normal = normalise(module(function("act", parameters=(parameter("p"),))))
     step = replace(normal.actions[0], clauses=clauses, updates=updates)
     return faults(replace(normal, actions=(step,)))
 
 
-def test_a_sound_module_has_no_faults() -> None:
+def test_a_well_formed_module_has_no_faults() -> None:
     body = (
         Require(within(p, seen)),
         to_local("k", at(read("count"), p)),
@@ -169,7 +169,7 @@ def test_a_sound_module_has_no_faults() -> None:
         ),
     ],
 )
-def test_a_fault_of_an_expression_is_found(test: Expr, fault: str) -> None:
+def test_a_malformed_expression_is_reported(test: Expr, fault: str) -> None:
     assert fault in in_body(Require(test))
 
 
@@ -195,7 +195,7 @@ def test_a_fault_of_an_expression_is_found(test: Expr, fault: str) -> None:
         ),
     ],
 )
-def test_a_fault_of_a_statement_is_found(statement: Stmt, fault: str) -> None:
+def test_a_malformed_statement_is_reported(statement: Stmt, fault: str) -> None:
     assert fault in in_body(statement)
 
 
@@ -215,11 +215,11 @@ def test_a_fault_of_a_statement_is_found(statement: Stmt, fault: str) -> None:
         ),
     ],
 )
-def test_a_fault_of_a_clause_is_found(clause: Clause, fault: str) -> None:
+def test_a_malformed_clause_is_reported(clause: Clause, fault: str) -> None:
     assert fault in in_step(clause)
 
 
-def test_a_choice_may_stand_in_a_bind() -> None:
+def test_a_choice_is_allowed_in_a_bind() -> None:
     chosen = Conditional(done, OneOf(log, P), Literal(None, NONE), P)
     assert in_step(Bind("k", replace(chosen, otherwise=p))) == []
 
@@ -230,18 +230,18 @@ def test_a_name_is_bound_for_later_clauses_only() -> None:
     assert in_step(*reversed(late)) == []
 
 
-def test_updates_are_of_fields_once_each_and_of_their_types() -> None:
+def test_an_update_must_target_an_existing_field_once_and_match_its_type() -> None:
     assert in_step(updates=(("lost", n),)) == ["there is no field lost"]
     assert "n is updated twice" in in_step(updates=(("n", n), ("n", n)))
     assert in_step(updates=(("n", done),)) == ["FieldRead is bool where 0..4 is wanted"]
 
 
-def test_a_parameter_is_bounded_by_what_exists() -> None:
+def test_a_parameter_domain_must_refer_to_an_existing_field() -> None:
     lost = Parameter("m", P, domain=FieldRead("lost", old=False, type=SetType(P)))
     assert faults(module(function("act", parameters=(lost,)))) == ["there is no field lost"]
 
 
-def test_enums_of_two_names_do_not_meet() -> None:
+def test_different_enums_cannot_be_compared() -> None:
     one, other = EnumType("A", ("X",)), EnumType("B", ("X",))
     test = Compare(Relation.EQ, Local("p", one), Local("p", other))
     assert in_body(Require(test)) == ["A == B"]

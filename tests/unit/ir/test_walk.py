@@ -1,4 +1,4 @@
-"""The nodes that stand in a node."""
+"""Traversal of a node's children."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def kinds_in(type_: object) -> Iterator[object]:
         yield from kinds_in(each)
 
 
-def test_no_field_is_left_out_that_may_hold_a_node() -> None:
+def test_traversal_covers_every_field_that_may_hold_a_node() -> None:
     for kind in KINDS:
         types = get_type_hints(kind, localns=NAMES)
         holding = {

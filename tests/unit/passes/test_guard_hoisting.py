@@ -1,4 +1,4 @@
-"""Guards that come sooner leave the steps of a body as they are, and choose less in vain."""
+"""Guard hoisting prunes choices earlier and preserves a body's outcomes."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Numbers(Spec):
 '''
 
 MOVED: Final = {
-    "behind the last choice that a guard needs": (
+    "to just after the last choice it reads": (
         """
         self.a = oneof(range(4))
         self.b = oneof(range(4))
@@ -62,7 +62,7 @@ MOVED: Final = {
         require(a < b)
         """,
     ),
-    "past an entry that is surely there": (
+    "with a lookup that cannot fail": (
         """
         self.n = {p: oneof(range(2)) for p in P}
         self.a = oneof(range(4))
@@ -74,7 +74,7 @@ MOVED: Final = {
         a = oneof(range(4))
         """,
     ),
-    "while a dict is filled": (
+    "into the loop that fills a dict": (
         """
         self.n = {p: oneof(range(3)) for p in P}
         self.a = 1
@@ -89,7 +89,7 @@ MOVED: Final = {
         a = 1
         """,
     ),
-    "by how many values differ": (
+    "with a count of distinct values": (
         """
         self.n = {p: oneof(range(3)) for p in P}
         require(len(P) == len(set(self.n.values())))
@@ -132,11 +132,11 @@ LEFT: Final = {
         self.n = {p: oneof(range(3)) for p in P}
         require(sum(self.n.values()) == 3)
         """,
-    "a guard that one entry can meet": """
+    "an existential guard": """
         self.n = {p: oneof(range(3)) for p in P}
         require(any(self.n[p] == 2 for p in P))
         """,
-    "a choice that depends on the dict as it was": """
+    "a choice that reads the previous dict": """
         self.n = {p: 1 for p in P}
         self.n = {p: oneof(range(self.n[p], 3)) for p in P}
         require(all(self.n[p] == 1 for p in P))
@@ -151,25 +151,25 @@ def numbers(folder: Path, body: str) -> Typed:
 
 
 def _shown(module: Typed) -> list[str]:
-    """Give the lines of `@init` after those that all of these specs begin with."""
+    """Return the printed lines of `@init` that follow the prefix common to all these specs."""
     lines = [each.removeprefix("  ") for each in function_lines("start", module.init)[1:]]
     return lines[next(n for n, each in enumerate(lines) if each.startswith("b = 0")) + 1 :]
 
 
 def _agree(module: Typed) -> Typed:
-    """Give the spec with its guards sooner, which has the same initial states."""
-    sooner = Typed(replace(module, init=hoist_guards(module.init)))
-    assert list(initial_states(sooner)) == list(initial_states(module))
-    return sooner
+    """Hoist the guards of `@init`, assert that the initial states are unchanged, and return it."""
+    hoisted = Typed(replace(module, init=hoist_guards(module.init)))
+    assert list(initial_states(hoisted)) == list(initial_states(module))
+    return hoisted
 
 
 @pytest.mark.parametrize(("body", "expected"), MOVED.values(), ids=MOVED)
-def test_a_guard_comes(body: str, expected: str, tmp_path: Path) -> None:
+def test_a_guard_is_hoisted(body: str, expected: str, tmp_path: Path) -> None:
     lines = _shown(_agree(numbers(tmp_path, body)))
     assert lines == [each.removeprefix(" " * 8) for each in expected.splitlines()[1:-1]]
 
 
 @pytest.mark.parametrize("body", LEFT.values(), ids=LEFT)
-def test_where_it_is_stays(body: str, tmp_path: Path) -> None:
+def test_a_guard_is_not_hoisted_where_that_is_unsafe(body: str, tmp_path: Path) -> None:
     module = numbers(tmp_path, body)
     assert _shown(_agree(module)) == _shown(module)

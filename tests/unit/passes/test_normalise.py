@@ -1,4 +1,4 @@
-"""Each rewriting of the normal form, shown as a person reads it."""
+"""Each rewrite into guarded-command normal form, checked on the printed IR."""
 
 from __future__ import annotations
 
@@ -41,20 +41,19 @@ count, heard, log = read("count"), read("heard"), read("log")
 
 
 def step(*body: Stmt) -> str:
-    """Give the normal form of an action of `p` and `q`."""
+    """Return the printed normal form of an action `act(p, q)` with this body."""
     action = function("act", *body, parameters=(parameter("p"), parameter("q")))
     return show_step(normalise(module(action)).actions[0])
 
 
 def claim(*body: Stmt) -> str:
-    """Give the normal form of a claim about `p` and `q`."""
+    """Return the printed normal form of a claim `claim(p, q)` with this body."""
     parameters = (parameter("p"), parameter("q"))
     spec = module(claims=(function("claim", *body, parameters=parameters, result=BOOL),))
     return show_expr(normalise(spec).claims[0].condition)
 
 
 def lines(text: str) -> str:
-    """Give a step as it stands in a test: without the indent of the test."""
     return text.strip("\n")
 
 
@@ -78,7 +77,7 @@ def test_a_body_becomes_guards_and_updates() -> None:
 """)
 
 
-def test_what_was_written_is_read_afterwards() -> None:
+def test_a_read_after_a_write_sees_the_written_value() -> None:
     body = (
         to_field("n", plus(n, num(1))),
         Require(less(n, num(3))),
@@ -91,7 +90,7 @@ def test_what_was_written_is_read_afterwards() -> None:
 """)
 
 
-def test_an_assignment_under_a_key_prints_as_one() -> None:
+def test_an_assignment_to_a_key_prints_as_a_keyed_update() -> None:
     body = (to_key("count", p, num(1)), to_key("heard", p, set_of(q)))
     assert step(*body) == lines("""
   then  count'[p] = 1
@@ -99,7 +98,7 @@ def test_an_assignment_under_a_key_prints_as_one() -> None:
 """)
 
 
-def test_what_stands_under_a_key_just_written_is_known() -> None:
+def test_a_read_of_a_key_just_written_is_forwarded() -> None:
     body = (to_key("count", p, plus(at(count, p), num(1))), to_field("n", at(count, p)))
     assert step(*body) == lines("""
   let   count_p = count[p] + 1
@@ -108,14 +107,14 @@ def test_what_stands_under_a_key_just_written_is_known() -> None:
 """)
 
 
-def test_two_changes_under_one_key_are_one() -> None:
-    grown = (to_key("heard", p, union(at(heard, p), set_of(each))) for each in (p, q))
-    assert step(*grown) == lines("""
+def test_two_updates_of_one_key_are_merged() -> None:
+    updates = (to_key("heard", p, union(at(heard, p), set_of(each))) for each in (p, q))
+    assert step(*updates) == lines("""
   then  heard'[p] = heard[p] | {p} | {q}
 """)
 
 
-def test_what_may_fail_before_a_guard_stays_before_it() -> None:
+def test_an_expression_that_may_raise_stays_before_a_later_guard() -> None:
     body = (to_local("k", at(count, p)), Require(done), to_field("n", k))
     assert step(*body) == lines("""
   let   k = count[p]
@@ -124,7 +123,7 @@ def test_what_may_fail_before_a_guard_stays_before_it() -> None:
 """)
 
 
-def test_what_a_guard_has_evaluated_before_may_move_past_the_next() -> None:
+def test_an_expression_already_evaluated_by_a_guard_may_move_past_the_next_guard() -> None:
     tested = Require(less(at(count, p), num(3)))
     body = (tested, to_local("k", plus(at(count, p), num(1))), Require(done), to_field("n", k))
     assert step(*body) == lines("""
@@ -134,7 +133,7 @@ def test_what_a_guard_has_evaluated_before_may_move_past_the_next() -> None:
 """)
 
 
-def test_what_a_guard_evaluates_at_times_only_stays_before_the_next() -> None:
+def test_an_expression_that_a_guard_may_short_circuit_stays_before_the_next_guard() -> None:
     either = Or((done, less(at(count, p), num(3))))
     body = (Require(either), to_local("k", at(count, p)), Require(done), to_field("n", k))
     assert step(*body) == lines("""
@@ -145,7 +144,7 @@ def test_what_a_guard_evaluates_at_times_only_stays_before_the_next() -> None:
 """)
 
 
-def test_what_may_fail_after_the_last_guard_moves_to_its_use() -> None:
+def test_an_expression_that_may_raise_after_the_last_guard_is_inlined() -> None:
     body = (Require(done), to_local("k", at(count, p)), to_field("n", k))
     assert step(*body) == lines("""
   when  done
@@ -153,14 +152,14 @@ def test_what_may_fail_after_the_last_guard_moves_to_its_use() -> None:
 """)
 
 
-def test_what_may_fail_is_evaluated_even_if_nothing_uses_it() -> None:
+def test_an_unused_expression_that_may_raise_is_still_evaluated() -> None:
     assert step(to_local("k", at(count, p)), to_field("n", num(0))) == lines("""
   let   k = count[p]
   then  n' = 0
 """)
 
 
-def test_a_choice_has_a_name_of_its_own() -> None:
+def test_a_choice_gets_its_own_binding() -> None:
     body = (to_local("k", one_or_two()), Require(less(n, k)), to_field("n", k))
     assert step(*body) == lines("""
   let   k = oneof([1, 2])
@@ -169,14 +168,14 @@ def test_a_choice_has_a_name_of_its_own() -> None:
 """)
 
 
-def test_a_choice_under_a_condition_is_made_only_there() -> None:
+def test_a_choice_in_a_branch_stays_conditional() -> None:
     assert step(when(done, to_field("n", one_or_two()))) == lines("""
   let   n_2 = oneof([1, 2]) if done else n
   then  n' = n_2
 """)
 
 
-def test_a_choice_that_a_helper_gives_stands_where_the_helper_is_called() -> None:
+def test_a_choice_returned_by_a_helper_is_inlined_at_the_call_site() -> None:
     pick = function("pick", to_local("k", one_or_two()), Return(k), result=INT)
     each = MapComprehension(local("r", P), call(pick), (over("r", every()),), MapType(P, INT))
     assert step(to_field("count", each)) == lines("""
@@ -206,7 +205,7 @@ def test_a_branch_that_only_disables_is_a_guard() -> None:
 """)
 
 
-def test_a_branch_that_ends_disabled_is_not_joined() -> None:
+def test_the_writes_of_a_disabled_branch_are_dropped() -> None:
     never = (to_field("done", flag(value=True)), Require(flag(value=False)))
     assert step(If(done, never, (to_local("k", num(1)),)), to_field("n", k)) == lines("""
   when  not done
@@ -214,19 +213,19 @@ def test_a_branch_that_ends_disabled_is_not_joined() -> None:
 """)
 
 
-def test_a_change_under_a_key_in_a_branch_is_the_change_of_that_key() -> None:
+def test_a_keyed_update_in_a_branch_becomes_a_conditional_keyed_update() -> None:
     assert step(when(done, to_key("count", p, num(1)))) == lines("""
   then  if done: count'[p] = 1
 """)
 
 
-def test_changes_of_one_key_in_both_branches_are_one() -> None:
+def test_updates_of_one_key_in_both_branches_are_merged() -> None:
     assert step(If(done, (to_key("count", p, num(1)),), (to_key("count", p, n),))) == lines("""
   then  count'[p] = 1 if done else n
 """)
 
 
-def test_a_change_under_a_condition_stands_below_the_one_that_is_always_made() -> None:
+def test_a_conditional_update_prints_below_the_unconditional_one() -> None:
     first = to_key("heard", p, set_of(q))
     then = to_key("heard", q, union(at(heard, q), set_of(p)))
     assert step(first, If(done, (then,), ())) == lines("""
@@ -235,7 +234,7 @@ def test_a_change_under_a_condition_stands_below_the_one_that_is_always_made() -
 """)
 
 
-def test_two_changes_under_a_condition_that_read_one_before_are_told_as_a_whole() -> None:
+def test_dependent_conditional_updates_print_as_an_update_of_the_whole_field() -> None:
     first = to_key("heard", p, set_of(q))
     both = (to_key("heard", each, union(at(heard, each), set_of(p))) for each in (q, p))
     assert "heard' = " in step(first, If(done, tuple(both), ()))
@@ -250,7 +249,7 @@ def test_a_long_condition_is_evaluated_once() -> None:
 """)
 
 
-def test_a_failure_forbids() -> None:
+def test_fail_becomes_a_fail_clause() -> None:
     body = when(within(p, seen), Fail("heard twice"))
     assert step(body, to_field("n", num(0))) == lines("""
   fail  "heard twice" if p in seen
@@ -266,7 +265,7 @@ def test_a_loop_of_guards_is_one_guard() -> None:
 """)
 
 
-def test_a_loop_that_fails_forbids() -> None:
+def test_a_loop_that_only_fails_becomes_one_fail_clause() -> None:
     body = loop("r", every(), when(within(local("r", P), seen), Fail("seen")))
     assert step(body) == lines("""
   fail  "seen" if any(r in seen for r in P)
@@ -274,7 +273,7 @@ def test_a_loop_that_fails_forbids() -> None:
 """)
 
 
-def test_a_loop_without_an_effect_is_gone_unless_it_may_fail() -> None:
+def test_a_loop_without_effect_is_removed_unless_it_may_raise() -> None:
     r = local("r", P)
     assert step(loop("r", log, to_local("k", n))) == "  then  nothing changes"
     assert step(loop("r", log, to_local("k", at(count, r)))) == lines("""
@@ -283,13 +282,13 @@ def test_a_loop_without_an_effect_is_gone_unless_it_may_fail() -> None:
 """)
 
 
-def test_a_loop_over_its_own_keys_is_a_map() -> None:
+def test_a_loop_that_assigns_every_key_becomes_a_dict_comprehension() -> None:
     assert step(loop("r", every(), to_key("count", local("r", P), num(0)))) == lines("""
   then  count' = {r: 0 for r in P}
 """)
 
 
-def test_a_loop_over_some_of_its_own_keys_is_a_merge() -> None:
+def test_a_loop_that_assigns_some_keys_becomes_a_merge() -> None:
     r = local("r", P)
     body = when(within(r, seen), to_key("heard", r, union(at(heard, r), set_of(p))))
     assert step(loop("r", every(), body)) == lines("""
@@ -310,7 +309,7 @@ def test_any_other_loop_is_a_fold() -> None:
 """)
 
 
-def test_a_loop_that_is_left_carries_how_it_goes_on() -> None:
+def test_a_loop_with_break_carries_a_status_accumulator() -> None:
     body = (when(within(local("r", P), seen), Break()), to_field("n", plus(n, num(1))))
     assert step(loop("r", log, *body)) == lines("""
   let   loop = fold n_2 = n,
@@ -322,21 +321,21 @@ def test_a_loop_that_is_left_carries_how_it_goes_on() -> None:
 """)
 
 
-def test_the_variable_of_a_loop_keeps_its_last_value() -> None:
+def test_a_loop_variable_keeps_its_last_value() -> None:
     text = step(to_local("r", p), loop("r", log), to_field("seen", set_of(local("r", P))))
     assert text == lines("""
   then  seen' = {(fold r = p over r_2 in log with r_2)}
 """)
 
 
-def test_a_guard_in_a_loop_that_changes_something_disables_after_it() -> None:
+def test_a_guard_in_a_loop_with_effects_becomes_a_guard_after_the_fold() -> None:
     body = (to_field("n", plus(n, num(1))), Require(less(n, num(4))))
     text = step(loop("r", log, *body))
     assert "  when  loop.status != disabled" in text.splitlines()
     assert "  then  n' = loop.n_2" in text.splitlines()
 
 
-def test_a_helper_that_changes_the_state_is_unfolded_with_its_early_return() -> None:
+def test_a_mutating_helper_is_inlined_with_its_early_return() -> None:
     body = (when(done, Return(num(0))), to_field("n", plus(n, num(1))), Return(n))
     helper = function("next_number", *body, result=INT)
     assert step(CallStmt(call(helper), LocalPlace("k", INT)), to_key("count", p, k)) == lines("""
@@ -355,7 +354,7 @@ def test_a_return_from_a_loop_in_a_helper_ends_the_helper() -> None:
     )
 
 
-def test_nothing_is_assigned_where_a_helper_never_answers() -> None:
+def test_nothing_is_assigned_if_a_helper_never_returns() -> None:
     helper = function("positive", Require(less(num(0), num(0))), Return(num(0)), result=INT)
     assert step(to_local("k", n), to_field("n", call(helper))) == lines("""
   when  False
@@ -377,12 +376,12 @@ def test_a_guard_in_a_helper_of_an_assignment_is_a_guard_of_the_step() -> None:
 """)
 
 
-def test_an_early_return_of_a_claim_is_a_conditional() -> None:
+def test_an_early_return_in_a_claim_becomes_a_conditional() -> None:
     body = (when(done, Return(less(n, num(3)))), Return(within(p, seen)))
     assert claim(*body) == "n < 3 if done else p in seen"
 
 
-def test_the_last_of_the_ways_out_of_a_claim_needs_no_test() -> None:
+def test_the_last_exit_of_a_claim_needs_no_test() -> None:
     body = (
         when(done, Return(less(n, num(3)))),
         when(less(num(0), n), If(within(p, seen), (), (Fail("not seen"),))),
@@ -391,7 +390,7 @@ def test_the_last_of_the_ways_out_of_a_claim_needs_no_test() -> None:
     assert claim(*body) == "n < 3 if done else the([])"
 
 
-def test_a_claim_that_searches_is_a_quantifier() -> None:
+def test_a_search_loop_in_a_claim_becomes_a_quantifier() -> None:
     body = (
         loop("r", every(), when(within(local("r", P), seen), Return(flag(value=False)))),
         Return(flag(value=True)),
@@ -399,18 +398,18 @@ def test_a_claim_that_searches_is_a_quantifier() -> None:
     assert claim(*body) == "not any(r in seen for r in P)"
 
 
-def test_what_a_claim_uses_twice_is_named_once() -> None:
+def test_a_local_used_twice_in_a_claim_is_let_bound() -> None:
     mine = local("mine")
     body = (to_local("mine", at(count, p)), Return(Or((less(mine, n), equals(mine, num(3))))))
     assert claim(*body) == "let mine = count[p] in mine < n or mine == 3"
 
 
-def test_a_helper_in_an_expression_is_unfolded() -> None:
+def test_a_helper_in_an_expression_is_inlined() -> None:
     helper = function("lead", Return(at(count, p)), parameters=(parameter("p"),), result=INT)
     assert claim(Return(less(call(helper, q), n))) == "count[q] < n"
 
 
-def test_ways_out_with_values_of_two_types_give_a_value_of_either() -> None:
+def test_returns_of_two_types_produce_a_union() -> None:
     nothing = Return(Literal(None, NONE))
     for body in (
         (when(done, Return(p)), nothing),
@@ -418,12 +417,12 @@ def test_ways_out_with_values_of_two_types_give_a_value_of_either() -> None:
     ):
         either = UnionType((P, NONE))
         helper = function("chosen", *body, parameters=(parameter("p"),), result=either)
-        asked = equals(call(helper, q), Literal(None, NONE))
-        asks = function("asks", Return(asked), parameters=(parameter("q"),), result=BOOL)
-        assert verify_module(normalise(module(claims=(asks,)))) == ()
+        condition = equals(call(helper, q), Literal(None, NONE))
+        caller = function("asks", Return(condition), parameters=(parameter("q"),), result=BOOL)
+        assert verify_module(normalise(module(claims=(caller,)))) == ()
 
 
-def test_a_comprehension_does_not_hide_a_parameter_that_its_body_means() -> None:
+def test_inlining_renames_a_comprehension_variable_to_avoid_capture() -> None:
     body = every_one(within(p, at(heard, q)), over("p", every()))
     helper = function("others", Return(body), parameters=(parameter("q"),), result=BOOL)
     assert claim(Return(call(helper, p))) == "all(p_2 in heard[p] for p_2 in P)"

@@ -1,4 +1,4 @@
-"""Evaluation where the order of evaluation shows, and the errors it gives."""
+"""Expression evaluation: evaluation order and error messages."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def record(*values: Value) -> Record:
 
 
 def generated(element: Expr, *values: int) -> ListComprehension:
-    """Give `(element for x in [values])`."""
+    """Return `(element for x in [values])`."""
     source = Literal(values, LIST)
     return ListComprehension(
         element, (Generator(("x",), unpack=False, iterable=source, conditions=()),), STREAM
@@ -131,25 +131,25 @@ def test_an_error_names_the_values(expr: Expr, message: str) -> None:
     assert str(caught.value) == message
 
 
-def test_an_error_has_the_place_of_the_innermost_expression() -> None:
+def test_an_error_has_the_span_of_the_innermost_expression() -> None:
     with pytest.raises(EvaluationError) as caught:
         evaluate(ListLiteral((Arith(ArithOp.ADD, DIVIDED, num(1)),), LIST), Env({}, {"x": 0}))
     assert caught.value.span == HERE
 
 
-def test_an_operand_after_the_one_that_decides_is_not_evaluated() -> None:
+def test_and_and_or_short_circuit() -> None:
     zero = Env({}, {"x": 0})
     assert evaluate(And((Literal(value=False, type=BOOL), BROKEN)), zero) is False
     assert evaluate(Or((Literal(value=True, type=BOOL), BROKEN)), zero) is True
 
 
-def test_in_over_a_generator_stops_at_the_element_it_finds() -> None:
+def test_membership_in_a_generator_stops_at_the_first_match() -> None:
     assert evaluate(Membership(num(3), generated(DIVIDED, 2, 0)), EMPTY) is True
     with pytest.raises(EvaluationError):
         evaluate(Membership(num(6), generated(DIVIDED, 2, 0)), EMPTY)
 
 
-def test_a_default_is_chosen_before_a_generator_is_drained() -> None:
+def test_a_default_is_evaluated_before_a_generator_is_consumed() -> None:
     element = OneOf(Literal((7, 8), LIST), INT)
     default = OneOf(Literal((1, 2), LIST), INT)
     choices = ChoiceSequence()
@@ -160,21 +160,21 @@ def test_a_default_is_chosen_before_a_generator_is_drained() -> None:
 
 def test_the_options_of_a_choice_are_distinct_and_in_canonical_order() -> None:
     choice = OneOf(Literal((3, 1, 3, 2), LIST), INT)
-    found = [
+    results = [
         evaluate(choice, Env({}, {}, choices=ChoiceSequence((position,)))) for position in range(3)
     ]
-    assert found == [1, 2, 3]
+    assert results == [1, 2, 3]
     last = ChoiceSequence((2,))
     evaluate(choice, Env({}, {}, choices=last))
     assert last.next_sequence() is None
 
 
-def test_a_choice_without_options_disables_the_step() -> None:
+def test_a_choice_without_options_disables_the_action() -> None:
     with pytest.raises(ActionDisabled):
         evaluate(OneOf(Literal((), LIST), INT), Env({}, {}, choices=ChoiceSequence()))
 
 
-def test_choices_are_followed_depth_first() -> None:
+def test_choice_sequences_are_enumerated_depth_first() -> None:
     choices = ChoiceSequence((0, 1))
     choices.choose((1, 2))
     choices.choose((3, 4))
@@ -197,7 +197,8 @@ def test_choices_are_followed_depth_first() -> None:
         (Relation.LE, (frozenset({1}),), (frozenset({2}),), False),
         (Relation.LT, BagValue([(1, 1)]), BagValue([(1, 2)]), True),
         (Relation.GT, BagValue([(1, 1)]), BagValue([(1, 1)]), False),
-        # As two dataclasses; `NamedTuple`s that are equal so are refused before: MC205, MC212.
+        # These compare like dataclasses. `NamedTuple`s that would be equal are rejected earlier
+        # (MC205, MC212).
         (Relation.EQ, record(1, 1), Record("Other", ("c", "d"), (1, 1)), False),
         (Relation.EQ, (record(1, 1),), (Record("Other", ("c", "d"), (1, 1)),), False),
         (Relation.NE, record(1, 1), None, True),
@@ -210,12 +211,12 @@ def test_values_compare_as_in_cpython(
     assert compare(relation, left, right) is expected
 
 
-def test_atoms_of_two_types_have_no_order() -> None:
+def test_atoms_of_different_types_are_not_ordered() -> None:
     with pytest.raises(OperationError):
         compare(Relation.LT, R1, Atom("Sender", "Sender1", 0))
 
 
-def test_a_constant_is_called_by_its_name() -> None:
+def test_an_error_refers_to_a_constant_by_name() -> None:
     delays = Constant("DELAYS", MapValue([(R1, 0)]), MapType(RECEIVER, INT))
     with pytest.raises(EvaluationError, match="Receiver2 is not a key of DELAYS"):
         evaluate(Lookup(delays, Local("r", RECEIVER), INT), STATE)
@@ -231,15 +232,15 @@ def test_a_constant_is_called_by_its_name() -> None:
         (Atom("Colour", "RED", 0), False, False, False),
     ],
 )
-def test_isinstance_looks_at_the_kind_of_a_value(
+def test_isinstance_checks_the_runtime_type_of_a_value(
     value: Value, *, of_pair: bool, of_receiver: bool, of_bool: bool
 ) -> None:
     colour = EnumType("Colour", ("RED",))
     operand = Literal(value, colour)
     kinds: dict[Type, bool] = {PAIR: of_pair, RECEIVER: of_receiver, BOOL: of_bool}
-    found = {kind: evaluate(IsInstance(operand, (kind,)), EMPTY) for kind in kinds}
-    assert found == kinds
+    results = {kind: evaluate(IsInstance(operand, (kind,)), EMPTY) for kind in kinds}
+    assert results == kinds
 
 
-def test_a_record_is_made_of_its_fields_in_order() -> None:
+def test_a_record_is_constructed_from_its_fields_in_order() -> None:
     assert evaluate(MakeRecord((num(1), num(2)), PAIR), EMPTY) == record(1, 2)

@@ -1,4 +1,4 @@
-"""One example, at least, of every expression and statement, with what it means."""
+"""At least one example of every IR expression and statement, with its expected result."""
 
 from __future__ import annotations
 
@@ -281,14 +281,14 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (Happened("add", (num(2),)), False),
     (Happened(None, ()), True),
     (Possible("add", ()), True),
-    (Possible("add", (num(2),)), False),  # it would leave the bound of the field
+    (Possible("add", (num(2),)), False),  # would overflow the field's range
 ]
 
 
 @pytest.mark.parametrize(("expr", "value"), EXPRESSIONS, ids=lambda it: type(it).__name__)
-def test_an_expression_has_the_value_of_its_example(expr: Expr, value: Value) -> None:
-    found = evaluate(expr, replace(ENV, choices=ChoiceSequence()))
-    assert (found, type(found)) == (value, type(value))
+def test_an_expression_evaluates_to_the_expected_value(expr: Expr, value: Value) -> None:
+    actual = evaluate(expr, replace(ENV, choices=ChoiceSequence()))
+    assert (actual, type(actual)) == (value, type(value))
 
 
 def test_every_kind_of_expression_has_an_example() -> None:
@@ -345,7 +345,7 @@ START = Env({"total": 5}, {"x": 7, "grid": MapValue([(1, (3, 4))])})
 
 
 @pytest.mark.parametrize(("statement", "state", "own"), STATEMENTS)
-def test_a_statement_changes_what_its_example_says(
+def test_a_statement_has_the_expected_effect(
     statement: Stmt, state: dict[str, Value], own: dict[str, Value]
 ) -> None:
     after, ending = execute((statement,), START)
@@ -356,12 +356,12 @@ def test_a_statement_changes_what_its_example_says(
 
 @pytest.mark.parametrize(("statement", "ending"), ENDINGS)
 def test_a_jump_ends_the_body(statement: Stmt, ending: Jump | Returned) -> None:
-    after, found = execute((statement, Fail("not reached")), START)
-    assert (after, found) == (START, ending)
+    after, actual = execute((statement, Fail("not reached")), START)
+    assert (after, actual) == (START, ending)
 
 
 @pytest.mark.parametrize(("statement", "error"), ERRORS)
-def test_a_false_guard_and_fail_end_the_step(statement: Stmt, error: type[Exception]) -> None:
+def test_a_false_guard_and_fail_abort_the_step(statement: Stmt, error: type[Exception]) -> None:
     with pytest.raises(error):
         execute((statement,), START)
 

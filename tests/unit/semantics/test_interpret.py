@@ -1,4 +1,4 @@
-"""Steps of small modules: their order, their choices, and how they go wrong."""
+"""The IR interpreter on small modules: step order, choices and errors."""
 
 from __future__ import annotations
 
@@ -121,10 +121,10 @@ def module(
     return Module("M", "m.py", "", (), (), (), fields, start, actions, ())
 
 
-def test_init_has_an_outcome_per_choice_sequence_repeats_included() -> None:
+def test_init_yields_one_outcome_per_choice_sequence_including_duplicates() -> None:
     body = (Assign(SET_X, plus(either(1, 0), either(0, 1))),)
-    found = list(initial_states(module(init=body)))
-    assert [(step.choices, step.state) for step in found] == [
+    steps = list(initial_states(module(init=body)))
+    assert [(step.choices, step.state) for step in steps] == [
         ((0, 0), (0,)),
         ((0, 1), (1,)),
         ((1, 0), (1,)),
@@ -141,18 +141,18 @@ def test_init_that_never_completes_is_an_error() -> None:
     assert list(initial_states(module(init=(Require(Literal(value=False, type=BOOL)),)))) == [none]
 
 
-def test_steps_come_by_action_then_binding_then_choice() -> None:
+def test_steps_are_ordered_by_action_then_binding_then_choice() -> None:
     first = action(
         "first",
         Assign(SET_X, plus(Local("a", SMALL), either(0, 1))),
         given=(Parameter("a", IntType(0, 1)), Parameter("b", BOOL)),
     )
     second = action("second", Assign(SET_X, num(3)))
-    found = [
+    steps = [
         (step.action, [value for _, value in step.arguments], step.choices, step.state)
         for step in successors(module(first, second), (0,))
     ]
-    assert found == [
+    assert steps == [
         ("first", [a, b], (choice,), (a + choice,))
         for a in (0, 1)
         for b in (False, True)
@@ -160,26 +160,26 @@ def test_steps_come_by_action_then_binding_then_choice() -> None:
     ] + [("second", [], (), (3,))]
 
 
-def test_a_false_guard_after_an_assignment_leaves_no_step() -> None:
+def test_a_false_guard_after_an_assignment_disables_the_step() -> None:
     guard = Require(Compare(Relation.LT, X, num(2)))
     step = action("grow", Assign(SET_X, plus(X, num(1))), guard)
     assert [each.state for each in successors(module(step), (0,))] == [(1,)]
     assert not list(successors(module(step), (1,)))
 
 
-def test_a_choice_that_a_guard_refuses_does_not_hide_the_next_one() -> None:
+def test_a_choice_rejected_by_a_guard_does_not_skip_the_next_choice() -> None:
     step = action("pick", Assign(SET_X, either(1, 2, 3)), Require(Compare(Relation.NE, X, num(2))))
     assert [each.state for each in successors(module(step), (0,))] == [(1,), (3,)]
 
 
-def test_a_step_that_leaves_a_bound_keeps_its_state_beside_the_error() -> None:
+def test_an_out_of_bounds_step_has_both_a_state_and_an_error() -> None:
     step = action("grow", Assign(SET_X, plus(X, num(1))))
     assert list(successors(module(step), (3,))) == [
         Step("grow", (), (), (4,), "x is 4, outside 0..3")
     ]
 
 
-def test_a_bound_may_be_left_inside_of_a_step() -> None:
+def test_a_value_may_be_out_of_bounds_in_the_middle_of_a_step() -> None:
     step = action("dip", Assign(SET_X, plus(X, num(9))), Assign(SET_X, num(0)))
     assert list(successors(module(step), (3,))) == [Step("dip", (), (), (0,))]
 
@@ -202,17 +202,17 @@ def test_a_record_parameter_ranges_over_the_members_of_its_type() -> None:
     )
     messages = frozenset({ack(2), ack(1), nack(0)})
     fields = (Field("x", SMALL), network)
-    found = list(successors(module(step, fields=fields), (0, messages)))
-    assert [(each.arguments, each.state) for each in found] == [
+    steps = list(successors(module(step, fields=fields), (0, messages)))
+    assert [(each.arguments, each.state) for each in steps] == [
         ((("m", ack(1)),), (1, messages)),
         ((("m", ack(2)),), (2, messages)),
     ]
 
 
-def test_a_domain_may_be_under_an_earlier_parameter_and_may_have_no_value() -> None:
+def test_a_domain_may_depend_on_an_earlier_parameter_and_may_raise() -> None:
     boxes = MapType(SMALL, SetType(ACK))
-    held = FieldRead("boxes", old=False, type=boxes)
-    domain = Lookup(held, Local("n", SMALL), SetType(ACK))
+    field_read = FieldRead("boxes", old=False, type=boxes)
+    domain = Lookup(field_read, Local("n", SMALL), SetType(ACK))
     step = action("open", given=(Parameter("n", IntType(0, 1)), Parameter("m", ACK, domain)))
     fields = (Field("boxes", boxes),)
     state = (MapValue([(1, frozenset({ack(3)}))]),)
@@ -239,14 +239,14 @@ def test_a_nested_assignment_under_a_missing_key_is_an_error() -> None:
     assert step.error == "1 is not a key of grid"
 
 
-def test_the_value_is_chosen_before_the_key_of_the_place() -> None:
+def test_the_assigned_value_is_evaluated_before_the_target_key() -> None:
     place = KeyPlace(FieldPlace("m", MAP), either(0, 1), SMALL)
     put = action("put", Assign(place, either(2, 3)))
     steps = successors(module(put, fields=(Field("m", MAP),)), (MapValue([]),))
     assert [step.choices for step in steps] == [(2, 0), (2, 1), (3, 0), (3, 1)]
 
 
-def test_a_helper_has_locals_of_its_own_and_may_write_the_state() -> None:
+def test_a_helper_has_its_own_locals_and_may_write_the_state() -> None:
     body = (Assign(SET_X, plus(X, N)), Assign(LocalPlace("n", SMALL), num(9)), Return(N))
     bump = Function("bump", (Parameter("n", SMALL),), body, SMALL)
     call = CallStmt(Call(bump, (num(1),), old=False, type=SMALL), LocalPlace("got", SMALL))
@@ -263,7 +263,7 @@ def test_a_helper_has_locals_of_its_own_and_may_write_the_state() -> None:
     assert [each.state for each in successors(module(step), (1,))] == [(3,)]
 
 
-def test_a_helper_on_the_old_state_reads_what_was_before_the_step() -> None:
+def test_a_helper_called_on_the_old_state_reads_the_pre_state() -> None:
     read = Function("read", (), (Return(X),), SMALL)
     grew = Compare(Relation.LT, Call(read, (), old=True, type=SMALL), X)
     function = Function("grew", (), (Return(grew),), BOOL)
@@ -273,14 +273,14 @@ def test_a_helper_on_the_old_state_reads_what_was_before_the_step() -> None:
 
 
 def test_a_claim_may_raise() -> None:
-    broken = Compare(Relation.EQ, Lookup(Literal(MapValue([]), MAP), N, SMALL), N)
-    function = Function("broken", (Parameter("n", SMALL),), (Return(broken),), BOOL)
+    missing_key = Compare(Relation.EQ, Lookup(Literal(MapValue([]), MAP), N, SMALL), N)
+    function = Function("broken", (Parameter("n", SMALL),), (Return(missing_key),), BOOL)
     claim = Claim(ClaimKind.INVARIANT, function, over_steps=False)
     with pytest.raises(EvaluationError):
         claim_holds(module(), claim, (("n", 1),), (0,))
 
 
-def test_normal_form_reads_the_state_before_the_step_only() -> None:
+def test_normal_form_updates_read_only_the_pre_state() -> None:
     fields = (Field("x", SMALL), Field("y", SMALL))
     y = FieldRead("y", old=False, type=SMALL)
     swap = GuardedCommand(
@@ -329,7 +329,7 @@ LIST, BAG = ListType(SMALL, 2), BagType(SMALL, 2)
         (3, UnionType((IntType(0, 1), IntType(5, 6))), "f is 3, outside 0..1"),
     ],
 )
-def test_the_part_that_left_its_bound_is_named(
+def test_a_bounds_violation_names_the_offending_component(
     value: Value, type_: Type, fault: str | None
 ) -> None:
     assert bounds_violation(value, type_, "f") == fault
@@ -345,22 +345,22 @@ def test_the_part_that_left_its_bound_is_named(
         (UnionType((IntType(1, 2), NONE)), (None, 1, 2)),
     ],
 )
-def test_the_values_of_a_type_come_in_canonical_order(
+def test_the_values_of_a_type_are_enumerated_in_canonical_order(
     type_: Type, values: tuple[Value, ...]
 ) -> None:
     assert enumerate_type(type_) == values
 
 
-def test_the_values_of_an_unbounded_type_cannot_be_listed() -> None:
+def test_an_unbounded_type_cannot_be_enumerated() -> None:
     with pytest.raises(ValueError, match="the values of int cannot be listed"):
         enumerate_type(INT)
 
 
 def test_keys_range_over_a_map_domain() -> None:
-    held = FieldRead("m", old=False, type=MAP)
-    domain = Keys(held, IterableType(SMALL, ordered=False))
+    field_read = FieldRead("m", old=False, type=MAP)
+    domain = Keys(field_read, IterableType(SMALL, ordered=False))
     step = action("take", given=(Parameter("n", SMALL, domain),))
     fields = (Field("m", MAP),)
     state = (MapValue([(2, 0), (1, 0)]),)
-    found = successors(module(step, fields=fields), state)
-    assert [each.arguments for each in found] == [(("n", 1),), (("n", 2),)]
+    steps = successors(module(step, fields=fields), state)
+    assert [each.arguments for each in steps] == [(("n", 1),), (("n", 2),)]

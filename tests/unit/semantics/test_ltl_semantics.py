@@ -1,6 +1,7 @@
-"""The meaning of formulas and of fairness, by hand: a digit (in base 16) stands for a moment.
+"""LTL and fairness semantics, on lassos worked out by hand.
 
-Its bits are the truths: "01(2)" has 0 at its first moment, then 1, then 2 for ever.
+Each hex digit is one trace position, and its bits are the atomic propositions that hold there:
+"01(2)" is 0, then 1, then 2 forever.
 """
 
 from __future__ import annotations
@@ -55,17 +56,19 @@ def leads_to(first: Formula, then: Formula) -> Formula:
         (Always(Implies(p, Always(q))), "0003(2)", "0003(20)"),
     ],
 )
-def test_each_row_of_the_table_of_meanings(formula: Formula, true: str, false: str) -> None:
+def test_each_operator_accepts_and_rejects_the_expected_lassos(
+    formula: Formula, true: str, false: str
+) -> None:
     assert satisfies(formula, run(true))
     assert not satisfies(formula, run(false))
 
 
-def test_all_of_none_is_true_and_any_of_none_is_false() -> None:
+def test_an_empty_conjunction_is_true_and_an_empty_disjunction_is_false() -> None:
     assert satisfies(Conjunction(()), run("(0)"))
     assert not satisfies(Disjunction(()), run("(0)"))
 
 
-def test_from_within_the_loop_all_of_it_is_still_to_come() -> None:
+def test_every_loop_position_is_in_the_future_of_every_other() -> None:
     lasso = run("4(12)")
     assert [satisfies(Eventually(p), lasso, at) for at in range(3)] == [True, True, True]
     assert [satisfies(Eventually(r), lasso, at) for at in range(3)] == [True, False, False]
@@ -94,13 +97,15 @@ DECIDED = Implies(Conjunction((p, Always(q), Eventually(Always(r)))), Eventually
         (DECIDED, "324(6)", "7(7)"),
     ],
 )
-def test_claims_of_real_specs(formula: Formula, true: str, false: str) -> None:
+def test_formulas_from_real_specs_accept_and_reject_the_expected_lassos(
+    formula: Formula, true: str, false: str
+) -> None:
     assert satisfies(formula, run(true))
     assert not satisfies(formula, run(false))
 
 
 def fairness_of(*loop: tuple[int, int]) -> Lasso:
-    """Give a run with these bits of `taken` and `possible` in its loop, after another moment."""
+    """Return a lasso with a one-position stem and these (taken, enabled) bitmasks in its loop."""
     return Lasso((Position(0, 0, 3), *(Position(0, *each) for each in loop)), 1)
 
 
@@ -114,18 +119,18 @@ def fairness_of(*loop: tuple[int, int]) -> Lasso:
         ([(1, 0), (0, 1)], True, True),
     ],
 )
-def test_weak_fairness_forgives_a_set_that_is_impossible_again_and_again(
+def test_only_weak_fairness_allows_starving_an_action_that_is_disabled_infinitely_often(
     loop: list[tuple[int, int]], *, weak: bool, strong: bool
 ) -> None:
     assert is_fair(("weak",), fairness_of(*loop)) == weak
     assert is_fair(("strong",), fairness_of(*loop)) == strong
 
 
-def test_a_step_before_the_loop_makes_no_run_fair() -> None:
+def test_a_step_in_the_stem_does_not_make_a_lasso_fair() -> None:
     assert not is_fair(("weak",), Lasso((Position(0, 1, 1), Position(0, 0, 1)), 1))
 
 
-def test_the_sets_to_which_a_run_is_not_fair_are_told() -> None:
+def test_the_violated_fairness_constraints_are_returned() -> None:
     kinds: Fairness = ("weak", "strong", "strong")
     assert violated_fairness(kinds, fairness_of((0, 3), (4, 5))) == (0, 1)
     assert violated_fairness(kinds, fairness_of((1, 1), (0, 4))) == (2,)

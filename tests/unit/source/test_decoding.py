@@ -1,4 +1,4 @@
-"""Files as editors and shells of all systems save them."""
+"""Input files are read in the encodings and line endings that editors and shells produce."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ SAVED = {
     "by Windows": TEXT.replace("\n", "\r\n").encode(),
     "by Windows, with a byte-order mark": TEXT.replace("\n", "\r\n").encode("utf-8-sig"),
     "in UTF-16": TEXT.encode("utf-16"),
-    "in UTF-16, the large end first": b"\xfe\xff" + TEXT.encode("utf-16-be"),
+    "in UTF-16, big-endian": b"\xfe\xff" + TEXT.encode("utf-16-be"),
     "in UTF-32": TEXT.encode("utf-32"),
 }
 
 
 @pytest.mark.parametrize("data", SAVED.values(), ids=SAVED)
-def test_a_text_is_the_same_however_it_was_saved(data: bytes) -> None:
+def test_every_supported_encoding_decodes_to_the_same_text(data: bytes) -> None:
     assert decode_text(data) == TEXT
 
 
@@ -36,7 +36,7 @@ def test_a_text_is_the_same_however_it_was_saved(data: bytes) -> None:
         (b"\xff\xfe\x00", "line 1 is not text in UTF-16"),
     ],
 )
-def test_what_is_no_text_is_said(data: bytes, why: str) -> None:
+def test_undecodable_bytes_are_reported_with_the_reason(data: bytes, why: str) -> None:
     with pytest.raises(ValueError, match=why):
         decode_text(data)
 
@@ -47,18 +47,18 @@ def encoding(request: pytest.FixtureRequest) -> str:
 
 
 def resave(path: Path, encoding: str) -> None:
-    """Save a file again, as an editor under Windows does."""
+    """Rewrite a file in `encoding` with CRLF line endings."""
     text = path.read_text(encoding="utf-8").replace("\n", "\r\n")
     path.write_bytes(text.encode(encoding))
 
 
-def test_a_manifest_is_read_however_it_was_saved(tmp_path: Path, encoding: str) -> None:
+def test_a_manifest_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     manifest = write_room(tmp_path, manifest=MANIFEST).with_suffix(".toml")
     resave(manifest, encoding)
     assert run(["gate", str(tmp_path), "--workers", "1", "--quiet"]) == 0
 
 
-def test_a_stray_manifest_is_seen_however_it_was_saved(tmp_path: Path) -> None:
+def test_a_stray_manifest_is_detected_in_any_encoding(tmp_path: Path) -> None:
     manifest = write_room(tmp_path).with_suffix(".toml")
     resave(manifest, "utf-16")
     manifest.rename(tmp_path / "house.toml")
@@ -66,22 +66,22 @@ def test_a_stray_manifest_is_seen_however_it_was_saved(tmp_path: Path) -> None:
     assert run(["gate", str(tmp_path), "--workers", "1", "--quiet"]) == 2
 
 
-def test_a_saved_run_is_read_however_it_was_saved(tmp_path: Path, encoding: str) -> None:
+def test_a_saved_trace_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     spec, saved = f"{write_room(tmp_path)}::Bright", tmp_path / "run.json"
     assert run(["check", spec, "--report", "json", "-o", str(saved)]) == 12
     resave(saved, encoding)
     assert run(["replay", spec, str(saved)]) == 0
 
 
-def test_a_certificate_is_read_however_it_was_saved(tmp_path: Path, encoding: str) -> None:
+def test_a_certificate_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     spec, proof = str(write_room(tmp_path)), tmp_path / "proof.json"
     assert run(["prove", spec, "--certificate", str(proof)]) == 0
     resave(proof, encoding)
     assert run(["prove", "--recheck", str(proof), spec]) == 0
 
 
-def test_a_line_of_saved_reports_may_have_any_character(tmp_path: Path) -> None:
-    # Unicode knows more ends of lines than JSON does.
+def test_a_json_lines_report_may_contain_unicode_line_separators(tmp_path: Path) -> None:
+    # Unicode has more line terminators than JSON Lines does.
     spec, saved = f"{write_room(tmp_path)}::Bright", tmp_path / "run.json"
     assert run(["check", spec, "--report", "json", "-o", str(saved)]) == 12
     report = json.loads(saved.read_text(encoding="utf-8")) | {"reason": "a\u2028b\x85c"}

@@ -1,4 +1,4 @@
-"""Findings are frozen dataclasses, though each kind becomes one when the first is made."""
+"""Diagnostics behave as frozen dataclasses."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ class Odd(Diagnostic):
     instead: int = 2
 
 
-def test_a_finding_is_what_its_fields_are_in_their_order() -> None:
-    finding = Odd(3, span=HERE)
+def test_a_diagnostic_is_a_dataclass_of_its_fields_in_order() -> None:
+    diagnostic = Odd(3, span=HERE)
     assert is_dataclass(Odd)
-    assert [each.name for each in fields(finding)] == ["span", "number", "instead"]
-    assert (finding.number, finding.instead, finding.span) == (3, 2, HERE)
-    assert (finding.message, finding.help) == ("3 is odd", "write 2")
-    assert repr(finding) == f"Odd(span={HERE!r}, number=3, instead=2)"
+    assert [each.name for each in fields(diagnostic)] == ["span", "number", "instead"]
+    assert (diagnostic.number, diagnostic.instead, diagnostic.span) == (3, 2, HERE)
+    assert (diagnostic.message, diagnostic.help) == ("3 is odd", "write 2")
+    assert repr(diagnostic) == f"Odd(span={HERE!r}, number=3, instead=2)"
 
 
-def test_findings_are_equal_when_their_kinds_and_fields_are() -> None:
+def test_diagnostics_are_equal_if_their_classes_and_fields_are() -> None:
     class Strange(Diagnostic):
         number: int
         instead: int = 2
@@ -48,20 +48,20 @@ def test_findings_are_equal_when_their_kinds_and_fields_are() -> None:
     assert different != Odd(3)
 
 
-def test_a_finding_cannot_be_changed() -> None:
-    finding = Odd(3)
+def test_a_diagnostic_is_immutable() -> None:
+    diagnostic = Odd(3)
     with pytest.raises(FrozenInstanceError):
-        finding.number = 5
-    assert replace(finding, number=5) == Odd(5)
+        diagnostic.number = 5
+    assert replace(diagnostic, number=5) == Odd(5)
 
 
-def test_a_finding_is_taken_apart_by_the_places_of_its_fields() -> None:
+def test_a_diagnostic_supports_positional_pattern_matching() -> None:
     match Odd(3, 4):
         case Odd(number, instead):
             assert (number, instead) == (3, 4)
 
 
-def test_fields_that_a_finding_does_not_have_are_refused_as_by_any_dataclass() -> None:
+def test_a_missing_field_is_a_type_error() -> None:
     class First(Diagnostic):
         number: int
 
@@ -70,7 +70,7 @@ def test_fields_that_a_finding_does_not_have_are_refused_as_by_any_dataclass() -
     assert First(3) == First(number=3)
 
 
-def test_a_finding_that_comes_from_another_process_is_whole_before_one_is_made_here() -> None:
+def test_a_diagnostic_can_be_unpickled_in_a_process_that_has_not_created_one() -> None:
     program = """
 import pickle, sys
 error = pickle.loads(sys.stdin.buffer.read())

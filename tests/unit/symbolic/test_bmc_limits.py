@@ -1,4 +1,4 @@
-"""How a search of runs ends early: with what it has found until then."""
+"""Bounded model checking keeps its partial results when it stops early."""
 
 from __future__ import annotations
 
@@ -45,33 +45,33 @@ def counter(tmp_path: Path) -> PreparedSpec:
     path = tmp_path / "counter.py"
     path.write_text(SPEC, encoding="utf-8")
     target = one_target(str(path))
-    file, (found,) = load_target(target, ())
-    return prepare_spec(target, (), file, found)
+    file, (spec_class,) = load_target(target, ())
+    return prepare_spec(target, (), file, spec_class)
 
 
 @pytest.mark.parametrize(
     ("error", "reason"),
     [(MemoryError, Reason.MEMORY), (KeyboardInterrupt, Reason.INTERRUPTED)],
 )
-def test_what_was_found_is_told_where_the_search_ends_early(
+def test_violations_found_before_an_early_stop_are_reported(
     counter: PreparedSpec, error: type[BaseException], reason: Reason
 ) -> None:
-    def told(length: int, _: float) -> None:
+    def on_progress(length: int, _: float) -> None:
         if length == 3:
             raise error
 
-    found = run_bmc(counter, Options(Limits(depth=10), keep_going=True), told)
-    verdicts = {each.name: each.verdict for each in found.properties}
-    assert found.stopped is reason
+    result = run_bmc(counter, Options(Limits(depth=10), keep_going=True), on_progress)
+    verdicts = {each.name: each.verdict for each in result.properties}
+    assert result.stopped is reason
     assert isinstance(verdicts["below_one"], Violated)
     assert verdicts["below_fifty"] == Inconclusive(reason)
 
 
-def test_ctrl_c_that_z3_has_lost_is_noted(
+def test_a_ctrl_c_swallowed_by_z3_still_stops_the_search(
     counter: PreparedSpec, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def noted(_: object) -> bool:
+    def always_interrupted(_: object) -> bool:
         return True
 
-    monkeypatch.setattr("modelcheck.host.interrupts.InterruptLatch.are_noted", noted)
+    monkeypatch.setattr("modelcheck.host.interrupts.InterruptLatch.are_noted", always_interrupted)
     assert run_bmc(counter, Options(Limits(depth=10))).stopped is Reason.INTERRUPTED

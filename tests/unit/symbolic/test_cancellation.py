@@ -1,4 +1,4 @@
-"""What ends work with z3 comes out of it as what it is."""
+"""Ctrl-C and the memory limit during z3 calls surface as the right exceptions."""
 
 from __future__ import annotations
 
@@ -17,63 +17,63 @@ from modelcheck.symbolic.smt.cancellation import (
 from modelcheck.symbolic.smt.terms import z3
 
 
-def test_ctrl_c_in_a_call_of_z3_is_told_from_an_error() -> None:
-    message = "argument 1: KeyboardInterrupt: "  # as ctypes says it
+def test_ctrl_c_inside_a_z3_call_is_raised_as_keyboard_interrupt() -> None:
+    message = "argument 1: KeyboardInterrupt: "  # the wording of ctypes
     with pytest.raises(KeyboardInterrupt), translate_z3_errors(lambda: False):
         raise ArgumentError(message)
 
 
-def test_other_errors_of_arguments_stay_errors() -> None:
+def test_other_argument_errors_propagate() -> None:
     message = "argument 1: wrong type"
     with pytest.raises(ArgumentError), translate_z3_errors(lambda: False):
         raise ArgumentError(message)
 
 
-def test_an_error_without_memory_is_the_want_of_memory() -> None:
+def test_an_error_after_the_memory_limit_is_reported_as_out_of_memory() -> None:
     message = "canceled"
     with pytest.raises(CancelledError) as stopped, translate_z3_errors(lambda: True):
         raise ArgumentError(message)
     assert stopped.value.reason is Reason.MEMORY
 
 
-def test_z3_is_interrupted_until_it_heeds_that(monkeypatch: pytest.MonkeyPatch) -> None:
-    often, calls = Event(), list[Thread]()
+def test_the_watchdog_keeps_interrupting_z3(monkeypatch: pytest.MonkeyPatch) -> None:
+    repeated, calls = Event(), list[Thread]()
 
     def interrupt(_: object) -> None:
         calls.append(current_thread())
         if len(calls) > 1:
-            often.set()
-        message = "canceled"  # the last error of the other thread, as z3 gives it
+            repeated.set()
+        message = "canceled"  # z3 reports the other thread's last error
         raise z3.Z3Exception(message)
 
     monkeypatch.setattr(z3.Context, "interrupt", interrupt)
     with memory_watchdog(0) as is_full:
-        assert often.wait(30)
+        assert repeated.wait(30)
         assert is_full()
     assert main_thread() not in calls
 
 
-def test_only_the_thread_that_makes_terms_asks_for_their_context(
+def test_only_the_main_thread_accesses_the_z3_context(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    asked: list[Thread] = []
+    callers: list[Thread] = []
     context: object = z3.main_ctx()
 
     def main_ctx() -> object:
-        asked.append(current_thread())
+        callers.append(current_thread())
         return context
 
     monkeypatch.setattr(z3, "main_ctx", main_ctx)
     with memory_watchdog(0) as is_full:
         while not is_full():
             time.sleep(0.01)
-    assert {*asked} == {main_thread()}
+    assert {*callers} == {main_thread()}
 
 
-def test_what_comes_after_the_want_of_memory_is_not_interrupted() -> None:
+def test_no_interrupt_is_left_pending_after_the_watchdog_exits() -> None:
     number = z3.Var(0, z3.IntSort())
     large = z3.Or(*(number + each > 2 * number for each in range(3000)))
     with memory_watchdog(0) as is_full:
         while not is_full():
             time.sleep(0.01)
-    z3.substitute_vars(large, z3.IntVal(1))  # which heeds an interrupt that came before it
+    z3.substitute_vars(large, z3.IntVal(1))  # would raise on a pending interrupt

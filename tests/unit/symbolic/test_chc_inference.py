@@ -1,7 +1,7 @@
-"""Invariants that are found without the lemmas of a spec.
+"""Invariant inference with constrained Horn clauses (CHC), without the spec's own lemmas.
 
-What the Horn engine finds, and when, depends on the machine: of a search that needs it, only the
-claims that it answers at once are held to their answer, and that is not confused with a proof.
+What the CHC solver finds, and how fast, depends on the machine. These tests therefore pin its
+answer only for claims that it decides at once, and do not treat that answer as a proof.
 """
 
 from __future__ import annotations
@@ -44,13 +44,13 @@ GENEROUS_S = 300.0
 
 
 def outcome(request: ProveRequest) -> Outcome:
-    (found,) = prove_all(request)
-    assert not isinstance(found, RejectedSpec), found.error
-    return found
+    (answer,) = prove_all(request)
+    assert not isinstance(answer, RejectedSpec), answer.error
+    return answer
 
 
 def found_for(spec: str, *claims: str) -> tuple[dict[str, Verdict], dict[str, ClaimProof]]:
-    """Search for invariants of a spec of `all_n` for every N, T and F."""
+    """Run `prove --find` on a spec in `all_n`, for all N, T and F."""
     path = str(ALL_N / spec)
     request = ProveRequest(path, properties=claims, for_all=NTF, find=True, seconds=GENEROUS_S)
     result = outcome(request).result
@@ -67,32 +67,32 @@ def spec_of(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
 
 @cache
 def lines_for(spec: str, name: str, claim: str) -> tuple[str, ...]:
-    """Give the conjuncts that are found for a claim."""
-    found = infer_invariants(*spec_of(ALL_N / spec, name), NTF, (claim,), Deadline.of(GENEROUS_S))
-    return tuple(each.name for each in found.invariants[claim].conjuncts)
+    """Return the conjuncts of the invariant inferred for `claim`."""
+    answer = infer_invariants(*spec_of(ALL_N / spec, name), NTF, (claim,), Deadline.of(GENEROUS_S))
+    return tuple(each.name for each in answer.invariants[claim].conjuncts)
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:
-    """Tell whether one step of induction proves the claim, with the lemmas of the spec."""
+    """Return whether 1-induction with the spec's lemmas proves `claim`."""
     theory = encode_spec(*spec_of(path, name), NTF, Deadline.of(None))
-    known, _ = houdini(theory, lemmas(theory.system))
+    inductive, _ = houdini(theory, lemmas(theory.system))
     (goal,) = goals(theory.system, [claim])
-    return isinstance(prove(replace(theory, known=known), goal, 1), Proved)
+    return isinstance(prove(replace(theory, known=inductive), goal, 1), Proved)
 
 
 def without_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
-    """Give a spec whose lemmas are gone, and these lines are one lemma instead."""
+    """Return the spec's source with its lemmas replaced by the conjunction of `lines`."""
     tree = ast.parse((ALL_N / spec).read_text(encoding="utf-8"))
     (cls,) = [each for each in tree.body if isinstance(each, ast.ClassDef) and each.name == name]
     cls.body = [each for each in cls.body if "lemma=True" not in ast.unparse(each)]
     tree.body = tree.body[: tree.body.index(cls) + 1]
-    said = "".join(f"            and ({line})\n" for line in lines)
+    conjuncts = "".join(f"            and ({line})\n" for line in lines)
     pasted = f"""
     @invariant(lemma=True)
     def pasted(self) -> bool:
         return (
             True
-{said}        )
+{conjuncts}        )
 """
     return ast.unparse(tree) + (pasted if lines else "")
 
@@ -108,7 +108,7 @@ def without_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
         ("srikanth_toueg.py", "SrikanthTouegCounters", "unforgeability"),
     ][:: 1 if IS_FULL else 2],
 )
-def test_what_is_found_can_be_pasted_into_the_spec_and_proves_the_claim(
+def test_an_inferred_invariant_pasted_into_the_spec_proves_the_claim(
     spec: str, name: str, claim: str, tmp_path: Path
 ) -> None:
     lines = lines_for(spec, name, claim)
@@ -119,7 +119,7 @@ def test_what_is_found_can_be_pasted_into_the_spec_and_proves_the_claim(
     assert is_proved(path, name, claim)
 
 
-def test_the_lemmas_of_bracha_are_found_again() -> None:
+def test_the_lemmas_of_bracha_are_rediscovered() -> None:
     assert lines_for("bracha.py", "BrachaCounters", "agreement") == (
         "sum(self.echoed.values()) + F <= N",
         "self.ready[Value.ZERO] == 0 or 2 * (self.echoed[Value.ZERO] + F) > N + T",
@@ -129,12 +129,12 @@ def test_the_lemmas_of_bracha_are_found_again() -> None:
     )
 
 
-def test_the_balance_of_processes_is_found() -> None:
+def test_the_place_invariant_of_the_processes_is_inferred() -> None:
     lines = lines_for("srikanth_toueg.py", "SrikanthTouegCounters", "relay_when_quiet")
     assert "sum(self.processes.values()) + F == N" in lines
 
 
-def test_what_is_found_is_told_with_the_assumptions_that_it_needs() -> None:
+def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> None:
     verdicts, proofs = found_for("srikanth_toueg.py", "relay_when_quiet")
     assert isinstance(verdicts["relay_when_quiet"], Holds)
     needed = [each.text for each in proofs["relay_when_quiet"].needs if each.is_needed]
@@ -151,7 +151,7 @@ def test_what_is_found_is_told_with_the_assumptions_that_it_needs() -> None:
         ("bracha.py::AmplificationOfOne", ("integrity", "totality_when_quiet")),
     ][: None if IS_FULL else 3],
 )
-def test_of_a_twin_a_run_is_found_that_the_class_takes(twin: str, claims: tuple[str, ...]) -> None:
+def test_a_variant_yields_a_counterexample_that_replays(twin: str, claims: tuple[str, ...]) -> None:
     verdicts, _ = found_for(twin, *claims)
     assert [type(each) for each in verdicts.values()] == [Violated] * len(claims)
 
@@ -159,25 +159,26 @@ def test_of_a_twin_a_run_is_found_that_the_class_takes(twin: str, claims: tuple[
 @pytest.mark.parametrize(
     "wrong",
     [
-        z3.Int("processes[ECHOED]") <= 0,  # no invariant
-        z3.Int("processes[ECHOED]") >= 0,  # one that says too little
-        z3.Exists([z3.Int("x")], z3.Int("x") > z3.Int("processes[ECHOED]")),  # no Python
+        z3.Int("processes[ECHOED]") <= 0,  # not an invariant
+        z3.Int("processes[ECHOED]") >= 0,  # too weak
+        # not expressible in Python
+        z3.Exists([z3.Int("x")], z3.Int("x") > z3.Int("processes[ECHOED]")),
     ],
 )
-def test_a_wrong_invariant_of_the_horn_engine_proves_nothing(
+def test_a_wrong_invariant_from_the_chc_solver_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def made_up(_query: Query, _clock: Deadline) -> Safe:
+    def fake_search(_query: Query, _clock: Deadline) -> Safe:
         return Safe(wrong, "made up")
 
-    monkeypatch.setattr(invariant_inference, "search", made_up)
+    monkeypatch.setattr(invariant_inference, "search", fake_search)
     verdicts, proofs = found_for("srikanth_toueg.py", "unforgeability")
     assert isinstance(verdicts["unforgeability"], Inconclusive)
     assert proofs["unforgeability"].found == ()
     assert proofs["unforgeability"].says
 
 
-def test_a_search_without_time_claims_nothing() -> None:
+def test_a_zero_time_limit_is_inconclusive() -> None:
     path = str(ALL_N / "bracha.py")
     request = ProveRequest(path, for_all=NTF, find=True, seconds=0.0)
     result = outcome(request).result
@@ -217,16 +218,16 @@ class Stairs(Spec):
 """
 
 
-def test_a_bounded_spec_has_runs_too(tmp_path: Path) -> None:
+def test_a_counterexample_is_found_for_a_bounded_spec(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
     path.write_text(COUNTS.format(never=6), encoding="utf-8")
     request = ProveRequest(str(path), properties=("not_three",), find=True)
-    (found,) = outcome(request).result.properties
-    assert isinstance(found.verdict, Violated)
-    assert found.verdict.trace.depth == 3
+    (answer,) = outcome(request).result.properties
+    assert isinstance(answer.verdict, Violated)
+    assert answer.verdict.trace.depth == 3
 
 
-def test_a_bounded_spec_has_invariants_too_and_the_report_has_a_conjunct_a_line(
+def test_an_invariant_is_inferred_for_a_bounded_spec_and_printed_one_conjunct_per_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "spec.py"
@@ -243,7 +244,7 @@ def test_a_bounded_spec_has_invariants_too_and_the_report_has_a_conjunct_a_line(
         assert any(line.endswith(each) for line in lines)
 
 
-def test_no_certificate_is_written_of_what_is_not_in_the_spec(
+def test_no_certificate_is_written_for_lemmas_that_are_not_in_the_spec(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "proof.json"
@@ -279,20 +280,20 @@ class Nowhere(Spec):
 """
 
 
-def test_of_a_spec_without_a_state_nothing_is_claimed(tmp_path: Path) -> None:
+def test_nothing_holds_for_a_spec_without_initial_states(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
     path.write_text(STUCK, encoding="utf-8")
     result = outcome(ProveRequest(str(path), find=True)).result
     assert not any(isinstance(each.verdict, Holds) for each in result.properties)
 
 
-def test_a_lemma_that_is_named_is_searched_for() -> None:
+def test_an_invariant_is_inferred_for_a_lemma_selected_by_name() -> None:
     verdicts, _ = found_for("srikanth_toueg.py", "every_process_is_somewhere")
     assert [type(each) for each in verdicts.values()] == [Holds]
 
 
-def test_a_search_that_is_over_ends_the_others_whatever_they_say() -> None:
-    # z3 gives the last error of a search that is interrupted to whoever interrupts it.
+def test_stopping_other_searches_ignores_their_errors() -> None:
+    # z3 raises an interrupted search's last error in the thread that interrupts it.
     running: Future[Any] = Future()
 
     class Context:
@@ -301,6 +302,6 @@ def test_a_search_that_is_over_ends_the_others_whatever_they_say() -> None:
             message = "canceled"
             raise z3.Z3Exception(message)
 
-    of = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
-    spacer.stop({running: of})  # type: ignore[dict-item]
+    search = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
+    spacer.stop({running: search})  # type: ignore[dict-item]
     assert running.done()

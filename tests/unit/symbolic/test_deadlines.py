@@ -1,4 +1,4 @@
-"""The end of time ends the making of formulas, not only the questions about them."""
+"""A deadline interrupts encoding as well as solving."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ SPECS = Path(__file__).parents[3] / "specs"
 
 
 def looks(deadline: float) -> int:
-    """Make the formulas of a spec; count how often a clock was read that each look moves on."""
-    moments = count()
+    """Encode a spec under a clock that advances on each read; return the number of reads."""
+    ticks = count()
     normal = normalise(prepare_single_spec(str(SPECS / "two_phase_commit.py"), ()).loaded.module)
-    clock = Deadline(deadline, now=lambda: float(next(moments)))
+    clock = Deadline(deadline, now=lambda: float(next(ticks)))
     with suppress(CancelledError):
         encode_system(normal, BitVectorEncoding(), tick=clock.tick)
-    return next(moments)
+    return next(ticks)
 
 
-def test_formulas_are_made_under_the_eyes_of_the_clock() -> None:
+def test_encoding_polls_the_deadline() -> None:
     assert looks(1e9) > 500
     assert looks(100.0) == 101
 
 
-def test_a_clock_that_somebody_stops_is_told_from_one_that_runs_out() -> None:
+def test_interrupt_and_memory_limit_are_distinguished_from_a_timeout() -> None:
     with pytest.raises(KeyboardInterrupt):
         Deadline(0.0, is_interrupted=lambda: True).tick()
     with pytest.raises(CancelledError) as stopped:

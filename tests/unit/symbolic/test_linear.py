@@ -1,4 +1,4 @@
-"""Sums of integers as z3 has them, and conditions on them."""
+"""Linear integer terms and constraints over z3 terms."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ x, y = z3.Ints("x y")
 
 
 def parts(term: Term) -> tuple[dict[str, int], int]:
-    """Give how often each term counts, by its text, and the number."""
-    found = linearise(term)
-    return {str(each): often for each, often in found.parts.values()}, found.number
+    """Return the coefficient of each term, keyed by its text, and the constant."""
+    linear = linearise(term)
+    return {str(each): coefficient for each, coefficient in linear.parts.values()}, linear.number
 
 
 def is_same(left: Formula, right: Formula) -> bool:
@@ -32,29 +32,29 @@ def test_terms_are_collected() -> None:
     assert parts(2 * (x + y) - (y - 3) + x * 4) == ({"x": 6, "y": 1}, 3)
 
 
-def test_what_cancels_out_is_gone() -> None:
+def test_terms_that_cancel_are_dropped() -> None:
     assert parts(x + 1 - x) == ({}, 1)
 
 
-def test_a_product_of_two_is_one_term() -> None:
+def test_a_nonlinear_product_is_one_opaque_term() -> None:
     assert parts(x * y + 1) == ({"x*y": 1}, 1)
 
 
 @pytest.mark.parametrize("atom", [x < y + 2, x <= y, x > 3 * y, x >= 0, x == y])
-def test_a_condition_says_what_its_atom_does(atom: Term) -> None:
+def test_a_constraint_is_equivalent_to_its_atom(atom: Term) -> None:
     condition = constraint_of(atom)
     assert condition is not None
-    for each, said in ((condition, atom), (condition.negation, z3.Not(atom))):
+    for each, expected in ((condition, atom), (condition.negation, z3.Not(atom))):
         term = each.sum.term
         read = {
             ConstraintKind.AT_LEAST_ZERO: term >= 0,
             ConstraintKind.ZERO: term == 0,
             ConstraintKind.NOT_ZERO: term != 0,
         }
-        assert is_same(read[each.sign], said)
+        assert is_same(read[each.sign], expected)
 
 
-def test_booleans_are_no_sums() -> None:
+def test_a_boolean_equality_is_not_a_linear_constraint() -> None:
     assert constraint_of(z3.Bool("a") == z3.Bool("b")) is None
 
 
@@ -69,18 +69,18 @@ def test_booleans_are_no_sums() -> None:
         x != (y - 7) / 4,
     ],
 )
-def test_without_division_a_formula_says_the_same(formula: Term) -> None:
+def test_division_elimination_preserves_equivalence(formula: Term) -> None:
     plain = eliminate_division(formula)
     assert "div" not in plain.sexpr()
     assert is_same(plain, formula)
 
 
-def test_a_division_by_what_is_unknown_stays() -> None:
+def test_division_by_a_variable_is_kept() -> None:
     formula = x < y / x
     assert eliminate_division(formula).eq(formula)
 
 
-def test_atoms_are_the_conditions_that_are_made_of_no_others() -> None:
+def test_atoms_are_the_leaves_of_the_boolean_structure() -> None:
     flag = z3.Bool("flag")
     formula = z3.And(z3.Or(flag, x > 0), z3.Not(flag), z3.BoolVal(val=True))
     assert {str(each) for each in atoms(formula)} == {"flag", "x > 0"}

@@ -1,4 +1,4 @@
-"""A search that finds no world is right: there is none of a few elements."""
+"""Finite model finding is sound: if it answers unsat, there is no small model."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ P: Final[Term] = z3.Function("p", SORT, z3.BoolSort())
 R: Final[Term] = z3.Function("r", SORT, SORT, z3.BoolSort())
 F: Final[Term] = z3.Function("f", SORT, SORT)
 FEW: Final = 10
-"""How often each answer is given at least."""
+"""The minimum number of times that each answer must occur."""
 
 
 def made(kind: int, one: Term, other: Term) -> Term:
-    """Give one of the formulas that can be made of two."""
-    ways = (
+    """Combine two formulas with the connective or quantifier numbered `kind`."""
+    builders = (
         lambda: z3.And(one, z3.Not(other)),
         lambda: z3.Or(one, other),
         lambda: one == other,
@@ -37,7 +37,7 @@ def made(kind: int, one: Term, other: Term) -> Term:
         lambda: z3.ForAll([X], one),
         lambda: z3.ForAll([Y], one),
     )
-    return ways[kind]()
+    return builders[kind]()
 
 
 ELEMENTS: Final[tuple[Term, ...]] = (X, Y, A, F(X), F(A))
@@ -50,7 +50,6 @@ ATOMS: Final[tuple[Term, ...]] = (
 
 
 def deeper(inner: st.SearchStrategy[Term]) -> st.SearchStrategy[Term]:
-    """Give formulas made of others."""
     return st.builds(made, st.integers(0, 6), inner, inner)
 
 
@@ -58,40 +57,42 @@ atoms: st.SearchStrategy[Term] = st.sampled_from(ATOMS)
 formulas: st.SearchStrategy[Term] = st.recursive(atoms, deeper, max_leaves=6)
 
 
-def test_no_world_is_found_only_where_there_is_none() -> None:
+def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
     answers: Counter[str] = Counter()
 
     @seed(1)
     @settings(max_examples=100, deadline=None, database=None)
     @given(st.lists(formulas, min_size=2, max_size=4), formulas)
-    def look(said: list[Term], known: Term) -> None:
+    def check_sound(said: list[Term], known: Term) -> None:
         reader = NnfConverter()
-        there = [size_of("Thing") >= 1, *said]
+        constraints = [size_of("Thing") >= 1, *said]
         clock = Deadline.of(None)
         answer = make_model_finder(
-            there, {"known": reader.read(known)}, {}, reader, clock, 0
+            constraints, {"known": reader.read(known)}, {}, reader, clock, 0
         ).answer(6)
         answers[type(answer).__name__] += 1
         if isinstance(answer, Unsat):
-            assert not any(has_world([*there, known], many) for many in (1, 2, 3))
+            assert not any(has_world([*constraints, known], size) for size in (1, 2, 3))
 
-    look()
+    check_sound()
     assert min(answers["Unsat"], answers["Sat"]) > FEW
 
 
 @seed(1)
 @settings(max_examples=60, deadline=None, database=None)
 @given(formulas, formulas)
-def test_constants_that_equal_a_term_are_left_out(one: Term, other: Term) -> None:
+def test_eliminating_existentials_by_equalities_preserves_equivalence(
+    one: Term, other: Term
+) -> None:
     short = as_term(exists([X, Y], one, other))
     assert not has_world([short != z3.Exists([X, Y], z3.And(one, other))], 2)
 
 
-def has_world(said: list[Term], many: int) -> bool:
-    """Tell whether formulas are true together of so many elements."""
-    every = [z3.Const(f"element {at}", SORT) for at in range(many)]
+def has_world(assertions: list[Term], size: int) -> bool:
+    """Return whether `assertions` have a model with `size` elements."""
+    universe = [z3.Const(f"element {index}", SORT) for index in range(size)]
     solver = z3.SimpleSolver()
-    solver.add(z3.Distinct(*every) if many > 1 else True, size_of("Thing") == many)
-    solver.add(*(grounded(each, {"Thing": every}) for each in said))
-    solver.add(*(z3.Or([term == e for e in every]) for term in (X, Y, A, *map(F, every))))
+    solver.add(z3.Distinct(*universe) if size > 1 else True, size_of("Thing") == size)
+    solver.add(*(grounded(each, {"Thing": universe}) for each in assertions))
+    solver.add(*(z3.Or([term == e for e in universe]) for term in (X, Y, A, *map(F, universe))))
     return bool(solver.check() == z3.sat)

@@ -1,4 +1,4 @@
-"""What a formula takes a value for whose kind its context knows."""
+"""Narrowing a symbolic value to the type that its context implies."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from modelcheck.symbolic.values.collections import unpack
 from modelcheck.symbolic.values.types import Nothing
 
 
-def test_what_is_known_to_be_none_can_be_taken_apart_where_it_is_said_not_to_be() -> None:
-    # What a loop leaves to do, known to be nothing, was taken apart without end.
+def test_none_narrowed_to_a_tuple_can_be_unpacked() -> None:
+    # Unpacking a loop result known to be `None` must terminate.
     scope = SymbolicEnv(Algebra.over(BitVectorEncoding(), ()), {}, {}, SideConditions(""))
     value = narrow(Nothing(), TupleType((BoolType(), IntType(0, 3))), scope)
     assert len(unpack(value, scope.algebra)) == 2
 
 
-def test_what_has_no_parts_is_not_taken_apart() -> None:
+def test_none_cannot_be_unpacked_without_narrowing() -> None:
     algebra = Algebra.over(BitVectorEncoding(), ())
     with pytest.raises(EncodingError):
         unpack(Nothing(), algebra)

@@ -1,4 +1,4 @@
-"""Formulas over a state as Python that can be pasted into its spec."""
+"""Printing state formulas as Python that can be pasted into the spec."""
 
 from __future__ import annotations
 
@@ -106,11 +106,11 @@ HUE, OTHER = z3.Ints("hue other")
         ),
     ],
 )
-def test_a_formula_has_a_text(formula: Formula, text: str, tmp_path: Path) -> None:
+def test_a_formula_prints_as_python(formula: Formula, text: str, tmp_path: Path) -> None:
     assert to_python(formula, source_names(system(tmp_path))).text == text
 
 
-def test_members_that_are_compared_are_told_one_by_one(tmp_path: Path) -> None:
+def test_an_equality_of_enum_fields_is_expanded_by_member(tmp_path: Path) -> None:
     text = to_python(HUE == OTHER, source_names(system(tmp_path))).text
     assert text == (
         "(self.hue is Hue.RED and self.other is Hue.RED) or "
@@ -119,35 +119,35 @@ def test_members_that_are_compared_are_told_one_by_one(tmp_path: Path) -> None:
     )
 
 
-def test_where_a_sentence_is_true_nothing_raises_that_python_looks_at(tmp_path: Path) -> None:
-    found = to_python(z3.Or(RED <= 0, GREEN <= 0), source_names(system(tmp_path)))
-    there = z3.Bool("RED in pots"), z3.Bool("GREEN in pots")
+def test_the_printed_formula_requires_the_keys_that_python_looks_up(tmp_path: Path) -> None:
+    printed = to_python(z3.Or(RED <= 0, GREEN <= 0), source_names(system(tmp_path)))
+    present = z3.Bool("RED in pots"), z3.Bool("GREEN in pots")
     solver = z3.Solver()
-    expected = z3.And(there[0], z3.Or(RED <= 0, z3.And(there[1], GREEN <= 0)))
-    other = z3.And(there[1], z3.Or(GREEN <= 0, z3.And(there[0], RED <= 0)))
-    is_first = found.text.startswith("self.pots[Hue.RED]")
-    solver.add(found.formula != (expected if is_first else other))
+    expected = z3.And(present[0], z3.Or(RED <= 0, z3.And(present[1], GREEN <= 0)))
+    other = z3.And(present[1], z3.Or(GREEN <= 0, z3.And(present[0], RED <= 0)))
+    is_first = printed.text.startswith("self.pots[Hue.RED]")
+    solver.add(printed.formula != (expected if is_first else other))
     assert solver.check() == z3.unsat
 
 
-def test_what_is_quantified_has_no_text(tmp_path: Path) -> None:
+def test_a_quantified_formula_cannot_be_printed(tmp_path: Path) -> None:
     names, x = source_names(system(tmp_path)), z3.Int("x")
     with pytest.raises(EncodingError):
         to_python(z3.Exists([x], 2 * x == RED), names)
 
 
-def test_a_field_of_sets_of_sets_is_named_with_the_reason(tmp_path: Path) -> None:
-    made = system(
+def test_an_optional_field_is_rejected_with_its_name_and_the_reason(tmp_path: Path) -> None:
+    encoded = system(
         tmp_path,
         field="    last: Hue | None\n",
         first="        self.last = None\n",
     )
     with pytest.raises(EncodingError, match="the field `last` has values of"):
-        source_names(made)
+        source_names(encoded)
 
 
-def test_a_field_over_a_sort_is_named_with_the_reason(tmp_path: Path) -> None:
-    made = system(
+def test_a_field_over_a_sort_is_rejected_with_its_name_and_the_reason(tmp_path: Path) -> None:
+    encoded = system(
         tmp_path,
         more=", Symmetric",
         before='class Node(Symmetric, size=2):\n    """Nodes."""\n\n',
@@ -155,4 +155,4 @@ def test_a_field_over_a_sort_is_named_with_the_reason(tmp_path: Path) -> None:
         first="        self.seen = set()\n",
     )
     with pytest.raises(EncodingError, match="the field `seen` has keys of Node"):
-        source_names(made)
+        source_names(encoded)

@@ -1,4 +1,4 @@
-"""Formulas that say twice what once is enough for."""
+"""Contextual simplification of formulas."""
 
 from __future__ import annotations
 
@@ -20,30 +20,30 @@ def texts(formula: Formula, *, of_and: bool) -> set[str]:
     return {str(each) for each in junction_operands(formula, of_and=of_and)}
 
 
-def test_what_was_tried_before_is_not_denied_again() -> None:
-    found = simplify_in_context(z3.Or(a, z3.And(z3.Not(a), b)), given())
-    assert texts(found, of_and=False) == {"a", "b"}
+def test_the_negation_of_an_earlier_disjunct_is_dropped() -> None:
+    result = simplify_in_context(z3.Or(a, z3.And(z3.Not(a), b)), given())
+    assert texts(result, of_and=False) == {"a", "b"}
 
 
-def test_what_follows_from_the_rest_is_left_out() -> None:
-    found = simplify_in_context(z3.Or(x > 5, z3.And(z3.Not(x > 5), x > 3)), given())
-    assert str(found) == "x > 3"
+def test_a_subsumed_disjunct_is_dropped() -> None:
+    result = simplify_in_context(z3.Or(x > 5, z3.And(z3.Not(x > 5), x > 3)), given())
+    assert str(result) == "x > 3"
 
 
-def test_what_is_given_is_left_out() -> None:
+def test_a_conjunct_implied_by_the_context_is_dropped() -> None:
     assert str(simplify_in_context(z3.And(a, x > 3), given(x > 4))) == "a"
 
 
-def test_what_is_given_may_be_all_of_it() -> None:
+def test_the_context_may_decide_the_whole_formula() -> None:
     assert simplify_in_context(z3.Or(x > 3, z3.And(a, b)), given(x > 4)) is True
     assert simplify_in_context(z3.And(x < 3, a), given(x > 4)) is False
 
 
-def test_nothing_is_left_out_of_what_is_needed() -> None:
+def test_an_irredundant_formula_is_unchanged() -> None:
     formula = z3.Or(z3.And(a, b), c)
     assert str(simplify_in_context(formula, given())) == str(formula)
 
 
-def test_only_conditions_are_negated() -> None:
-    found = to_nnf(z3.Not(z3.And(a, z3.Implies(b, z3.Not(c)))))
-    assert str(found) == "Or(Not(a), And(b, c))"
+def test_nnf_negates_only_atoms() -> None:
+    result = to_nnf(z3.Not(z3.And(a, z3.Implies(b, z3.Not(c)))))
+    assert str(result) == "Or(Not(a), And(b, c))"

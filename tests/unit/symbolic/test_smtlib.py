@@ -1,4 +1,4 @@
-"""Scripts in SMT-LIB 2: what is written, that it is legal, and that it means the same."""
+"""SMT-LIB 2 output: its text, its validity and its meaning."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 NEVER = Deadline(None)
 
 
-def test_a_script_declares_asserts_and_asks() -> None:
+def test_a_script_has_declarations_assertions_and_check_sat() -> None:
     n, t = z3.Int("N"), z3.Int("T")
     assert to_smtlib([n > 3 * t, True], "enough processes") == (
         "; enough processes\n"
@@ -40,33 +40,33 @@ def test_a_script_declares_asserts_and_asks() -> None:
         ([z3.Int("N") / z3.Int("T") > 1], "QF_NIA"),
     ],
 )
-def test_the_logic_is_the_smallest_that_will_do(formulas: list[Formula], logic: str) -> None:
+def test_the_weakest_sufficient_logic_is_declared(formulas: list[Formula], logic: str) -> None:
     text = to_smtlib(formulas, "")
     assert f"(set-logic {logic})" in text
     assert answer_of_cvc5(text) == "sat"
 
 
 def _constants(*names: str) -> list[Formula]:
-    return [z3.Int(name) == place for place, name in enumerate(names)]
+    return [z3.Int(name) == index for index, name in enumerate(names)]
 
 
 @pytest.mark.parametrize(
     "name", ["div", "BINARY", "let", "Int", "kind of x as set[A | B]@0", "a\\b"]
 )
-def test_names_that_mean_something_else_are_changed(name: str) -> None:
+def test_reserved_and_illegal_names_are_escaped(name: str) -> None:
     text = to_smtlib(_constants(name, "Größe@0", "Message(a=1, b=[2])@0"), "")
     assert answer_of_cvc5(text) == "sat"
     assert isinstance(check_script(text, NEVER, fresh_context()), Sat)
 
 
-def test_two_names_never_become_one() -> None:
+def test_names_that_collide_after_escaping_are_rejected() -> None:
     with pytest.raises(ValueError, match="two constants"):
         to_smtlib(_constants("a|b", "a/b"), "")
 
 
 @pytest.mark.parametrize("divisor", [1, 2, 3, 7])
 @pytest.mark.parametrize("number", [-15, -7, -1, 0, 1, 6, 22])
-def test_quotients_round_down_as_those_of_python(number: int, divisor: int) -> None:
+def test_division_rounds_down_as_in_python(number: int, divisor: int) -> None:
     n = z3.Int("N")
     nested = (n / divisor) / 2
     right = [n == number, n / divisor == number // divisor, nested == number // divisor // 2]
@@ -76,29 +76,29 @@ def test_quotients_round_down_as_those_of_python(number: int, divisor: int) -> N
     assert answer_of_cvc5(to_smtlib(wrong, "")) == "unsat"
 
 
-def test_the_text_does_not_depend_on_what_was_made_before() -> None:
+def test_the_text_does_not_depend_on_previously_created_terms() -> None:
     def text() -> str:
         a, b = z3.Int("a@0"), z3.Int("b@0")
         return to_smtlib([z3.Or(a + b > 1, b / 2 > a), z3.If(a > b, a, b) == 2], "")
 
     before = text()
-    made = [z3.Int(f"x{n}") + n for n in range(100)]
-    assert len(made) == 100
+    unrelated = [z3.Int(f"x{n}") + n for n in range(100)]
+    assert len(unrelated) == 100
     assert text() == before
 
 
-def test_a_solver_that_knows_nothing_else_decides() -> None:
+def test_a_script_is_decided_in_a_fresh_context() -> None:
     n = z3.Int("N")
     assert isinstance(check_script(to_smtlib([n * n == 4], ""), NEVER, fresh_context()), Sat)
     assert isinstance(check_script(to_smtlib([n * 2 == 3], ""), NEVER, fresh_context()), Unsat)
 
 
-def test_without_time_nothing_is_decided() -> None:
+def test_an_expired_deadline_gives_unknown() -> None:
     assert isinstance(
         check_script(to_smtlib([z3.Bool("p@0")], ""), Deadline(0.0), fresh_context()), Unknown
     )
 
 
-def test_a_text_that_is_no_script_is_refused() -> None:
+def test_an_invalid_script_is_rejected() -> None:
     with pytest.raises(ValueError, match="unknown constant"):
         check_script("(assert nothing)(check-sat)", NEVER, fresh_context())

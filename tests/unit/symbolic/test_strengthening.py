@@ -1,4 +1,4 @@
-"""Lemmas that are found where claims are not inductive: each step of the search, and the whole."""
+"""Lemma inference for claims that are not inductive: its steps, and end to end."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ P = SortType("P", 3, symmetric=False)
 COLOUR = EnumType("Colour", ("RED", "GREEN", "BLUE"))
 VOTE = RecordType("Vote", (("by", P), ("number", IntType(-2, 3))))
 MAYBE = UnionType((VOTE, COLOUR, NoneType()))
-"""A union whose options are numbered otherwise in packed states than in formulas."""
+"""A union whose members have different tags in packed states and in formulas."""
 FIELDS: dict[str, Type] = {
     "n": IntType(3, 9),
     "below": IntType(-3, -1),
@@ -64,18 +64,18 @@ TWO_PHASE = next(path for path in SPECS if path.stem == "two_phase_commit")
 
 
 def without_lemmas(path: Path) -> str:
-    """Give the text of a spec whose lemmas are gone."""
+    """Return the spec's source with its lemmas removed."""
     tree = ast.parse(path.read_text(encoding="utf-8"))
     for each in tree.body:
         if isinstance(each, ast.ClassDef):
-            each.body = [one for one in each.body if "lemma=True" not in ast.unparse(one)]
+            each.body = [member for member in each.body if "lemma=True" not in ast.unparse(member)]
     return ast.unparse(tree)
 
 
 def proved(spec: str, *, find: bool = True) -> Result:
-    (found,) = prove_all(ProveRequest(spec, k=1, find=find))
-    assert not isinstance(found, RejectedSpec), found.error
-    return found.result
+    (result,) = prove_all(ProveRequest(spec, k=1, find=find))
+    assert not isinstance(result, RejectedSpec), result.error
+    return result.result
 
 
 def found_for_two_phase(folder: Path) -> Result:
@@ -84,18 +84,18 @@ def found_for_two_phase(folder: Path) -> Result:
     return proved(str(path))
 
 
-def test_what_is_found_can_be_pasted_into_the_spec_and_proves_the_claim(tmp_path: Path) -> None:
-    found = found_for_two_phase(tmp_path)
-    assert {each.name for each in found.properties if isinstance(each.verdict, Holds)} == {
+def test_inferred_lemmas_pasted_into_the_spec_prove_the_claim(tmp_path: Path) -> None:
+    result = found_for_two_phase(tmp_path)
+    assert {each.name for each in result.properties if isinstance(each.verdict, Holds)} == {
         "tc_consistent",
         "evaluation",
     }
     text = (tmp_path / "spec.py").read_text(encoding="utf-8")
-    methods = "\n\n".join(each.method for each in found.lemmas)
+    methods = "\n\n".join(each.method for each in result.lemmas)
     indented = "\n".join(f"    {line}" for line in methods.splitlines())
-    place = text.index("    @cover")
+    offset = text.index("    @cover")
     pasted = tmp_path / "pasted.py"
-    pasted.write_text(f"{text[:place]}{indented}\n\n{text[place:]}", encoding="utf-8")
+    pasted.write_text(f"{text[:offset]}{indented}\n\n{text[offset:]}", encoding="utf-8")
     assert not all(
         isinstance(each.verdict, Holds)
         for each in proved(str(tmp_path / "spec.py"), find=False).properties
@@ -112,8 +112,8 @@ def some_value(type_: Type, random: Random) -> Value:
     return unrank(random.randrange(cardinality(type_)), type_)
 
 
-def test_columns_have_what_the_states_have() -> None:
-    random = Random(0)  # noqa: S311  # the same values each time
+def test_columnar_evaluation_agrees_with_the_packed_states() -> None:
+    random = Random(0)  # noqa: S311  # a fixed seed
     layout = layout_fields(tuple(Field(name, type_) for name, type_ in FIELDS.items()))
     states = [tuple(some_value(each, random) for each in FIELDS.values()) for _ in range(100)]
     size = layout.words * 8
@@ -121,31 +121,31 @@ def test_columns_have_what_the_states_have() -> None:
     population = PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=True)
 
     algebra = Algebra.over(BitVectorEncoding(), [P, COLOUR], never_cancel)
-    found = [leaf for name, type_ in FIELDS.items() for leaf in leaves(type_, name)]
+    all_leaves = [leaf for name, type_ in FIELDS.items() for leaf in leaves(type_, name)]
     terms = [
         z3.Bool(each.name)
         if isinstance(each, BoolLeaf)
         else algebra.numbers.variable(each.name, each.low, each.high)[0]
-        for each in found
+        for each in all_leaves
     ]
     columns = make_evaluator(terms, population)
-    for at, state in enumerate(states):
+    for index, state in enumerate(states):
         pairs = zip(FIELDS.values(), state, strict=True)
         written = [
             piece for type_, value in pairs for piece in flatten(type_, lift(value), algebra).pieces
         ]
-        for leaf, term, piece in zip(found, terms, written, strict=True):
+        for leaf, term, piece in zip(all_leaves, terms, written, strict=True):
             if isinstance(leaf, IntLeaf):
-                is_so = term == algebra.numbers.constant(piece, leaf.low, leaf.high)
+                matches = term == algebra.numbers.constant(piece, leaf.low, leaf.high)
             else:
-                is_so = term if piece is True else z3.Not(term)
-            assert columns.evaluate(is_so) >> at & 1, (state, leaf)
+                matches = term if piece is True else z3.Not(term)
+            assert columns.evaluate(matches) >> index & 1, (state, leaf)
 
 
-def test_a_claim_that_is_false_is_violated_and_no_lemma_is_looked_for() -> None:
-    found = proved(f"{TWO_PHASE}::LateAbort")
-    assert isinstance(found.properties[0].verdict, Violated)
-    assert not found.lemmas
+def test_a_false_claim_is_violated_and_no_lemmas_are_inferred() -> None:
+    result = proved(f"{TWO_PHASE}::LateAbort")
+    assert isinstance(result.properties[0].verdict, Violated)
+    assert not result.lemmas
 
 
 RING = """
@@ -173,42 +173,42 @@ class Ring(Spec):
     def apart(self) -> bool:
         return len(self.beads) > 5 and not (self.beads[0] == Bead.RED and self.beads[5] == Bead.RED)
 """
-"""A claim that needs a lemma on the places in the middle, of which a search does not speak."""
+"""A claim that needs a lemma about middle elements, which no predicate template can express."""
 
 
-def test_where_words_are_missing_nothing_is_proved_and_the_step_in_the_way_is_shown(
+def test_without_a_suitable_template_the_counterexample_to_induction_is_shown(
     tmp_path: Path,
 ) -> None:
     path = tmp_path / "ring.py"
     path.write_text(RING, encoding="utf-8")
-    found = proved(str(path))
-    assert found.lemmas
-    (claim,) = [each for each in found.properties if each.name == "apart"]
+    result = proved(str(path))
+    assert result.lemmas
+    (claim,) = [each for each in result.properties if each.name == "apart"]
     assert claim.verdict == Inconclusive(Reason.INDUCTION)
-    (told,) = [each for each in found.proofs if each.name == "apart"]
-    assert told.obstacle is not None
-    assert told.obstacle.lemma in {each.name for each in found.lemmas}
+    (proof,) = [each for each in result.proofs if each.name == "apart"]
+    assert proof.obstacle is not None
+    assert proof.obstacle.lemma in {each.name for each in result.lemmas}
 
 
-def test_where_a_constraint_excludes_every_state_there_is_nothing_to_learn(tmp_path: Path) -> None:
-    # What is true in all of no states was printed as a lemma without a condition.
+def test_no_lemma_is_inferred_if_a_constraint_excludes_every_state(tmp_path: Path) -> None:
+    # A vacuously true candidate must not be printed as an unconditional lemma.
     path = tmp_path / "ring.py"
     excluded = "    @constraint\n    def nothing(self) -> bool:\n        return not self.beads\n"
     text = RING.replace("action,", "action, constraint,")
     path.write_text(f"{text}\n{excluded}", encoding="utf-8")
-    found = proved(str(path))
-    assert not found.lemmas
-    assert not any(isinstance(each.verdict, Holds) for each in found.properties[:1])
+    result = proved(str(path))
+    assert not result.lemmas
+    assert not any(isinstance(each.verdict, Holds) for each in result.properties[:1])
 
 
-def test_sets_of_facts_that_are_never_all_so_come_by_their_price() -> None:
+def test_minimal_hitting_sets_are_yielded_by_cost() -> None:
     examples = ([True, False, True, False], [True, False, True, True], [True, True, False, True])
 
-    def example(places: Sequence[int]) -> Sequence[bool] | None:
-        return next((each for each in examples if all(each[at] for at in places)), None)
+    def example(indexes: Sequence[int]) -> Sequence[bool] | None:
+        return next((each for each in examples if all(each[index] for index in indexes)), None)
 
-    found = minimal_hitting_sets([1.0, 1.0, 1.5, 5.0], example)
-    assert list(found) == [(2.5, (1, 2))]
-    assert list(minimal_hitting_sets([1.0], lambda places: None if places else [False])) == [
+    result = minimal_hitting_sets([1.0, 1.0, 1.5, 5.0], example)
+    assert list(result) == [(2.5, (1, 2))]
+    assert list(minimal_hitting_sets([1.0], lambda indexes: None if indexes else [False])) == [
         (1.0, (0,))
     ]

@@ -1,4 +1,4 @@
-"""Lists of elements that may be missing: as formulas they are what Python makes of those there."""
+"""Symbolic lists of guarded elements behave like Python lists of the elements present."""
 
 from __future__ import annotations
 
@@ -25,65 +25,68 @@ ALGEBRA: Final = Algebra.over(BitVectorEncoding(), ())
 UNORDERED: Final = (2, 0, 2, 1)
 
 Where: TypeAlias = list[tuple[Term, Term]]
-"""Constants, each with the value that it has."""
+"""An assignment of values to z3 constants."""
 
 
 def elements(values: Sequence[int], name: str = "there") -> list[tuple[Formula, Symbolic]]:
-    """Give the values, each with a constant that says whether it is there."""
-    return [(z3.Bool(f"{name}{at}"), lift(value)) for at, value in enumerate(values)]
+    """Return each value with a Boolean constant that guards its presence."""
+    return [(z3.Bool(f"{name}{index}"), lift(value)) for index, value in enumerate(values)]
 
 
 def ways(values: Sequence[int], name: str = "there") -> Iterator[tuple[list[int], Where]]:
-    """Give those of the values that may be there, and a model in which they are."""
+    """Yield each subsequence of `values` with the assignment that selects it."""
     for chosen in product((False, True), repeat=len(values)):
         yield (
-            [value for value, there in zip(values, chosen, strict=True) if there],
-            [(z3.Bool(f"{name}{at}"), z3.BoolVal(there)) for at, there in enumerate(chosen)],
+            [value for value, present in zip(values, chosen, strict=True) if present],
+            [
+                (z3.Bool(f"{name}{index}"), z3.BoolVal(present))
+                for index, present in enumerate(chosen)
+            ],
         )
 
 
-def is_true(formula: Formula, where: Where) -> bool:
-    """Tell whether a formula is true where all of its constants have these values."""
-    found = z3.simplify(z3.substitute(as_term(formula), *where))
-    assert z3.is_true(found) or z3.is_false(found), found
-    return bool(z3.is_true(found))
+def is_true(formula: Formula, assignment: Where) -> bool:
+    """Evaluate `formula` under an assignment to all of its constants."""
+    simplified = z3.simplify(z3.substitute(as_term(formula), *assignment))
+    assert z3.is_true(simplified) or z3.is_false(simplified), simplified
+    return bool(z3.is_true(simplified))
 
 
-def value_of(row: SymbolicList, where: Where) -> tuple[int, ...]:
-    """Give the list of integers that a row is: it has one length, and one value at each place."""
-    ((_, items),) = [each for each in row.of.values() if is_true(each[0], where)]
+def value_of(symbolic_list: SymbolicList, assignment: Where) -> tuple[int, ...]:
+    """Return the concrete list under an assignment, which must select exactly one length."""
+    ((_, items),) = [each for each in symbolic_list.of.values() if is_true(each[0], assignment)]
     return tuple(
-        next(n for n in range(4) if is_true(ALGEBRA.equal(each, concrete(n)), where))
+        next(n for n in range(4) if is_true(ALGEBRA.equal(each, concrete(n)), assignment))
         for each in items
     )
 
 
-def test_a_list_has_the_elements_that_are_there_in_their_order() -> None:
-    row = make_list(elements(UNORDERED), ALGEBRA)
-    for there, where in ways(UNORDERED):
-        assert value_of(row, where) == tuple(there)
+def test_a_list_has_the_present_elements_in_order() -> None:
+    symbolic_list = make_list(elements(UNORDERED), ALGEBRA)
+    for present, assignment in ways(UNORDERED):
+        assert value_of(symbolic_list, assignment) == tuple(present)
 
 
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("values", [UNORDERED, (0, 1, 1, 3), (3, 2, 2, 0)])
-def test_a_list_is_sorted(values: tuple[int, ...], *, descending: bool) -> None:
-    row = sort_list(elements(values), ALGEBRA, descending=descending)
-    for there, where in ways(values):
-        assert value_of(row, where) == tuple(sorted(there, reverse=descending))
+def test_sorting_agrees_with_python(values: tuple[int, ...], *, descending: bool) -> None:
+    symbolic_list = sort_list(elements(values), ALGEBRA, descending=descending)
+    for present, assignment in ways(values):
+        assert value_of(symbolic_list, assignment) == tuple(sorted(present, reverse=descending))
 
 
-def test_a_list_follows_another() -> None:
+def test_concatenation_agrees_with_python() -> None:
     left, right = (
         make_list(elements((1, 2), "a"), ALGEBRA),
         make_list(elements((3, 0), "b"), ALGEBRA),
     )
     both = concatenated(left, right, ALGEBRA)
-    for (first, here), (second, there) in product(ways((1, 2), "a"), ways((3, 0), "b")):
-        assert value_of(both, here + there) == (*first, *second)
+    for (first, left_model), (second, right_model) in product(ways((1, 2), "a"), ways((3, 0), "b")):
+        assert value_of(both, left_model + right_model) == (*first, *second)
 
 
 def bound(name: str, value: int | None) -> tuple[SymbolicInt | None, Where]:
-    """Give a bound that is a constant, and the value that it has."""
+    """Return a symbolic slice bound and the assignment that gives it `value`."""
     if value is None:
         return None, []
     term, number = ALGEBRA.numbers.variable(name, -5, 5)
@@ -92,35 +95,37 @@ def bound(name: str, value: int | None) -> tuple[SymbolicInt | None, Where]:
 
 @pytest.mark.parametrize("start", [None, -5, -2, 0, 1, 4])
 @pytest.mark.parametrize("stop", [None, -4, -1, 0, 2, 5])
-def test_a_part_of_a_list_has_the_bounds_of_python(start: int | None, stop: int | None) -> None:
-    row = make_list(elements(UNORDERED), ALGEBRA)
+def test_slicing_agrees_with_python(start: int | None, stop: int | None) -> None:
+    symbolic_list = make_list(elements(UNORDERED), ALGEBRA)
     (low, is_low), (high, is_high) = bound("start", start), bound("stop", stop)
-    by_name = sliced(row, low, high, ALGEBRA)
+    by_name = sliced(symbolic_list, low, high, ALGEBRA)
     by_value = sliced(
-        row,
+        symbolic_list,
         None if start is None else concrete(start),
         None if stop is None else concrete(stop),
         ALGEBRA,
     )
-    for there, where in ways(UNORDERED):
-        expected = tuple(there[start:stop])
-        assert value_of(by_value, where) == expected
-        assert value_of(by_name, where + is_low + is_high) == expected
+    for present, assignment in ways(UNORDERED):
+        expected = tuple(present[start:stop])
+        assert value_of(by_value, assignment) == expected
+        assert value_of(by_name, assignment + is_low + is_high) == expected
 
 
 @pytest.mark.parametrize("or_equal", [False, True])
-def test_lists_are_ordered_by_their_first_difference(*, or_equal: bool) -> None:
+def test_lists_are_ordered_lexicographically(*, or_equal: bool) -> None:
     left, right = (
         make_list(elements((1, 2), "a"), ALGEBRA),
         make_list(elements((1, 0, 2), "b"), ALGEBRA),
     )
     is_less = ALGEBRA.less(left, right, or_equal=or_equal)
-    for (first, here), (second, there) in product(ways((1, 2), "a"), ways((1, 0, 2), "b")):
+    for (first, left_model), (second, right_model) in product(
+        ways((1, 2), "a"), ways((1, 0, 2), "b")
+    ):
         expected = first <= second if or_equal else first < second
-        assert is_true(is_less, here + there) is expected
+        assert is_true(is_less, left_model + right_model) is expected
 
 
-def test_a_list_of_very_many_elements_that_may_be_missing_is_refused() -> None:
+def test_a_list_of_too_many_guarded_elements_is_rejected() -> None:
     values: list[Value] = list(range(MAX_GUARDED_ELEMENTS + 1))
     certain = make_list([(True, lift(each)) for each in values], ALGEBRA)
     assert list(certain.of) == [len(values)]

@@ -1,4 +1,4 @@
-"""Breadth-first search by running the class: counts, shortest runs, every kind of claim."""
+"""Breadth-first search in the Python engine: counts, shortest traces, every kind of claim."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def actions_of(trace: Trace | None) -> list[str]:
 
 
 class Jugs(Spec):
-    """Three and five litres; shortest way to four."""
+    """The Die Hard puzzle: measure four litres with jugs of three and five."""
 
     small: Annotated[int, Interval(ge=0, le=3)]
     big: Annotated[int, Interval(ge=0, le=5)]
@@ -151,7 +151,7 @@ def test_a_cover_has_a_shortest_witness_or_none() -> None:
     assert covers["both_at_four"] is None
 
 
-def test_every_action_is_counted_also_where_nothing_changes() -> None:
+def test_action_counts_include_stuttering_steps() -> None:
     actions = explore(program_of(Jugs), KEEP_GOING).actions
     assert actions == tuple(
         ActionCount(name, 16)
@@ -191,16 +191,16 @@ class Lamp(Spec):
         return self.lit in {True, False}
 
 
-def test_a_violation_found_when_all_was_seen_leaves_nothing_unknown() -> None:
+def test_a_violation_in_the_last_level_leaves_no_claim_inconclusive() -> None:
     result = explore(program_of(Lamp), Options(properties=frozenset({"boolean", "deadlock"})))
     assert violation(result, "deadlock").trace.depth == 1
     assert result.complete
     assert verdicts(result)["boolean"] == EXHAUSTIVE
 
 
-def test_only_what_is_asked_for_by_name_is_checked() -> None:
-    asked = Options(properties=frozenset({"small_fits", "both_full"}))
-    result = explore(program_of(Jugs), asked)
+def test_only_the_selected_properties_are_checked() -> None:
+    options = Options(properties=frozenset({"small_fits", "both_full"}))
+    result = explore(program_of(Jugs), options)
     assert verdicts(result) == {"small_fits": EXHAUSTIVE}
     assert [each.name for each in result.covers] == ["both_full"]
     assert result.complete
@@ -211,7 +211,7 @@ class Node(Ordered, size=3):
 
 
 class Colour(Enum):
-    """Colours, not in the order of their names."""
+    """Members that are not in alphabetical order."""
 
     RED = 2
     BLUE = 1
@@ -326,13 +326,13 @@ def test_the_binding_of_a_violation_is_the_first_in_canonical_order() -> None:
     assert result.figures == Statistics(distinct=64, generated=1 + 3 * 3 * 16, depth=9)
 
 
-def test_a_cover_of_a_step_sees_the_state_before() -> None:
+def test_a_step_cover_sees_the_pre_state() -> None:
     (cover_,) = explore(program_of(Counters), KEEP_GOING).covers
     assert actions_of(cover_.witness) == ["up Node3", "up Node3"]
     assert cover_.binding == (("node", Atom("Node", "Node3", 2)),)
 
 
-def test_assumptions_are_told_and_do_not_stop_the_search() -> None:
+def test_assumptions_are_reported_and_do_not_stop_the_search() -> None:
     result = explore(program_of(Counters), KEEP_GOING)
     assert result.assumptions == (
         AssumptionResult("enough", holds=True),
@@ -342,7 +342,7 @@ def test_assumptions_are_told_and_do_not_stop_the_search() -> None:
 
 
 class Stuck(Counters):
-    """The end is no end any more."""
+    """The last state is not declared final."""
 
     @final
     def full(self) -> bool:
@@ -354,11 +354,11 @@ def test_a_state_without_a_step_is_a_deadlock_unless_it_is_final() -> None:
     assert violation(explore(program_of(Stuck), KEEP_GOING), "deadlock").trace.depth == 9
 
 
-def test_a_deadlock_that_is_not_asked_for_is_not_told() -> None:
-    asked = Options(properties=frozenset({"slow"}))
-    assert verdicts(explore(program_of(Stuck), asked)) == {"slow": EXHAUSTIVE}
-    asked = Options(properties=frozenset({"deadlock"}))
-    assert list(verdicts(explore(program_of(Stuck), asked))) == ["deadlock"]
+def test_deadlock_is_reported_only_if_selected() -> None:
+    options = Options(properties=frozenset({"slow"}))
+    assert verdicts(explore(program_of(Stuck), options)) == {"slow": EXHAUSTIVE}
+    options = Options(properties=frozenset({"deadlock"}))
+    assert list(verdicts(explore(program_of(Stuck), options))) == ["deadlock"]
 
 
 class Bounded(Counters):
@@ -395,7 +395,7 @@ class Note(NamedTuple):
 
 
 class Network(Spec):
-    """Messages come as parameters out of the network, others stay where they are."""
+    """An action's parameter ranges over the `Note`s in the network, and skips other members."""
 
     network: set[Note | Process]
     received: dict[Process, Annotated[int, Interval(ge=0, le=3)]]
@@ -455,7 +455,7 @@ def min_process() -> Process:
 
 
 class Switch(Lamp):
-    """A cover of a step, and no other claim."""
+    """A step cover, and no step invariant."""
 
     @invariant
     def dark(self) -> bool:
@@ -466,7 +466,7 @@ class Switch(Lamp):
         return self.lit and not old(self).lit
 
 
-def test_a_cover_of_a_step_is_looked_for_where_no_claim_speaks_of_steps() -> None:
+def test_a_step_cover_is_searched_for_without_any_step_invariant() -> None:
     (cover_,) = explore(program_of(Switch), KEEP_GOING).covers
     assert actions_of(cover_.witness) == ["switch"]
 

@@ -1,4 +1,4 @@
-"""Values on their way into the store of the reference engine, and back."""
+"""Freezing values for the Python engine's state store, and thawing them."""
 
 from __future__ import annotations
 
@@ -85,43 +85,43 @@ VALUES: list[tuple[Hint, object]] = [
 ]
 
 
-@pytest.mark.parametrize(("hint", "thing"), VALUES)
-def test_a_value_thaws_to_what_was_frozen(hint: Hint, thing: Hint) -> None:
+@pytest.mark.parametrize(("hint", "value"), VALUES)
+def test_a_value_thaws_to_what_was_frozen(hint: Hint, value: Hint) -> None:
     codec, _, _ = _codec(hint)
-    thawed = codec.thaw(codec.freeze(thing))
-    assert thawed == thing
-    assert type(thawed) is type(thing)
-    assert not codec.mutable or thing is None or thawed is not thing
+    thawed = codec.thaw(codec.freeze(value))
+    assert thawed == value
+    assert type(thawed) is type(value)
+    assert not codec.mutable or value is None or thawed is not value
 
 
-@pytest.mark.parametrize(("hint", "thing"), VALUES)
-def test_an_object_made_of_its_value_is_equal_to_it(hint: Hint, thing: Hint) -> None:
+@pytest.mark.parametrize(("hint", "value"), VALUES)
+def test_an_object_round_trips_through_its_ir_value(hint: Hint, value: Hint) -> None:
     _, type_, classes = _codec(hint)
-    again = to_object(to_value(thing), type_, classes)
-    assert again == thing
-    assert type(again) is type(thing)
+    restored = to_object(to_value(value), type_, classes)
+    assert restored == value
+    assert type(restored) is type(value)
 
 
-def test_what_is_changed_after_it_was_thawed_does_not_change_what_is_stored() -> None:
+def test_mutating_a_thawed_value_does_not_change_the_stored_one() -> None:
     codec, _, _ = _codec(dict[Node, set[Node]])
     frozen = codec.freeze({A: {B}})
     codec.thaw(frozen)[A].add(C)
     assert codec.thaw(frozen) == {A: {B}}
 
 
-def test_a_dict_is_the_same_in_whatever_order_it_was_filled() -> None:
+def test_a_frozen_dict_does_not_depend_on_insertion_order() -> None:
     codec, _, _ = _codec(dict[Node, Small])
     assert codec.freeze({A: 1, C: 2, B: 3}) == codec.freeze({C: 2, B: 3, A: 1})
     assert list(codec.thaw(codec.freeze({C: 2, B: 3, A: 1}))) == [A, B, C]
 
 
-def test_a_count_of_zero_is_no_element() -> None:
+def test_a_zero_count_is_the_same_as_an_absent_element() -> None:
     codec, _, _ = _codec(Counter[Node])
     assert codec.freeze(Counter({A: 0, B: 1})) == codec.freeze(Counter({B: 1}))
 
 
 @pytest.mark.parametrize(
-    ("hint", "thing", "message"),
+    ("hint", "value", "message"),
     [
         (Small, 4, "x is 4, outside 0..3"),
         (Small, None, "x is None, not of type 0..3"),
@@ -134,7 +134,7 @@ def test_a_count_of_zero_is_no_element() -> None:
         (dict[Node, dict[Node, Note]], {A: {B: Note(9, A)}}, "x[Node1][Node2].number is 9"),
         (set[Note], {Note(1, A), Note(5, B)}, "a member of x.number is 5, outside 0..3"),
         (set[Node], frozenset({A}), "x holds the frozenset {Node1}, not of type set[Node]"),
-        (Group, Group({A}), "x holds the set {Node1}, not of type frozenset[Node]"),  # type: ignore[arg-type]  # the mistake
+        (Group, Group({A}), "x holds the set {Node1}, not of type frozenset[Node]"),  # type: ignore[arg-type]  # wrong on purpose
         (Note | None, Group(frozenset()), "x is Group({}), not of type Note | None"),
         (Annotated[list[Node], MaxLen(1)], [A, B], "x has 2 elements, more than the 1"),
         (Annotated[list[Node], MaxLen(1)], (A,), "x is (Node1), not of type list[Node, at most 1]"),
@@ -146,16 +146,14 @@ def test_a_count_of_zero_is_no_element() -> None:
         (Counter[Node], {B: 1}, "x is {Node2: 1}, not of type Counter[Node]"),
     ],
 )
-def test_what_is_not_of_its_type_is_named_with_its_place(
-    hint: Hint, thing: object, message: str
-) -> None:
+def test_a_type_mismatch_is_reported_with_its_path(hint: Hint, value: object, message: str) -> None:
     codec, type_, _ = _codec(hint)
     with pytest.raises(TypeMismatch) as raised:
-        codec.freeze(thing)
-    assert describe_type_error(raised.value, thing, type_, "x").startswith(message)
+        codec.freeze(value)
+    assert describe_type_error(raised.value, value, type_, "x").startswith(message)
 
 
-def test_a_known_value_does_not_let_an_equal_one_of_another_type_through() -> None:
+def test_a_cached_value_does_not_admit_an_equal_value_of_another_type() -> None:
     codec, _, _ = _codec(dict[Node, Note])
     codec.freeze({A: Note(1, None)})
     with pytest.raises(TypeMismatch):
@@ -163,7 +161,7 @@ def test_a_known_value_does_not_let_an_equal_one_of_another_type_through() -> No
 
 
 @pytest.mark.parametrize("node", [None, 0, Colour.RED, next(iter(Other))])
-def test_known_elements_of_a_sort_let_no_others_through(node: object) -> None:
+def test_cached_elements_of_a_sort_do_not_admit_other_values(node: object) -> None:
     of_sets, of_dicts = (_codec(hint)[0] for hint in (set[Node], dict[Node, bool]))
     of_sets.freeze({A, B})
     of_dicts.freeze({A: True, B: True})
@@ -173,7 +171,7 @@ def test_known_elements_of_a_sort_let_no_others_through(node: object) -> None:
         of_dicts.freeze({node: True, B: True})
 
 
-def test_a_value_of_another_kind_is_made_into_no_object() -> None:
+def test_a_value_of_the_wrong_type_is_not_converted_to_an_object() -> None:
     _, type_, classes = _codec(set[Node])
     with pytest.raises(TypeError, match="3 is not of type set"):
         to_object(3, type_, classes)
@@ -182,6 +180,6 @@ def test_a_value_of_another_kind_is_made_into_no_object() -> None:
         to_object(3, type_, classes)
 
 
-def test_a_type_that_no_field_can_have_is_a_bug() -> None:
+def test_a_type_that_no_field_can_have_is_an_internal_error() -> None:
     with pytest.raises(InternalError, match="iterable of bool"):
         Codecs({}).of(IterableType(BOOL, ordered=True))

@@ -1,4 +1,4 @@
-"""What must not happen in a run, and is shown like a counterexample."""
+"""Evaluation errors in steps and claims are reported like counterexamples."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Note(NamedTuple):
 
 
 def said(call: Callable[[], object]) -> str:
-    """Give what this version of Python says of a call that raises."""
+    """Return the message of the exception that `call` raises in this version of Python."""
     with pytest.raises((ArithmeticError, ValueError)) as raised:
         call()
     return str(raised.value)
@@ -85,7 +85,7 @@ class Counter(Spec):
         return all(count >= 0 for count in self.count.values())
 
 
-def test_a_step_that_leaves_a_bound_is_shown_with_the_state_it_leads_to() -> None:
+def test_an_out_of_bounds_step_is_shown_with_its_successor_state() -> None:
     result = explore(program_of(Counter), KEEP_GOING)
     violated = evaluation(result)
     assert violated.message == "count[Node1] is 3, outside 0..2"
@@ -104,13 +104,13 @@ def test_a_step_that_raises_is_not_generated_and_has_no_successor() -> None:
     assert result.properties[0].verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
 
 
-def test_a_state_whose_only_step_raises_is_no_deadlock() -> None:
+def test_a_state_whose_only_step_raises_is_not_a_deadlock() -> None:
     names = [each.name for each in explore(program_of(Counter), KEEP_GOING).properties]
     assert names == ["natural", "evaluation"]
 
 
 class Between(Counter):
-    """A bound may be left inside of a step."""
+    """Goes out of bounds in the middle of a step only."""
 
     @action
     def up(self, node: Node) -> None:
@@ -123,7 +123,7 @@ class Between(Counter):
         return True
 
 
-def test_bounds_are_looked_at_once_at_the_end_of_a_step() -> None:
+def test_bounds_are_checked_only_at_the_end_of_a_step() -> None:
     result = explore(program_of(Between))
     assert result.figures == Statistics(distinct=9, generated=13, depth=4)
     assert [each.name for each in result.properties] == ["natural"]
@@ -152,11 +152,11 @@ class Raising(Spec):
             case 3:
                 self.which = max(note.number for note in self.notes)
             case 4:
-                self.which = self.witch  # type: ignore[attr-defined]  # the mistake
+                self.which = self.witch  # type: ignore[attr-defined]  # wrong on purpose
             case 5:
                 del self.notes[Note(oneof((1, 0)))]
             case _:
-                self.which = None  # type: ignore[assignment]  # the mistake
+                self.which = None  # type: ignore[assignment]  # wrong on purpose
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ class Raising(Spec):
         (6, "which is None, not of type 0..9"),
     ],
 )
-def test_what_a_step_raises_is_told_with_its_line(which: int, message: str) -> None:
+def test_an_exception_in_a_step_is_reported_with_its_line(which: int, message: str) -> None:
     class Only(Raising):
         """One of the errors."""
 
@@ -188,7 +188,7 @@ def test_what_a_step_raises_is_told_with_its_line(which: int, message: str) -> N
 
 
 class Unset(Counter):
-    """Does not set its field on every way."""
+    """Leaves its field unset on one path."""
 
     @init
     def start(self) -> None:
@@ -196,7 +196,7 @@ class Unset(Counter):
             self.count = dict.fromkeys(Node, 0)
 
 
-def test_an_initial_state_that_is_none_is_told_and_the_others_are_explored() -> None:
+def test_an_invalid_initial_state_is_reported_and_the_others_are_explored() -> None:
     result = explore(program_of(Unset), KEEP_GOING)
     assert evaluation(result).message == "count is not set"
     assert evaluation(result).trace.depth == 0
@@ -243,7 +243,7 @@ class Claims(Between):
         return 1 // (2 - self.count[node]) >= 0 and sum(self.count.values()) == 3
 
 
-def test_a_claim_that_raises_violates_evaluation_and_is_itself_unknown() -> None:
+def test_a_claim_that_raises_violates_evaluation_and_is_inconclusive() -> None:
     result = explore(program_of(Claims), KEEP_GOING)
     violated = evaluation(result)
     assert violated.message is not None
@@ -264,11 +264,11 @@ def test_a_cover_that_raises_for_one_binding_may_be_reached_with_another() -> No
 
 
 class RaisingAround(Between):
-    """What is asked of a state around its claims raises, too."""
+    """The constraint and the final-state predicate raise."""
 
     @final
     def full(self) -> bool:
-        return self.count[None] == 2  # type: ignore[index]  # the mistake
+        return self.count[None] == 2  # type: ignore[index]  # wrong on purpose
 
     @constraint
     def small(self) -> bool:
@@ -282,7 +282,7 @@ def test_constraints_and_final_states_that_raise_violate_evaluation() -> None:
     assert constrained.trace.depth == 2
 
     class Final(RaisingAround):
-        """Nothing is outside."""
+        """The constraint excludes nothing."""
 
         @constraint
         def small(self) -> bool:
@@ -295,7 +295,7 @@ def test_constraints_and_final_states_that_raise_violate_evaluation() -> None:
 
 
 class Guarded(Between):
-    """Words that mean nothing in a claim on states."""
+    """Calls intrinsics that are not allowed in a state invariant."""
 
     @invariant
     def natural(self) -> bool:
@@ -307,7 +307,7 @@ class Guarded(Between):
         return sum(self.count.values()) < 2 or old(self) is not self
 
 
-def test_a_word_that_has_no_meaning_in_a_claim_is_an_error() -> None:
+def test_require_or_old_in_an_invariant_is_an_evaluation_error() -> None:
     for name, message in (
         ("natural", "natural raises Disabled: only steps have guards"),
         ("grows", "grows raises OutsideRunError: old(...) speaks of the step that is being"),
@@ -318,28 +318,28 @@ def test_a_word_that_has_no_meaning_in_a_claim_is_an_error() -> None:
 
 
 class Strange(Counter):
-    """Leaves what is not a value at all."""
+    """Stores an object that is not a spec value."""
 
     @action
     def up(self, node: Node) -> None:
-        self.count = {node: "many"}  # type: ignore[dict-item]  # the mistake
+        self.count = {node: "many"}  # type: ignore[dict-item]  # wrong on purpose
 
 
-def test_a_state_that_has_no_values_is_not_shown() -> None:
+def test_a_state_that_cannot_be_represented_is_omitted_from_the_trace() -> None:
     violated = evaluation(explore(program_of(Strange)))
     assert violated.message == "count holds a str, not of type 0..2"
     assert violated.trace.steps[-1].state is None
 
 
-def test_a_step_that_cannot_be_repeated_is_not_shown() -> None:
-    runs = iter((True,))
+def test_a_step_that_does_not_replay_is_an_internal_error() -> None:
+    results = iter((True,))
 
-    class Fickle(Between):
-        """Does not do the same thing twice."""
+    class Flaky(Between):
+        """Has an action that depends on hidden state."""
 
         @action
         def up(self, node: Node) -> None:
-            require(next(runs, False))
+            require(next(results, False))
             self.count[node] = 1
 
         @invariant
@@ -347,21 +347,21 @@ def test_a_step_that_cannot_be_repeated_is_not_shown() -> None:
             return sum(self.count.values()) == 0
 
     with pytest.raises(InternalError, match="step 1 of the trace for natural: up"):
-        explore(program_of(Fickle))
+        explore(program_of(Flaky))
 
 
-def test_a_claim_that_is_not_broken_again_is_not_shown() -> None:
+def test_a_violation_that_does_not_replay_is_an_internal_error() -> None:
     answers = iter((True, False))
 
-    class Fickle(Between):
-        """Changes its mind."""
+    class Flaky(Between):
+        """Has a claim that depends on hidden state."""
 
         @invariant
         def natural(self) -> bool:
             return next(answers, True)
 
     with pytest.raises(InternalError, match="does not reproduce the result"):
-        explore(program_of(Fickle))
+        explore(program_of(Flaky))
 
 
 class Late(Between):
@@ -378,10 +378,10 @@ class Late(Between):
 
     @final
     def full(self) -> bool:
-        return self.count[None] == 2  # type: ignore[index]  # the mistake
+        return self.count[None] == 2  # type: ignore[index]  # wrong on purpose
 
 
-def test_of_two_evaluation_errors_the_one_with_the_shorter_run_is_told() -> None:
+def test_the_evaluation_error_with_the_shorter_trace_is_reported() -> None:
     violated = evaluation(explore(program_of(Late)))
     assert violated.trace.depth == 0
     assert violated.message is not None
@@ -406,7 +406,7 @@ def box_of(spec: Domain, node: Node) -> set[Note]:
     return spec.boxes[node]
 
 
-def test_a_parameter_whose_container_cannot_be_computed_is_an_error_of_the_step() -> None:
+def test_a_parameter_domain_that_raises_is_an_error_of_the_step() -> None:
     program = program_of(Domain, {("take", "note"): box_of})
     result = explore(program, KEEP_GOING)
     violated = evaluation(result)
@@ -445,7 +445,7 @@ print(shown(simulate(network, SimulationOptions(runs=20, max_length=9, seed=7)))
 """
 
 
-def test_the_result_does_not_depend_on_the_seed_of_hashes() -> None:
+def test_the_result_does_not_depend_on_the_hash_seed() -> None:
     here = Path(__file__).parent
     script = SCRIPT.format(paths=[str(here), str(here.parents[2])])
     outputs = {

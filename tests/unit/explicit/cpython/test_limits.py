@@ -1,4 +1,4 @@
-"""Where a search ends before it is complete, and what it still says."""
+"""Limits that stop a search early, and the partial results."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def verdict(result: Result, name: str) -> Verdict:
     return next(each.verdict for each in result.properties if each.name == name)
 
 
-def test_a_limit_of_states_ends_the_search_with_as_many() -> None:
+def test_a_state_limit_stops_the_search_at_exactly_that_count() -> None:
     result = explored(Limits(states=10))
     assert result.figures.distinct == 10
     assert result.stopped is Reason.STATES
@@ -80,7 +80,7 @@ def test_a_limit_of_states_ends_the_search_with_as_many() -> None:
     assert result.covers[0].witness is None
 
 
-def test_a_limit_of_states_that_is_just_enough_is_none() -> None:
+def test_a_state_limit_equal_to_the_state_count_is_not_reached() -> None:
     assert explored(Limits(states=64)).complete
     assert not explored(Limits(states=63)).complete
 
@@ -93,7 +93,7 @@ def test_states_at_the_depth_limit_are_found_but_not_expanded() -> None:
     assert isinstance(verdict(result, "small"), Violated)
 
 
-def test_a_depth_limit_beyond_the_last_state_is_none() -> None:
+def test_a_depth_limit_beyond_the_last_state_is_not_reached() -> None:
     assert explored(Limits(depth=9)).stopped is Reason.DEPTH
     result = explored(Limits(depth=10))
     assert result.complete
@@ -104,46 +104,46 @@ def test_a_depth_limit_of_zero_leaves_the_initial_states() -> None:
     assert explored(Limits(depth=0)).figures == Statistics(distinct=1, generated=1, depth=0)
 
 
-def test_no_time_left_ends_the_search() -> None:
+def test_a_zero_time_limit_stops_the_search() -> None:
     result = explored(Limits(seconds=0))
     assert result.stopped is Reason.TIME
     assert verdict(result, "natural") == Inconclusive(Reason.TIME)
     assert result.figures.distinct >= 1
 
 
-def test_more_memory_than_allowed_ends_even_a_short_search() -> None:
+def test_the_memory_limit_stops_even_a_short_search() -> None:
     assert explored(Limits(memory_bytes=1)).stopped is Reason.MEMORY
     assert explored(Limits(memory_bytes=1 << 50)).complete
 
 
 def hasten(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let a second pass at each look at the clock."""
+    """Advance the clock by one second each time it is read."""
     seconds = iter(range(1_000_000))
     monkeypatch.setattr(time, "monotonic", lambda: next(seconds))
 
 
-def test_the_observer_hears_how_far_the_search_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_observer_receives_progress_reports(monkeypatch: pytest.MonkeyPatch) -> None:
     hasten(monkeypatch)
-    heard: list[Progress] = []
-    result = explore(program_of(Grid), Options(keep_going=True), heard.append)
-    assert len(heard) >= 64
-    assert [each.seconds for each in heard] == sorted(each.seconds for each in heard)
-    assert [each.distinct for each in heard] == sorted(each.distinct for each in heard)
-    assert heard[-1].distinct == result.figures.distinct
-    assert heard[-1].frontier == 0
-    assert heard[0].depth == 0
-    assert all(each.frontier <= each.distinct <= each.generated for each in heard)
+    reports: list[Progress] = []
+    result = explore(program_of(Grid), Options(keep_going=True), reports.append)
+    assert len(reports) >= 64
+    assert [each.seconds for each in reports] == sorted(each.seconds for each in reports)
+    assert [each.distinct for each in reports] == sorted(each.distinct for each in reports)
+    assert reports[-1].distinct == result.figures.distinct
+    assert reports[-1].frontier == 0
+    assert reports[0].depth == 0
+    assert all(each.frontier <= each.distinct <= each.generated for each in reports)
 
 
-def test_the_clock_is_looked_at_after_every_step(monkeypatch: pytest.MonkeyPatch) -> None:
-    hasten(monkeypatch)  # claims with many bindings make a step take long
+def test_the_time_limit_is_polled_after_every_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    hasten(monkeypatch)  # claims with many bindings make a step slow
     result = explored(Limits(seconds=5))
     assert result.stopped is Reason.TIME
     assert result.figures.generated <= 5
 
 
 class Many(Spec):
-    """It may begin with every number."""
+    """A million initial states."""
 
     number: Annotated[int, Interval(ge=0, le=999_999)]
 
@@ -152,18 +152,18 @@ class Many(Spec):
         self.number = 1000 * oneof(range(1000)) + oneof(range(1000))
 
 
-def test_the_clock_is_looked_at_between_initial_states(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_time_limit_is_polled_between_initial_states(monkeypatch: pytest.MonkeyPatch) -> None:
     hasten(monkeypatch)
     result = explore(program_of(Many), Options(Limits(seconds=5)))
     assert result.stopped is Reason.TIME
     assert result.figures.generated <= 5
 
 
-def test_the_watch_is_silent_for_the_first_fifth_of_a_second() -> None:
-    heard: list[Progress] = []
-    watch = LimitMonitor(NO_LIMITS, heard.append)
-    assert watch.reached(lambda seconds: Progress(1, 1, 1, 0, seconds)) is None
-    assert heard == []
+def test_no_progress_is_reported_in_the_first_200_ms() -> None:
+    reports: list[Progress] = []
+    monitor = LimitMonitor(NO_LIMITS, reports.append)
+    assert monitor.reached(lambda seconds: Progress(1, 1, 1, 0, seconds)) is None
+    assert reports == []
 
 
 def test_an_interruption_ends_the_search_with_the_figures_so_far() -> None:
@@ -188,7 +188,7 @@ def test_an_interruption_ends_the_search_with_the_figures_so_far() -> None:
     assert verdict(result, "natural") == Inconclusive(Reason.INTERRUPTED)
 
 
-def test_a_machine_that_runs_short_ends_a_search_without_a_limit(
+def test_low_system_memory_stops_a_search_without_a_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     hasten(monkeypatch)
@@ -197,7 +197,7 @@ def test_a_machine_that_runs_short_ends_a_search_without_a_limit(
     assert explored(NO_LIMITS).stopped is Reason.MEMORY
 
 
-def test_no_memory_left_ends_the_search() -> None:
+def test_a_memory_error_stops_the_search() -> None:
     class Huge(Grid):
         """Needs more memory than there is."""
 

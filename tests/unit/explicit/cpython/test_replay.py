@@ -1,4 +1,4 @@
-"""Saved traces taken again, the first step that is not allowed, and steps entered by hand."""
+"""Trace replay, the first step that it rejects, and preparing a step for the debugger."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Note(NamedTuple):
 
 
 class Network(Spec):
-    """A message with a number is sent, and its number kept."""
+    """Sends a numbered message, and adds its number to a node's total."""
 
     notes: set[Note]
     kept: dict[Node, Annotated[int, Interval(ge=0, le=3)]]
@@ -89,16 +89,16 @@ def program() -> Program:
     return program_of(Network, {("keep", "note"): notes_of})
 
 
-def test_a_trace_of_the_class_is_accepted(program: Program) -> None:
+def test_a_valid_trace_is_accepted(program: Program) -> None:
     assert replay(spec_model(program), RUN) == Accepted(RUN)
 
 
-def test_a_trace_without_choices_makes_those_that_lead_to_its_states(program: Program) -> None:
+def test_missing_choices_are_inferred_from_the_states(program: Program) -> None:
     without = Trace(tuple(replace(each, choices=()) for each in RUN.steps))
     assert replay(spec_model(program), without) == Accepted(RUN)
 
 
-def test_a_trace_without_states_makes_the_choices_that_let_it_go_on(program: Program) -> None:
+def test_missing_choices_and_states_are_inferred_from_the_later_steps(program: Program) -> None:
     without = Trace(tuple(replace(each, choices=(), state=None) for each in RUN.steps))
     assert replay(spec_model(program), without) == Accepted(RUN)
 
@@ -166,10 +166,10 @@ def test_every_counterexample_is_accepted(program: Program) -> None:
 def test_the_first_step_that_is_not_allowed_is_named(
     program: Program, steps: tuple[Step, ...], number: int, message: str
 ) -> None:
-    refused = replay(spec_model(program), Trace(steps))
-    assert isinstance(refused, Refused)
-    assert (refused.step, refused.action) == (number, steps[number].action)
-    assert refused.why.message == message
+    rejection = replay(spec_model(program), Trace(steps))
+    assert isinstance(rejection, Refused)
+    assert (rejection.step, rejection.action) == (number, steps[number].action)
+    assert rejection.why.message == message
 
 
 def entered(program: Program, number: int) -> DebugCall:
@@ -178,7 +178,7 @@ def entered(program: Program, number: int) -> DebugCall:
     return entry
 
 
-def test_a_step_is_entered_over_the_state_before_it(program: Program) -> None:
+def test_a_prepared_step_starts_from_its_pre_state(program: Program) -> None:
     entry = entered(program, 2)
     first, second = Node
     assert vars(entry.instance) == {"notes": {Note(2)}, "kept": {first: 0, second: 0}}
@@ -187,29 +187,29 @@ def test_a_step_is_entered_over_the_state_before_it(program: Program) -> None:
     assert entry.instance.kept == {first: 2, second: 0}
 
 
-def test_a_step_that_is_entered_makes_the_recorded_choices(program: Program) -> None:
+def test_a_prepared_step_makes_the_recorded_choices(program: Program) -> None:
     entry = entered(program, 1)
     entry.context.run(entry.method, *entry.arguments)
     assert entry.instance.notes == {Note(2)}
     assert "Network" in repr(entry.instance)
 
 
-def test_the_initial_state_is_entered_before_any_field_is_set(program: Program) -> None:
+def test_a_prepared_init_starts_with_no_field_set(program: Program) -> None:
     entry = entered(program, 0)
     assert not vars(entry.instance)
     entry.context.run(entry.method, *entry.arguments)
     assert set(entry.instance.kept.values()) == {0}
 
 
-def test_a_trace_that_is_refused_is_not_entered(program: Program) -> None:
-    refused = prepare_step(program, Trace((START, SEND, SEND)), 2)
-    assert isinstance(refused, Refused)
-    assert refused.step == 2
+def test_a_rejected_step_cannot_be_prepared(program: Program) -> None:
+    rejection = prepare_step(program, Trace((START, SEND, SEND)), 2)
+    assert isinstance(rejection, Refused)
+    assert rejection.step == 2
     assert isinstance(prepare_step(program, Trace((START, SEND, SEND)), 1), DebugCall)
 
 
 class Switch(Ordered, size=40):
-    """More switches than all of their settings can be tried."""
+    """Too many switches to enumerate all settings."""
 
 
 class Board(Spec):
@@ -226,12 +226,12 @@ class Board(Spec):
         self.on = {switch: oneof((False, True)) for switch in Switch}
 
 
-def test_choices_that_a_trace_names_are_taken_without_a_look_at_all_others() -> None:
+def test_recorded_choices_are_replayed_without_enumerating_the_others() -> None:
     settings = tuple(number % 3 == 0 for number in range(40))
     trace = Trace((Step(None, (), (), None), Step("set_all", (), settings, None)))
-    taken = replay(spec_model(program_of(Board)), trace)
-    assert isinstance(taken, Accepted)
-    last = taken.trace.steps[-1]
+    outcome = replay(spec_model(program_of(Board)), trace)
+    assert isinstance(outcome, Accepted)
+    last = outcome.trace.steps[-1]
     assert last.choices == settings
     assert last.state is not None
     (on,) = last.state

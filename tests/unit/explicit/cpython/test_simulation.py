@@ -1,4 +1,4 @@
-"""Random runs: repeatable, replayed, and never more than a sample."""
+"""Random simulation: reproducible, replayed, and never a proof."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class Node(Ordered, size=2):
 
 
 class Walk(Spec):
-    """Two nodes walk up by one or two, until there is no room."""
+    """Two nodes count up by one or two, until they reach five."""
 
     at: dict[Node, Annotated[int, Interval(ge=0, le=6)]]
 
@@ -75,28 +75,28 @@ def verdicts(result: Result) -> dict[str, object]:
     return {each.name: each.verdict for each in result.properties}
 
 
-def test_one_seed_gives_one_result_and_another_seed_another() -> None:
+def test_the_seed_determines_the_result() -> None:
     runs = SimulationOptions(runs=50, max_length=20, seed=3)
     assert simulate(program_of(Walk), runs) == simulate(program_of(Walk), runs)
     other = SimulationOptions(runs=50, max_length=20, seed=4)
     assert simulate(program_of(Walk), runs) != simulate(program_of(Walk), other)
 
 
-def test_a_simulation_claims_nothing_but_what_it_saw() -> None:
+def test_a_simulation_reports_violations_and_proves_nothing() -> None:
     result = simulate(program_of(Walk), SimulationOptions(runs=200, max_length=20, seed=1))
     assert result.method is Method.SIMULATION
     assert not result.complete
     assert result.stopped is Reason.SIMULATION
     assert verdicts(result)["natural"] == Inconclusive(Reason.SIMULATION)
     assert verdicts(result)["forward"] == Inconclusive(Reason.SIMULATION)
-    near, stuck = verdicts(result)["near"], verdicts(result)["deadlock"]
+    near, deadlock = verdicts(result)["near"], verdicts(result)["deadlock"]
     assert isinstance(near, Violated)
-    assert isinstance(stuck, Violated)
+    assert isinstance(deadlock, Violated)
     assert replay(spec_model(program_of(Walk)), near.trace) == Accepted(near.trace)
     assert result.covers[0].witness is not None
 
 
-def test_of_many_runs_the_shortest_is_told() -> None:
+def test_the_shortest_of_many_counterexamples_is_reported() -> None:
     near = verdicts(simulate(program_of(Walk), SimulationOptions(runs=400, max_length=20, seed=1)))[
         "near"
     ]
@@ -104,7 +104,7 @@ def test_of_many_runs_the_shortest_is_told() -> None:
     assert near.trace.depth == 3
 
 
-def test_the_lengths_of_all_runs_are_told() -> None:
+def test_the_lengths_of_all_walks_are_reported() -> None:
     result = simulate(program_of(Walk), SimulationOptions(runs=100, max_length=4, seed=1))
     lengths = dict(result.lengths)
     assert sum(lengths.values()) == 100
@@ -115,7 +115,7 @@ def test_the_lengths_of_all_runs_are_told() -> None:
     assert result.figures.depth == 4
 
 
-def test_no_run_goes_on_outside_of_a_constraint() -> None:
+def test_a_walk_stops_at_a_state_excluded_by_a_constraint() -> None:
     class Narrow(Walk):
         """Nobody beyond two."""
 
@@ -127,7 +127,7 @@ def test_no_run_goes_on_outside_of_a_constraint() -> None:
     assert max(length for length, _ in result.lengths) == 5
 
 
-def test_a_step_that_raises_ends_its_run() -> None:
+def test_a_step_that_raises_ends_its_walk() -> None:
     class Careless(Walk):
         """Leaves the bound."""
 
@@ -140,11 +140,11 @@ def test_a_step_that_raises_ends_its_run() -> None:
     )
     violated = evaluation["evaluation"]
     assert isinstance(violated, Violated)
-    assert violated.trace.depth == 4  # one node takes all steps: no run that raises is shorter
+    assert violated.trace.depth == 4  # one node takes every step: the shortest trace that raises
     assert violated.message in {"at[Node1] is 8, outside 0..6", "at[Node2] is 8, outside 0..6"}
 
 
-def test_a_shorter_run_may_end_in_another_error_than_the_one_that_was_drawn() -> None:
+def test_shrinking_may_end_in_a_different_evaluation_error() -> None:
     class Uneven(Walk):
         """A step raises where a node is at 4; a claim does where one is at 6."""
 
@@ -157,14 +157,14 @@ def test_a_shorter_run_may_end_in_another_error_than_the_one_that_was_drawn() ->
         def even(self, node: Node) -> bool:
             return 1 // (6 - self.at[node]) < 2
 
-    drawn = [
+    results = [
         simulate(program_of(Uneven), SimulationOptions(1, max_length=20, seed=seed))
         for seed in range(8)
     ]
-    found = [verdicts(each).get("evaluation") for each in drawn]
-    shown = [each for each in found if isinstance(each, Violated)]
-    assert len(shown) > 1
-    assert {each.trace.depth for each in shown} == {3}
+    evaluations = [verdicts(each).get("evaluation") for each in results]
+    violations = [each for each in evaluations if isinstance(each, Violated)]
+    assert len(violations) > 1
+    assert {each.trace.depth for each in violations} == {3}
 
 
 class Far(Spec):
@@ -195,14 +195,14 @@ class Far(Spec):
         return self.at[min(Node)] < 9
 
 
-def test_steps_that_change_nothing_are_not_taken() -> None:
+def test_stuttering_steps_are_not_taken() -> None:
     result = simulate(program_of(Far), SimulationOptions(runs=5, max_length=50, seed=1))
     taken = {each.name: each.taken for each in result.actions}
     assert taken["rest"] == 0
     assert taken["up"] > 0
 
 
-def test_what_a_finding_does_not_need_is_left_out_of_its_run() -> None:
+def test_a_counterexample_is_shrunk_to_the_necessary_steps() -> None:
     (low, *_) = simulate(
         program_of(Far), SimulationOptions(runs=5, max_length=80, seed=1)
     ).properties
@@ -211,7 +211,7 @@ def test_what_a_finding_does_not_need_is_left_out_of_its_run() -> None:
     assert low.verdict.trace.depth == 9
 
 
-def test_a_simulation_without_time_says_so() -> None:
+def test_a_zero_time_limit_stops_a_simulation() -> None:
     limits = Limits(seconds=0)
     result = simulate(
         program_of(Walk), SimulationOptions(runs=50, max_length=20, seed=1, limits=limits)
