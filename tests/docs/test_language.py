@@ -1,6 +1,6 @@
-"""The pages that teach do not lie: their specs are checked, their sessions print what they say.
+"""The manual's specs are checked, and its console sessions print what they show.
 
-In what a session prints, a line `...` stands for any lines.  Times are compared by their form only.
+In a session's output, a line `...` matches any lines. Timings are normalised before comparison.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from modelcheck.commands import mutate
 
 
 def prints(command: str) -> str:
-    """Run a command of `mc`; give what it prints, with its exit code if that is not 0."""
+    """Run an `mc` command and return its output, followed by its exit code if that is not 0."""
     printed = io.StringIO()
     with redirect_stdout(printed), redirect_stderr(printed):
         code = run(shlex.split(command))
@@ -29,13 +29,13 @@ def prints(command: str) -> str:
 
 
 def tidy(text: str) -> list[str]:
-    """Give the lines of a text, without times and without spaces at their ends."""
+    """Return the non-blank lines, with timings normalised and trailing spaces removed."""
     lines = re.sub(r"\d+\.\d+ s\b", "0.00 s", text).splitlines()
     return [line.rstrip() for line in lines if line.strip()]
 
 
 def shows(shown: list[str], printed: list[str]) -> bool:
-    """Whether `shown` is `printed`, with `...` for any lines."""
+    """Return whether `printed` matches `shown`, in which `...` matches any lines."""
     pattern = "".join(r"(?:.*\n)*?" if line == "..." else f"{re.escape(line)}\\n" for line in shown)
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in printed)) is not None
 
@@ -56,9 +56,9 @@ def test_a_session_prints_what_the_page_says(
     Path("specs").symlink_to(ROOT / "specs")
     for name, text in session.files.items():
         Path(name).write_text(text, encoding="utf-8")
-    found = prints(session.command)
-    message = f"{page}: mc {session.command} prints\n{found}"
-    assert shows(tidy(session.printed), tidy(found)), message
+    output = prints(session.command)
+    message = f"{page}: mc {session.command} prints\n{output}"
+    assert shows(tidy(session.printed), tidy(output)), message
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
@@ -68,12 +68,12 @@ def test_every_file_on_a_page_is_checked_there(page: Path) -> None:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_the_python_on_a_page_is_python(page: Path) -> None:
+def test_the_python_blocks_on_a_page_parse(page: Path) -> None:
     for block in blocks(page, "python"):
         ast.parse(block)
 
 
-def test_the_reference_lists_every_word_of_the_language() -> None:
+def test_the_reference_lists_every_public_name_of_the_language() -> None:
     text = (DOCS / "language.md").read_text(encoding="utf-8")
     table = text.partition("## All words\n")[2].partition("\n## ")[0]
     first = " ".join(re.findall(r"^\| (.*?) \|", table, re.MULTILINE))

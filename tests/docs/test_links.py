@@ -22,23 +22,23 @@ _LINK = re.compile(r"\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)")
 
 @cache
 def prose(page: Path) -> str:
-    """Return a page without its listings."""
+    """Return a page's text without its code blocks."""
     return _LISTING.sub("", page.read_text(encoding="utf-8"))
 
 
 @cache
 def anchors(page: Path) -> frozenset[str]:
-    """Return the names under which the headings of a page are found, as GitHub makes them."""
+    """Return the anchors that GitHub generates for a page's headings."""
     headings = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
     return frozenset(re.sub(r"[^\w\- ]", "", each.lower()).replace(" ", "-") for each in headings)
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
-def test_every_link_leads_somewhere(page: Path) -> None:
-    lost = [
+def test_every_link_resolves(page: Path) -> None:
+    dangling = [
         f"{path}#{anchor}" if anchor else path
         for path, anchor in _LINK.findall(_CODE.sub("", prose(page)))
         if not (target := (page.parent / path if path else page).resolve()).exists()
         or (anchor and anchor not in anchors(target))
     ]
-    assert lost == []
+    assert dangling == []

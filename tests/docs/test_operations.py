@@ -1,4 +1,4 @@
-"""Each operation is found from one page, with its form in every engine."""
+"""Every engine handles every expression, and `docs/operations.md` is current."""
 
 from __future__ import annotations
 

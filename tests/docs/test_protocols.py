@@ -1,6 +1,6 @@
-"""The pages of `docs/protocols` are those that `mc doc` makes of the specs now.
+"""The pages in `docs/protocols` match what `mc doc` generates from the specs.
 
-`mc doc specs -o docs/protocols`, or `--update-golden`, writes them anew.
+Regenerate them with `mc doc specs -o docs/protocols`, or with `--update-golden`.
 """
 
 from __future__ import annotations
@@ -23,20 +23,20 @@ ROOT = Path(__file__).parents[2]
 PAGES = ROOT / "docs" / "protocols"
 
 
-def lowered(path: Path, spec: SpecClass, given: RawParameters) -> LoadedSpec:
-    """Give a class of a file as other tests have it."""
-    return spec_of(path, spec.name, *{**dict(given), **own_parameters(spec)}.items())
+def lowered(path: Path, spec: SpecClass, parameters: RawParameters) -> LoadedSpec:
+    """Lower a spec class through the cache that the other tests share."""
+    return spec_of(path, spec.name, *{**dict(parameters), **own_parameters(spec)}.items())
 
 
 @BY_SPEC
 def test_the_page_of_a_protocol_is_up_to_date(path: Path, pytestconfig: pytest.Config) -> None:
     file = opened(path)
     page = spec_page(build_spec_doc(str(path), file, file.main(), (), partial(lowered, path)))
-    text = page.replace(f"{ROOT}{os.sep}", "")  # as from the project's folder
-    kept = PAGES / f"{path.stem}.md"
+    text = page.replace(f"{ROOT}{os.sep}", "")  # make paths relative to the project root
+    page_path = PAGES / f"{path.stem}.md"
     if pytestconfig.getoption("--update-golden"):
-        kept.write_text(text, encoding="utf-8")
-    assert kept.read_text(encoding="utf-8") == text
+        page_path.write_text(text, encoding="utf-8")
+    assert page_path.read_text(encoding="utf-8") == text
 
 
 def test_every_page_is_about_a_spec() -> None:

@@ -1,4 +1,4 @@
-"""The schema of reports in JSON: what it says is so of all reports, and on the page about them."""
+"""Stored JSON reports conform to the schema, and `docs/json.md` is current."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ def test_the_page_about_json_is_up_to_date(pytestconfig: pytest.Config) -> None:
     assert is_current, "the schema says something else: run with --update-golden, and read the diff"
 
 
-def test_reports_that_the_first_versions_stored_are_as_the_schema_says() -> None:
+def test_reports_of_earlier_versions_conform_to_the_schema() -> None:
     pytest.importorskip("jsonschema").Draft202012Validator.check_schema(schema())
     stored = [json.loads(each) for each in STORED.read_text(encoding="utf-8").splitlines()]
     assert [each for report in stored for each in faults(report)] == []
     assert faults(json.loads(BY_HAND.read_text(encoding="utf-8"))) == []
 
 
-def test_a_key_that_nobody_describes_is_found() -> None:
+def test_an_unknown_or_missing_key_violates_the_schema() -> None:
     pytest.importorskip("jsonschema")
     report = json.loads(STORED.read_text(encoding="utf-8").partition("\n")[0])
     (fault,) = faults(report | {"colour": "red"})

@@ -30,29 +30,29 @@ def typed(name: str) -> Typed:
 
 
 @pytest.mark.parametrize("name", CLASSES)
-def test_the_bodies_of_a_spec_read_as_reviewed(name: str, golden: Golden) -> None:
+def test_the_typed_ir_matches_its_golden_file(name: str, golden: Golden) -> None:
     golden(f"{name}.typed.txt", show_typed(typed(name)))
 
 
 @pytest.mark.parametrize("name", CLASSES)
-def test_the_normal_form_of_a_spec_reads_as_reviewed(name: str, golden: Golden) -> None:
+def test_the_normal_form_matches_its_golden_file(name: str, golden: Golden) -> None:
     golden(f"{name}.normal.txt", show_normal(normalise(typed(name))))
 
 
 @pytest.mark.parametrize("name", CLASSES)
-def test_the_module_of_a_spec_in_tla_reads_as_reviewed(name: str, golden: Golden) -> None:
+def test_the_tla_export_matches_its_golden_file(name: str, golden: Golden) -> None:
     module = export(typed(name))
     golden(f"{name}.tla", module.text)
     golden(f"{name}.cfg", module.config.text)
 
 
 @BY_SPEC
-def test_no_stage_of_a_spec_or_twin_has_faults(path: Path) -> None:
-    known = spec_of(path, main(path)).module
-    assert verify_module(known) == ()
-    assert verify_module(normalise(known)) == ()
+def test_every_stage_of_every_spec_and_variant_passes_the_verifier(path: Path) -> None:
+    base = spec_of(path, main(path)).module
+    assert verify_module(base) == ()
+    assert verify_module(normalise(base)) == ()
     for name in twins(path)[:: 1 if IS_FULL else 2]:
-        twin = spec_of(path, name).module
-        module = twin if IS_FULL else otherwise(twin, known)
+        variant = spec_of(path, name).module
+        module = variant if IS_FULL else otherwise(variant, base)
         assert verify_module(module) == ()
         assert verify_module(normalise(module)) == ()

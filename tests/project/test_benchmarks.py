@@ -99,7 +99,7 @@ def took(row: str, checker: str, turn: int, wall_s: float) -> Outcome:
     return Outcome(row, checker, turn, measurement, Found(1000, 5000, explore_s=wall_s / 2))
 
 
-def test_each_output_gives_the_counts_of_two_phase_commit_with_four() -> None:
+def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None:
     expected = two_phase_commit(4).counts
     assert read_tlc(TLC_SAYS).agrees_with(expected)
     assert read_spin(SPIN_SAYS).agrees_with(expected)
@@ -107,7 +107,7 @@ def test_each_output_gives_the_counts_of_two_phase_commit_with_four() -> None:
     assert read_ours(our_report()).agrees_with(expected)
 
 
-def test_a_rounded_number_of_transitions_agrees_as_far_as_it_is_printed() -> None:
+def test_a_rounded_transition_count_agrees_to_its_printed_precision() -> None:
     text = SPIN_SAYS.replace("8258 trans", "1.235584e+08 trans").replace("1568 st", "10340352 st")
     found = read_spin(text)
     assert found == Found(10_340_352, 123_558_400, rounding=100)
@@ -116,7 +116,7 @@ def test_a_rounded_number_of_transitions_agrees_as_far_as_it_is_printed() -> Non
     assert not found.agrees_with(Counts(10_340_351, 123_558_400))
 
 
-def test_a_search_that_found_an_error_or_was_cut_is_not_read() -> None:
+def test_the_output_of_a_failed_or_truncated_search_is_rejected() -> None:
     with pytest.raises(UnreadableOutputError):
         read_spin(SPIN_FINDS_AN_ERROR)
     with pytest.raises(UnreadableOutputError):
@@ -135,7 +135,7 @@ def test_a_search_that_found_an_error_or_was_cut_is_not_read() -> None:
         read_ours("Killed")
 
 
-def test_another_engine_of_ours_is_not_taken_for_the_native_one() -> None:
+def test_a_result_of_the_python_engine_is_rejected() -> None:
     with pytest.raises(UnreadableOutputError, match="python engine"):
         read_ours(our_report(engine="python"))
 
@@ -152,12 +152,12 @@ def test_the_counts_are_the_known_ones() -> None:
     assert lock(8).counts == Counts(1_280, 6_657)
 
 
-def test_spread_is_median_least_and_largest() -> None:
+def test_spread_is_median_minimum_and_maximum() -> None:
     assert spread([3.0, 1.0, 2.0, 10.0]) == Spread(2.5, 1.0, 10.0)
     assert spread([]) is None
 
 
-def test_a_ratio_compares_runs_of_the_same_turn() -> None:
+def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
     outcomes = (
         took("grid", OURS, 0, 1.0),
         took("grid", TLC, 0, 10.0),
@@ -171,7 +171,7 @@ def test_a_ratio_compares_runs_of_the_same_turn() -> None:
     assert wall(outcomes, "grid", OURS) == Spread(2.5, 1.0, 4.0)
 
 
-def test_a_figure_is_reached_missed_or_not_measured() -> None:
+def test_a_target_is_reached_missed_or_not_measured() -> None:
     outcomes = (
         took("grid-7x7", OURS, 0, 1.0),
         took("grid-7x7", TLC, 0, 10.0),
@@ -210,7 +210,7 @@ def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
     assert page == show_report(outcomes, about)
 
 
-def test_the_report_of_a_part_has_no_figures_about_the_rest() -> None:
+def test_a_partial_report_omits_the_targets_of_other_benchmarks() -> None:
     about = Circumstances("2 cores", "python run.py", (), ())
     page = show_report((took("isis", OURS, 0, 0.1),), about)
     part = show_report((took("isis", OURS, 0, 0.1),), dataclasses.replace(about, is_part=True))
@@ -219,7 +219,7 @@ def test_the_report_of_a_part_has_no_figures_about_the_rest() -> None:
     assert "2pc-10 finishes" not in part
 
 
-def test_failures_are_told_once() -> None:
+def test_a_repeated_failure_is_reported_once() -> None:
     failed = Outcome("grid", TLC, 0, fault="no memory")
     assert faults([failed, dataclasses.replace(failed, turn=1)]) == ("TLC, grid: no memory",)
 
@@ -229,7 +229,7 @@ def python_job(code: str, counts: Counts) -> Job:
     return Job("row", TLC, lambda _: (command,), read_tlc, counts, limit_s=60)
 
 
-def test_a_run_with_the_expected_counts_is_measured() -> None:
+def test_a_job_with_the_expected_counts_is_measured() -> None:
     outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8258)), turn=3)
     assert outcome.turn == 3
     assert outcome.found == Found(1568, 8258)
@@ -237,20 +237,20 @@ def test_a_run_with_the_expected_counts_is_measured() -> None:
     assert outcome.measurement.peak_bytes > 1 << 20
 
 
-def test_a_run_with_other_counts_is_a_fault_and_no_time() -> None:
+def test_a_job_with_wrong_counts_is_a_fault_without_a_measurement() -> None:
     outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8259)), turn=0)
     assert outcome.measurement is None
     assert outcome.fault is not None
     assert "not 1,568 and 8,259" in outcome.fault
 
 
-def test_commands_are_stopped_when_their_time_is_up(tmp_path: Path) -> None:
+def test_a_command_is_stopped_at_its_time_limit(tmp_path: Path) -> None:
     sleep = Command((sys.executable, "-c", "import time; time.sleep(600)"))
     with pytest.raises(OutOfTimeError, match="stopped after"):
         measure((sleep,), tmp_path, limit_s=0.5)
 
 
-def test_a_run_that_is_stopped_says_so() -> None:
+def test_a_job_that_times_out_is_marked_as_stopped() -> None:
     job = dataclasses.replace(python_job("import time; time.sleep(600)", Counts(1, 1)), limit_s=0.5)
     outcome = run_job(job, turn=0)
     assert outcome.stopped
@@ -266,7 +266,7 @@ def test_a_command_that_fails_ends_the_row(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.spec.stem)
-def test_the_constants_of_every_model_are_those_that_are_written_down(system: System) -> None:
+def test_every_peer_model_declares_the_expected_constants(system: System) -> None:
     case = Case("", "", system, system.written, Counts(1, 1))
     config = system.tla.with_suffix(".cfg").read_text(encoding="utf-8")
     modules = "".join(each.read_text(encoding="utf-8") for each in system.tla.parent.glob("*.tla"))
@@ -297,7 +297,7 @@ def test_the_promela_model_has_an_option_for_every_resource_manager_of_every_cas
     assert sorted(options) == sorted((name, str(r)) for name in names for r in range(managers))
 
 
-def test_sizes_are_written_over_the_constants_of_a_model() -> None:
+def test_sizes_replace_the_constants_of_a_model() -> None:
     assert with_sizes("CONSTANT\n  N = 8\n", two_phase_commit(4), " = ") == "CONSTANT\n  N = 4\n"
     with pytest.raises(ValueError, match="N is declared 0 times"):
         with_sizes("COUNTERS = 7", two_phase_commit(4), " = ")
@@ -308,7 +308,7 @@ def test_our_spec_gets_its_sizes_and_no_symmetry() -> None:
     assert arguments[1:] == ("--symmetry", "off", "-p", "Counter=3", "-p", "TOP=2")
 
 
-def test_the_first_of_our_runs_finds_an_empty_cache(tmp_path: Path) -> None:
+def test_our_first_job_starts_with_an_empty_cache(tmp_path: Path) -> None:
     cache = tmp_path / "cache"
     cache.mkdir()
     (cache / "code").write_bytes(b"old")
@@ -320,7 +320,7 @@ def test_the_first_of_our_runs_finds_an_empty_cache(tmp_path: Path) -> None:
     assert ("MODELCHECK_CACHE", str(cache)) in command.environment
 
 
-def test_the_claim_about_whole_runs_is_left_out_of_the_search_of_states(tmp_path: Path) -> None:
+def test_the_safety_only_job_omits_the_liveness_claim(tmp_path: Path) -> None:
     job = our_job_on_states(decided(3), tmp_path, 1.0)
     (command,) = job.commands(tmp_path)
     assert job.checker == OURS_ON_STATES
@@ -333,7 +333,7 @@ def test_the_claim_about_whole_runs_is_left_out_of_the_search_of_states(tmp_path
     )
 
 
-def test_only_tlc_is_asked_about_whole_runs(tmp_path: Path) -> None:
+def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
     (job,) = peer_jobs(decided(3), everything, 1.0)
     (command,) = job.commands(tmp_path)
@@ -343,7 +343,7 @@ def test_only_tlc_is_asked_about_whole_runs(tmp_path: Path) -> None:
     assert (tmp_path / "TwoPhaseCommit.tla").is_file()
 
 
-def test_peers_that_are_not_there_are_named_and_not_run(tmp_path: Path) -> None:
+def test_missing_peers_are_reported_and_not_run(tmp_path: Path) -> None:
     assert len(missing(NOTHING)) == 5
     assert peer_jobs(grid(7, 7), NOTHING, 1.0) == ()
     assert find_tools(tmp_path / "no.jar").jar is None
@@ -352,7 +352,7 @@ def test_peers_that_are_not_there_are_named_and_not_run(tmp_path: Path) -> None:
     assert len(peer_jobs(grid(7, 7), everything, 1.0)) == 4
 
 
-def test_tables_of_the_peers_are_large_enough_from_the_start(tmp_path: Path) -> None:
+def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
     _, spin, _, rumur = peer_jobs(two_phase_commit(9), everything, 1.0)
     (table,) = (word for word in spin.commands(tmp_path)[-1].arguments if word.startswith("-w"))
@@ -364,7 +364,7 @@ def test_tables_of_the_peers_are_large_enough_from_the_start(tmp_path: Path) -> 
     assert "N: 9;" in (tmp_path / "model.m").read_text(encoding="utf-8")
 
 
-def test_a_quick_run_leaves_the_largest_models_out(tmp_path: Path) -> None:
+def test_a_quick_plan_omits_the_largest_models(tmp_path: Path) -> None:
     quick = [group.name for group in plan(NOTHING, tmp_path, 2, quick=True)]
     full = [group.name for group in plan(NOTHING, tmp_path, 5, quick=False)]
     assert set(full) - set(quick) == {"isis-3x3", "2pc-9", "2pc-10", *(case.name for case in RUNS)}

@@ -1,4 +1,4 @@
-"""What only its own file may use is used there."""
+"""Every private name is used in the module that defines it."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ PRIVATE: Final = re.compile(r"^ *(?:def |class )?(_\w*[^\W_])(?:\(|: .*?=| = )",
 
 
 def unused(text: str) -> list[str]:
-    """Name the private functions, classes and constants that a file has, and does not mention."""
+    """Return the private functions, classes and constants whose names occur only once in `text`."""
     mentions = Counter(re.findall(r"\w+", text))
     return [name for name in PRIVATE.findall(text) if mentions[name] == 1]
 
 
-def test_what_is_mentioned_once_is_unused() -> None:
+def test_a_name_that_occurs_once_is_unused() -> None:
     text = (
         "_A: Final = 5\n_B = _A\n\n\ndef _f() -> int:\n    return 5\n\n\nclass _C(int):\n    pass\n"
     )

@@ -1,4 +1,4 @@
-"""The recipes name the files that have to be touched."""
+"""The recipes in the docs list the files that a change has to touch."""
 
 from __future__ import annotations
 
@@ -19,31 +19,31 @@ SECTIONS: Final = {each.partition("\n")[0]: each for each in RECIPES.split("\n##
 
 
 def files_of(section: str) -> set[str]:
-    """Give the files that a recipe names; one without a folder is beside those before it."""
-    found: set[str] = set()
+    """Return the files that a recipe names; a bare file name is in the last folder named."""
+    paths: set[str] = set()
     folder = ""
     for name in re.findall(r"`([a-z_/]+\.py|[a-z_/]+/)`", section):
         folder = name.rpartition("/")[0] or folder
-        found.add(name if "/" in name else f"{folder}/{name}")
-    return found
+        paths.add(name if "/" in name else f"{folder}/{name}")
+    return paths
 
 
-def test_the_recipe_of_an_expression_names_each_file_that_knows_all_expressions() -> None:
+def test_the_expression_recipe_names_every_file_that_handles_all_expressions() -> None:
     names = {each.__name__ for each in get_args(expressions.Expr)}
     assert len(names) > 40
-    knowing = {
+    exhaustive = {
         path.relative_to(SOURCE).as_posix()
         for path in SOURCE.rglob("*.py")
         if len(names.intersection(re.findall(r"\w+", path.read_text("utf-8")))) > 0.9 * len(names)
     }
-    assert len(knowing) >= 5
+    assert len(exhaustive) >= 5
     named = files_of(SECTIONS["Add an expression to the language"])
-    unnamed = {each for each in knowing if not any(each.startswith(name) for name in named)}
+    unnamed = {each for each in exhaustive if not any(each.startswith(name) for name in named)}
     assert not unnamed
 
 
 @pytest.mark.parametrize("title", SECTIONS)
-def test_what_a_recipe_names_is_there(title: str) -> None:
+def test_every_path_in_a_recipe_exists(title: str) -> None:
     for name in files_of(SECTIONS[title]):
-        if "name" not in name:  # that of what is added
+        if "name" not in name:  # a placeholder for the new file
             assert (SOURCE / name).exists() or (ROOT / name).exists(), name

@@ -1,4 +1,4 @@
-"""Typical mistakes.  Each line with a comment is refused by both type checkers, no other is."""
+"""Typical mistakes. Both type checkers reject exactly the lines with an `error` comment."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Message(Symmetric, size=2):
 
 
 class Rank(Ordered, size=2):
-    """A place in an order."""
+    """An ordered sort."""
 
 
 class Mode(Enum):
@@ -54,14 +54,14 @@ class Mode(Enum):
 
 
 class Copy(NamedTuple):
-    """A message on its way."""
+    """A message in transit."""
 
     message: Message
     target: Process
 
 
 class Mistaken(Spec):
-    """A spec in which much is wrong."""
+    """A spec with many type errors."""
 
     sent: set[Message]
     crashed: set[Process]
@@ -81,7 +81,7 @@ class Mistaken(Spec):
         self.log = {p: 0 for p in Process}  # error: mypy misc, pyright reportAttributeAccessIssue
 
     @action
-    def a_message_stands_where_a_process_belongs(self, m: Message, p: Process) -> None:
+    def a_message_is_used_as_a_process(self, m: Message, p: Process) -> None:
         self.crashed.add(m)  # error: mypy arg-type, pyright reportArgumentType
         self.network.add(Copy(p, m))  # error: mypy arg-type, pyright reportArgumentType
         self.log[p].append(p)  # error: mypy arg-type, pyright reportArgumentType
@@ -90,13 +90,13 @@ class Mistaken(Spec):
         self.leader = oneof(Message)  # error: mypy assignment, pyright reportAttributeAccessIssue
 
     @action
-    def a_dict_is_asked_for_a_key_of_another_sort(self, m: Message, p: Process) -> None:
+    def a_dict_is_indexed_by_the_wrong_sort(self, m: Message, p: Process) -> None:
         self.mode[m] = Mode.BUSY  # error: mypy index, pyright reportArgumentType
         self.count[p] += 1  # error: mypy index, pyright reportArgumentType
         del self.log[m]  # error: mypy arg-type, pyright reportArgumentType
 
-    # mypy takes `require` of what has a mistake in it for one that never returns, and looks at
-    # nothing after it: such lines come last here.
+    # mypy treats a `require` with an ill-typed argument as never returning and skips the code after
+    # it, so such lines come last.
     @action
     def interchangeable_elements_are_compared(self, p: Process, q: Process) -> None:
         self.leader = min(Process)  # error: mypy type-var, pyright reportArgumentType
@@ -121,16 +121,16 @@ class Mistaken(Spec):
         self.network.add(Copy(m))  # error: mypy call-arg, pyright reportCallIssue
 
     @action
-    def a_guard_is_no_condition(self, m: Message) -> None:
+    def a_guard_is_not_a_bool(self, m: Message) -> None:
         require(self.sent)  # error: mypy call-overload, pyright reportArgumentType
         require(self.count[m])  # error: mypy call-overload, pyright reportArgumentType
 
     @action
-    def nobody_may_be_the_leader(self) -> None:
+    def an_optional_is_not_narrowed(self) -> None:
         self.crashed.add(self.leader)  # error: mypy arg-type, pyright reportArgumentType
 
     @action
-    def what_is_frozen_is_changed(self, p: Process) -> None:
+    def a_frozen_value_is_mutated(self, p: Process) -> None:
         self.view.add(p)  # error: mypy attr-defined, pyright reportAttributeAccessIssue
         self.table[p] = True  # error: mypy index, pyright reportIndexIssue
 
@@ -153,7 +153,7 @@ class Mistaken(Spec):
         return True
 
     @invariant  # error: mypy type-var, pyright reportArgumentType
-    def a_claim_is_no_condition(self) -> int:
+    def a_claim_is_not_a_bool(self) -> int:
         return len(self.sent)
 
     @invariant
@@ -165,15 +165,15 @@ class Mistaken(Spec):
 
 
 @variant(breaks=3)  # error: mypy arg-type, pyright reportArgumentType
-class Twin(Mistaken):
-    """A twin that names no claim."""
+class BadVariant(Mistaken):
+    """A variant whose `breaks` is not a claim name."""
 
 
 class OtherParameters(Mistaken):
     """An action is overridden with other parameters."""
 
     @action
-    def a_guard_is_no_condition(self, m: Process) -> None:  # error: mypy override, pyright reportIncompatibleMethodOverride
+    def a_guard_is_not_a_bool(self, m: Process) -> None:  # error: mypy override, pyright reportIncompatibleMethodOverride
         self.crashed.add(m)
 
 
@@ -199,11 +199,11 @@ class Refining(Spec):
 
     @refines(Mode)  # error: mypy type-var, pyright reportArgumentType
     def of_no_spec(self, abstract: Mode) -> None:
-        """An enum is none."""
+        """An enum is not a spec."""
 
 
-class Unheard(Spec):
-    """Components that are given nothing, or something else, to call back."""
+class BadCallbacks(Spec):
+    """Components with a missing or ill-typed callback."""
 
     first: PerfectLinks[Process, Message]
     second: PerfectLinks[Process, Message]
@@ -223,8 +223,8 @@ class Unheard(Spec):
         self.first.post(p, p, m)  # error: mypy attr-defined, pyright reportAttributeAccessIssue
 
 
-class Endless(Spec):
-    """Claims about whole runs, with typical mistakes."""
+class BadTemporal(Spec):
+    """Temporal properties with typical mistakes."""
 
     sent: set[Message]
     waiting: set[Process]
@@ -245,7 +245,7 @@ class Endless(Spec):
         return p in self.waiting
 
     @temporal
-    def actions_have_arguments_of_their_own(self, m: Message, p: Process) -> Formula:
+    def an_action_gets_wrong_arguments(self, m: Message, p: Process) -> Formula:
         return all_of(
             eventually(lambda: happened(self.send, m, p) or possible(self.send, m)),
             eventually(lambda: happened(self.send, p)),  # error: mypy arg-type, pyright reportArgumentType
@@ -258,47 +258,47 @@ class Endless(Spec):
         )
 
     @temporal
-    def conditions_are_not_called(self) -> Formula:
+    def a_predicate_is_called(self) -> Formula:
         return always(self.is_quiet())  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal
-    def conditions_are_given_nothing(self) -> Formula:
+    def a_predicate_has_a_parameter(self) -> Formula:
         return always(self.waits)  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal
-    def actions_are_no_conditions(self) -> Formula:
+    def an_action_is_used_as_a_predicate(self) -> Formula:
         return always(self.rest)  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal
-    def conditions_are_true_or_false(self) -> Formula:
+    def a_predicate_is_not_a_bool(self) -> Formula:
         return always(lambda: self.waiting)  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal
-    def a_condition_is_no_formula(self) -> Formula:
+    def a_predicate_is_returned_as_a_formula(self) -> Formula:
         return self.is_quiet  # error: mypy return-value, pyright reportReturnType
 
     @temporal
-    def a_value_is_no_formula(self) -> Formula:
+    def a_bool_is_returned_as_a_formula(self) -> Formula:
         return self.is_quiet()  # error: mypy return-value, pyright reportReturnType
 
     @temporal
-    def words_have_parts(self) -> Formula:
+    def an_operand_is_missing(self) -> Formula:
         return implies(self.is_quiet)  # error: mypy call-arg, pyright reportCallIssue
 
     @temporal
-    def formulas_are_joined_by_words(self) -> Formula:
+    def a_formula_is_negated_with_not(self) -> Formula:
         return leads_to(self.is_quiet, not always(self.is_quiet))  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal
-    def formulas_are_given_one_by_one(self, p: Process) -> Formula:
+    def a_generator_is_not_unpacked(self, p: Process) -> Formula:
         return all_of(self.frees(q) for q in Process)  # error: mypy arg-type, pyright reportArgumentType
 
     @temporal  # error: mypy type-var, pyright reportArgumentType
-    def a_claim_about_runs_is_a_formula(self) -> bool:
+    def a_temporal_property_returns_a_bool(self) -> bool:
         return self.is_quiet()
 
     @invariant  # error: mypy type-var, pyright reportArgumentType
-    def a_claim_about_states_is_none(self) -> Formula:
+    def an_invariant_returns_a_formula(self) -> Formula:
         return always(self.is_quiet)
 
     @fair("week")  # error: mypy arg-type, pyright reportArgumentType
@@ -306,11 +306,11 @@ class Endless(Spec):
         return happened(self.rest)
 
     @fair("weak")  # error: mypy type-var, pyright reportArgumentType
-    def a_fair_set_has_steps(self) -> Formula:
+    def a_fairness_constraint_returns_a_formula(self) -> Formula:
         return always(self.is_quiet)
 
     @refines(Lit, fair="weak")  # error: mypy arg-type, pyright reportArgumentType
-    def runs_are_compared_or_not(self, abstract: Lit) -> None:
+    def a_fair_flag_is_not_a_bool(self, abstract: Lit) -> None:
         abstract.lamp = self.is_quiet()
 
     def frees(self, p: Process) -> Formula:

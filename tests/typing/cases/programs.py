@@ -1,4 +1,4 @@
-"""What programs get from `check`."""
+"""The types that callers of `check` see."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A spec that uses every word of the language; both type checkers accept all of it."""
+"""A spec that uses every public name of the language; both type checkers accept it."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Process(Symmetric, size=3):
 
 
 class Rank(Ordered, size=LIMIT):
-    """A place."""
+    """An ordered sort."""
 
 
 class Mode(Enum):
@@ -76,13 +76,13 @@ class Ballot(NamedTuple):
 
 
 class Stop(NamedTuple):
-    """Another one, of another length."""
+    """A record of a different length."""
 
     process: Process
 
 
 class Owned(Spec):
-    """What the words refine."""
+    """The abstract spec that `Words` refines."""
 
     is_owned: bool
 
@@ -96,7 +96,7 @@ class Owned(Spec):
 
 
 class Words(Spec):
-    """Every word, once."""
+    """Uses each name of the language."""
 
     mode: dict[Process, Mode]
     members: set[Process]
@@ -235,8 +235,8 @@ class Words(Spec):
 
 
 @variant(breaks=("owned", "shrinks"), parameters={"LIMIT": 1}, of=Words)
-class Twin(Words):
-    """A twin."""
+class Variant(Words):
+    """A variant."""
 
     @action
     def send(self, rank: Rank, p: Process) -> None:
@@ -249,7 +249,7 @@ class Twin(Words):
 
 
 def types_are_those_of_the_language(spec: Words) -> None:
-    """See the types that authors see; nobody calls this."""
+    """Assert the types that users see. Never called."""
     assert_type(LEADER, Process)
     assert_type(WEIGHT[LEADER], int)
     assert_type(oneof(subsets(spec.members)), frozenset[Process])
@@ -272,5 +272,5 @@ def types_are_those_of_the_language(spec: Words) -> None:
 
 
 def spec_delivers(p: Process, q: Process, rank: Rank) -> None:
-    """Take what arrives."""
+    """A delivery callback."""
     raise NotImplementedError(p, q, rank)

@@ -1,4 +1,4 @@
-"""What is typed after the options that have values of their own."""
+"""Parsing of option values: sizes, durations and output paths."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_a_size_is_a_number_of_bytes_with_or_without_a_unit(text: str, size: int
 
 
 @pytest.mark.parametrize("text", ["", "G", "0", "-1G", "2i", "2GG", "0.1", "2 apples", "9" * 400])
-def test_what_is_no_size_is_refused(text: str) -> None:
+def test_an_invalid_size_is_rejected(text: str) -> None:
     with pytest.raises(click.BadParameter, match=r"is not a size \(e\.g\. 512M or 2G\)"):
         SizeType().convert(text, None, None)
 
@@ -67,11 +67,11 @@ def test_a_page_to_a_dash_goes_to_standard_output(
     ("text", "seconds"),
     [("30", 30), ("0.5", 0.5), ("90s", 90), ("1.5m", 90), ("2 H", 7200), ("1e2", 100)],
 )
-def test_a_time_may_have_a_unit(text: str, seconds: float) -> None:
+def test_a_duration_may_have_a_unit(text: str, seconds: float) -> None:
     assert DurationType().convert(text, None, None) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "s", "5x", "-1m", "0h", "nan", "5 m 2 s"])
-def test_what_is_not_a_time_is_refused(text: str) -> None:
+def test_an_invalid_duration_is_rejected(text: str) -> None:
     with pytest.raises(click.BadParameter, match=r"5m or 2h\)"):
         DurationType().convert(text, None, None)

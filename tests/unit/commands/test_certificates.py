@@ -1,4 +1,4 @@
-"""Certificates of proofs: what is in them, and that nothing else than proofs passes for one."""
+"""Proof certificates: their contents, and that the recheck accepts only valid proofs."""
 
 from __future__ import annotations
 
@@ -125,17 +125,17 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @cache
 def proved(spec: str = "stairs.py", *for_all: str) -> Certificate:
-    """Give the certificate of the proofs of a spec as it stands in the folder at first."""
+    """Return the cached certificate of an unmodified spec in the test folder."""
     return proved_anew(spec, *for_all)
 
 
 def proved_anew(spec: str, *for_all: str) -> Certificate:
-    """Give the certificate of the proofs of a spec as it is now."""
+    """Prove the spec as it is now, and return its certificate."""
     request = ProveRequest(spec, k=3, for_all=for_all, certified=True)
-    (found,) = prove_all(request)
-    assert not isinstance(found, RejectedSpec), found.error
-    assert found.result.certificate is not None
-    return found.result.certificate
+    (outcome,) = prove_all(request)
+    assert not isinstance(outcome, RejectedSpec), outcome.error
+    assert outcome.result.certificate is not None
+    return outcome.result.certificate
 
 
 def written(certificate: Certificate) -> Path:
@@ -145,10 +145,10 @@ def written(certificate: Certificate) -> Path:
 
 
 def refused(certificate: Certificate, spec: str | None = None) -> str:
-    """Give the code of the finding with which a certificate is refused."""
-    with pytest.raises(ConfigError) as found:
+    """Return the diagnostic code with which the recheck rejects `certificate`."""
+    with pytest.raises(ConfigError) as raised:
         recheck(written(certificate), spec, None)
-    (diagnostic,) = found.value.diagnostics
+    (diagnostic,) = raised.value.diagnostics
     assert diagnostic.message
     return diagnostic.code
 
@@ -156,9 +156,9 @@ def refused(certificate: Certificate, spec: str | None = None) -> str:
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
     certificate = proved("stairs.py", *for_all)
-    found = recheck(written(certificate), None, None)
-    assert found.open is None
-    assert found.certificate == certificate
+    outcome = recheck(written(certificate), None, None)
+    assert outcome.open is None
+    assert outcome.certificate == certificate
     assert set(certificate.claims) == {
         "close",
         "never_down",
@@ -168,10 +168,10 @@ def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
         "evaluation",
     }
     assert certificate.not_proved == ()
-    assert {*certificate.claims} <= {*found.claims}
+    assert {*certificate.claims} <= {*outcome.claims}
 
 
-def test_it_says_what_was_proved_of_what() -> None:
+def test_a_certificate_records_the_spec_assumptions_and_claims() -> None:
     certificate = proved("stairs.py", "N")
     assert certificate.spec == "stairs.py::Stairs"
     assert certificate.unknowns == ("N",)
@@ -187,7 +187,7 @@ def test_it_says_what_was_proved_of_what() -> None:
     ]
 
 
-def test_it_has_parameters_but_no_time_and_no_folder(folder: Path) -> None:
+def test_a_certificate_has_parameters_but_no_timings_or_absolute_paths(folder: Path) -> None:
     call = ["prove", str(folder / "stairs.py"), "-p", "N=5", "--certificate", "proof.json"]
     assert run(call) == 0
     text = Path("proof.json").read_text(encoding="utf-8")
@@ -199,7 +199,7 @@ def test_it_has_parameters_but_no_time_and_no_folder(folder: Path) -> None:
     assert run(["prove", "--recheck", "proof.json", str(folder / "stairs.py")]) == 0
 
 
-def test_of_a_spec_elsewhere_it_has_only_the_name(
+def test_an_absolute_spec_path_is_reduced_to_the_file_name(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     elsewhere = folder / "elsewhere"
@@ -226,7 +226,7 @@ def test_the_same_proofs_give_the_same_bytes() -> None:
     assert len(texts) == 1
 
 
-def test_what_was_not_proved_is_said() -> None:
+def test_unproved_claims_are_listed() -> None:
     certificate = proved("stairs.py::Ahead")
     assert "together_or_one_apart" in certificate.not_proved
     assert "close" in certificate.not_proved
@@ -234,8 +234,8 @@ def test_what_was_not_proved_is_said() -> None:
     assert recheck(written(certificate), None, None).open is None
 
 
-def test_one_changed_byte_is_refused() -> None:
-    question = Obligation("start 0", ExpectedStatus.UNSATISFIABLE, "(check-sat)\n")
+def test_any_changed_byte_is_rejected() -> None:
+    obligation = Obligation("start 0", ExpectedStatus.UNSATISFIABLE, "(check-sat)\n")
     certificate = Certificate(
         spec="stairs.py::Stairs",
         spec_hash="sha256:0",
@@ -244,18 +244,18 @@ def test_one_changed_byte_is_refused() -> None:
         assumptions=(("more", "M > 1"),),
         claims=("close",),
         not_proved=("behind",),
-        sizes=(question,),
-        inductions=(InductionProof(("close",), 1, (question,)),),
+        sizes=(obligation,),
+        inductions=(InductionProof(("close",), 1, (obligation,)),),
     )
     good = serialize_certificate(certificate).encode()
     path = Path("proof.json")
     path.write_bytes(good)
     assert read_certificate(path) == certificate
-    for place, byte in enumerate(good):
-        path.write_bytes(bytes((*good[:place], byte ^ 1, *good[place + 1 :])))
-        with pytest.raises(ConfigError) as found:
+    for offset, byte in enumerate(good):
+        path.write_bytes(bytes((*good[:offset], byte ^ 1, *good[offset + 1 :])))
+        with pytest.raises(ConfigError) as raised:
             read_certificate(path)
-        assert found.value.diagnostics[0].code in {"MC357", "MC358"}, place
+        assert raised.value.diagnostics[0].code in {"MC357", "MC358"}, offset
     for text in (good + b"\n", good[:-1], good[1:], b" " + good, b"\xff"):
         path.write_bytes(text)
         with pytest.raises(ConfigError):
@@ -274,20 +274,20 @@ def test_one_changed_byte_is_refused() -> None:
         "[" * 100_000,
     ],
 )
-def test_what_is_no_certificate_is_refused(text: str) -> None:
+def test_a_file_that_is_not_a_certificate_is_rejected(text: str) -> None:
     Path("proof.json").write_text(text, encoding="utf-8")
-    with pytest.raises(ConfigError) as found:
+    with pytest.raises(ConfigError) as raised:
         read_certificate(Path("proof.json"))
-    assert [each.code for each in found.value.diagnostics] == ["MC357"]
+    assert [each.code for each in raised.value.diagnostics] == ["MC357"]
 
 
-def test_a_certificate_of_another_spec_is_refused() -> None:
+def test_a_certificate_of_another_spec_is_rejected() -> None:
     certificate = proved()
     assert refused(certificate, "steps.py") == "MC359"
     assert refused(certificate, "stairs.py::Ahead") == "MC359"
 
 
-def test_a_certificate_of_a_spec_that_was_changed_is_refused() -> None:
+def test_a_certificate_of_a_modified_spec_is_rejected() -> None:
     certificate = proved()
     Path("stairs.py").write_text(SPEC.replace("N: Final[int] = 4", "N: Final[int] = 5"), "utf-8")
     assert refused(certificate) == "MC360"
@@ -302,28 +302,30 @@ def _with_obligations(
     return replace(certificate, inductions=(*others, changed))
 
 
-def _forgeries(it: Certificate) -> dict[str, Certificate]:
-    """Give certificates that are not what they would be, under a digest that fits."""
+def _forgeries(original: Certificate) -> dict[str, Certificate]:
+    """Return tampered copies of a certificate, whose digests will be valid once written."""
     return {
-        "another question": _with_obligations(it, lambda each: replace(each, smtlib="(check-sat)")),
-        "another name": _with_obligations(it, lambda each: replace(each, name="other")),
-        "more claims": replace(it, claims=(*it.claims, "wealth")),
-        "more claims not proved": replace(it, not_proved=("wealth",)),
-        "no assumptions": replace(it, assumptions=()),
-        "no sizes": replace(it, sizes=()),
-        "known sizes": replace(it, unknowns=()),
-        "other parameters": replace(it, parameters=(("N", "5"),), unknowns=()),
-        "no lemmas": replace(it, inductions=it.inductions[1:]),
-        "lemmas at the end": replace(it, inductions=it.inductions[::-1]),
-        "no claim": replace(it, inductions=(InductionProof(("wealth",), 1, it.sizes),)),
-        "nothing": replace(it, inductions=(InductionProof((), 1, it.sizes),)),
+        "another question": _with_obligations(
+            original, lambda each: replace(each, smtlib="(check-sat)")
+        ),
+        "another name": _with_obligations(original, lambda each: replace(each, name="other")),
+        "more claims": replace(original, claims=(*original.claims, "wealth")),
+        "more claims not proved": replace(original, not_proved=("wealth",)),
+        "no assumptions": replace(original, assumptions=()),
+        "no sizes": replace(original, sizes=()),
+        "known sizes": replace(original, unknowns=()),
+        "other parameters": replace(original, parameters=(("N", "5"),), unknowns=()),
+        "no lemmas": replace(original, inductions=original.inductions[1:]),
+        "lemmas at the end": replace(original, inductions=original.inductions[::-1]),
+        "no claim": replace(original, inductions=(InductionProof(("wealth",), 1, original.sizes),)),
+        "nothing": replace(original, inductions=(InductionProof((), 1, original.sizes),)),
         "a step and a state": replace(
-            it, inductions=(InductionProof(("behind", "never_down"), 1, it.sizes),)
+            original, inductions=(InductionProof(("behind", "never_down"), 1, original.sizes),)
         ),
     }
 
 
-def test_a_certificate_is_not_believed() -> None:
+def test_a_tampered_certificate_with_a_valid_digest_is_rejected() -> None:
     for name, forged in _forgeries(proved("stairs.py", "N")).items():
         assert refused(forged) == "MC361", name
 
@@ -334,18 +336,18 @@ def _of_the_first_schema(certificate: Certificate) -> Certificate:
 
 
 @pytest.mark.parametrize("for_all", [(), ("N",)])
-def test_a_certificate_of_the_first_schema_is_checked_as_one_of_today(
+def test_a_version_1_certificate_is_checked_against_the_current_obligations(
     for_all: tuple[str, ...],
 ) -> None:
     certificate = proved("stairs.py", *for_all)
     path = written(_of_the_first_schema(certificate))
     assert '"schema": "modelcheck/certificate/1"' in path.read_text(encoding="utf-8")
-    found = recheck(path, None, None)
-    assert found.open is None
-    assert found.answered == len(obligations_of(certificate))
+    outcome = recheck(path, None, None)
+    assert outcome.open is None
+    assert outcome.answered == len(obligations_of(certificate))
 
 
-def test_where_a_size_has_no_initial_state_no_certificate_is_a_proof() -> None:
+def test_a_certificate_is_rejected_if_some_size_has_no_initial_state() -> None:
     text = SPEC.replace("self.second = 0\n", "self.second = 0\n        require(N < 6)\n", 1)
     Path("stairs.py").write_text(text, encoding="utf-8")
     certificate = certificate_of("stairs.py", "N", made=[InductionProof(("close",), 1)])
@@ -354,14 +356,14 @@ def test_where_a_size_has_no_initial_state_no_certificate_is_a_proof() -> None:
 
 
 @pytest.mark.parametrize("for_all", [(), ("N",)])
-def test_what_is_false_has_no_proof(for_all: tuple[str, ...]) -> None:
+def test_a_certificate_of_a_false_claim_is_rejected(for_all: tuple[str, ...]) -> None:
     certificate = certificate_of("stairs.py::Ahead", *for_all, made=[InductionProof(("close",), 1)])
     assert refused(certificate) == "MC362"
     answers = [answer_of_cvc5(each.smtlib) for each in obligations_of(certificate)[-2:]]
     assert answers == ["unsat", "sat"]
 
 
-def test_what_is_true_but_not_inductive_has_no_proof() -> None:
+def test_a_certificate_of_a_true_but_non_inductive_claim_is_rejected() -> None:
     alone = [InductionProof(("low_together",), 1)]
     assert refused(certificate_of("stairs.py", made=alone)) == "MC362"
     late = [*alone, InductionProof(("close",), 1)]
@@ -370,24 +372,24 @@ def test_what_is_true_but_not_inductive_has_no_proof() -> None:
     assert recheck(written(in_order), None, None).open is None
 
 
-def test_a_proof_over_more_steps_has_an_obligation_for_each_start() -> None:
-    made = [InductionProof(("close",), 1), InductionProof(("together_or_one_apart",), 3)]
-    certificate = certificate_of("stairs.py", made=made)
+def test_a_k_induction_proof_has_an_obligation_for_each_base_case() -> None:
+    proofs = [InductionProof(("close",), 1), InductionProof(("together_or_one_apart",), 3)]
+    certificate = certificate_of("stairs.py", made=proofs)
     _, last = certificate.inductions
     assert [each.name for each in last.obligations] == ["start 0", "start 1", "start 2", "step"]
     assert recheck(written(certificate), None, None).open is None
 
 
-def test_without_time_a_recheck_is_inconclusive() -> None:
+def test_a_recheck_that_times_out_is_inconclusive() -> None:
     path = written(proved())
-    found = recheck(path, None, 1e-9)
-    assert found.open is not None
-    assert found.answered == 0
-    assert found.claims == ()
+    outcome = recheck(path, None, 1e-9)
+    assert outcome.open is not None
+    assert outcome.answered == 0
+    assert outcome.claims == ()
     assert run(["prove", "--recheck", str(path), "--time", "0.000001"]) == 20
 
 
-def test_a_certificate_that_cannot_be_written_is_refused_before_the_proof(
+def test_an_unwritable_certificate_path_is_rejected_before_the_proof(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["prove", "stairs.py", "--certificate", "no/such/proof.json"]) == 2
@@ -396,7 +398,7 @@ def test_a_certificate_that_cannot_be_written_is_refused_before_the_proof(
     assert printed.out == ""
 
 
-def test_a_recheck_says_what_it_checked(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_recheck_lists_the_claims_it_checked(capsys: pytest.CaptureFixture[str]) -> None:
     path = written(proved())
     assert run(["prove", "--recheck", str(path)]) == 0
     lines = capsys.readouterr().out.splitlines()
@@ -408,16 +410,16 @@ def test_a_recheck_says_what_it_checked(capsys: pytest.CaptureFixture[str]) -> N
 @pytest.mark.parametrize(
     "options", [["-p", "N=3"], ["--k", "2"], ["--for-all", "N"], ["--certificate", "x"], ["--json"]]
 )
-def test_what_a_certificate_decides_is_not_asked_for(options: list[str]) -> None:
+def test_a_recheck_rejects_options_that_the_certificate_fixes(options: list[str]) -> None:
     path = written(proved())
     assert run(["prove", "--recheck", str(path), *options]) == 2
 
 
-def test_without_a_spec_there_is_nothing_to_prove() -> None:
+def test_prove_without_a_spec_is_a_usage_error() -> None:
     assert run(["prove"]) == 2
 
 
-def test_the_page_says_how_to_ask_another_solver(folder: Path) -> None:
+def test_the_documented_script_exports_obligations_that_cvc5_confirms(folder: Path) -> None:
     page = (DOCS / "certificates.md").read_text(encoding="utf-8")
     (script,) = re.findall(r"^```python\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
     written(proved("stairs.py", "N"))
@@ -429,7 +431,7 @@ def test_the_page_says_how_to_ask_another_solver(folder: Path) -> None:
         assert answer_of_cvc5(path.read_text(encoding="utf-8")) == answer
 
 
-def test_a_recheck_stops_in_the_middle_of_its_obligations() -> None:
+def test_generating_obligations_can_be_cancelled() -> None:
     certificate = proved()
     ticks = iter(range(3))
 

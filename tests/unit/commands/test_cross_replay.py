@@ -1,4 +1,4 @@
-"""Runs of one class, taken by another: what is followed, and what is said of it."""
+"""Replaying a trace of one spec class on another."""
 
 from __future__ import annotations
 
@@ -92,46 +92,48 @@ TWO = [START, step("ask", "Client1", ["Client1"]), step("ask", "Client2", ["Clie
 
 
 @pytest.fixture
-def taken(tmp_path: Path) -> Any:
-    """Give what a class makes of a run that another class was saved with."""
+def cross_replay(tmp_path: Path) -> Any:
+    """Return a function that replays, on a class, a trace saved from another class."""
     spec = tmp_path / "service.py"
     spec.write_text(SPEC, encoding="utf-8")
 
-    def take(name: str, claim: str, steps: list[dict[str, Any]], **more: object) -> CrossReplay:
-        entry = {"name": claim, "trace": steps, **more}
+    def replay_on(
+        name: str, claim: str, steps: list[dict[str, Any]], **extra: object
+    ) -> CrossReplay:
+        entry = {"name": claim, "trace": steps, **extra}
         report = {"schema": "modelcheck/1", "spec": "old.py::Old", "properties": [entry]}
         path = tmp_path / "run.json"
         path.write_text(json.dumps(report), encoding="utf-8")
-        found = load_or_cross_replay(f"{spec}::{name}", (), path, None)
-        assert isinstance(found, CrossReplay)
-        return found
+        result = load_or_cross_replay(f"{spec}::{name}", (), path, None)
+        assert isinstance(result, CrossReplay)
+        return result
 
-    return take
-
-
-def test_a_claim_is_asked_again_of_a_run_that_is_allowed(taken: Any) -> None:
-    found = taken("Service", "one_at_a_time", TWO)
-    assert (found.attempted.refused, found.attempted.apart) == (None, None)
-    assert found.standing is ClaimStatus.BROKEN
-    assert taken("Service", "one_at_a_time", TWO[:2]).standing is ClaimStatus.HOLDS
-    assert taken("Service", "of_the_other", TWO).standing is ClaimStatus.UNKNOWN
+    return replay_on
 
 
-def test_fields_and_parameters_of_its_own_are_free(taken: Any) -> None:
-    found = taken("Counting", "one_at_a_time", TWO)
-    assert found.attempted.refused is None
-    assert found.attempted.apart is None, "some guess leads to the state that was saved"
-    last = found.attempted.trace.steps[-1].state
+def test_the_claim_is_re_evaluated_on_an_allowed_trace(cross_replay: Any) -> None:
+    result = cross_replay("Service", "one_at_a_time", TWO)
+    assert (result.attempted.refused, result.attempted.apart) == (None, None)
+    assert result.standing is ClaimStatus.BROKEN
+    assert cross_replay("Service", "one_at_a_time", TWO[:2]).standing is ClaimStatus.HOLDS
+    assert cross_replay("Service", "of_the_other", TWO).standing is ClaimStatus.UNKNOWN
+
+
+def test_extra_fields_and_parameters_are_unconstrained(cross_replay: Any) -> None:
+    result = cross_replay("Counting", "one_at_a_time", TWO)
+    assert result.attempted.refused is None
+    assert result.attempted.apart is None, "some guess leads to the state that was saved"
+    last = result.attempted.trace.steps[-1].state
     assert last is not None
     assert last[1] in {2, 5}
 
 
-def test_a_run_is_followed_beyond_the_first_difference(taken: Any) -> None:
+def test_replay_continues_past_the_first_state_difference(cross_replay: Any) -> None:
     steps = [START, step("ask", "Client1", ["Client2"]), step("serve", "Client1", [])]
-    found = taken("Service", "one_at_a_time", steps).attempted
-    assert found.refused is None
-    assert found.apart is not None
-    assert (found.apart.step, found.trace.depth) == (1, 2)
+    result = cross_replay("Service", "one_at_a_time", steps).attempted
+    assert result.refused is None
+    assert result.apart is not None
+    assert (result.apart.step, result.trace.depth) == (1, 2)
 
 
 @pytest.mark.parametrize(
@@ -142,27 +144,28 @@ def test_a_run_is_followed_beyond_the_first_difference(taken: Any) -> None:
         ({"action": "ask", "arguments": {"who": "Client2"}}, WrongArguments),
     ],
 )
-def test_the_first_step_that_is_not_allowed_ends_it(
-    taken: Any, last: dict[str, Any], why: type
+def test_replay_stops_at_the_first_step_that_is_not_allowed(
+    cross_replay: Any, last: dict[str, Any], why: type
 ) -> None:
-    found = taken("Service", "one_at_a_time", [*TWO[:2], last, *TWO])
-    assert found.attempted.refused is not None
-    assert (found.attempted.refused.step, type(found.attempted.refused.why)) == (2, why)
-    assert found.standing is None
+    result = cross_replay("Service", "one_at_a_time", [*TWO[:2], last, *TWO])
+    assert result.attempted.refused is not None
+    assert (result.attempted.refused.step, type(result.attempted.refused.why)) == (2, why)
+    assert result.standing is None
 
 
-@pytest.mark.parametrize(("name", "standing"), [("Service", "BROKEN"), ("Fair", "HOLDS")])
-def test_a_run_without_end_breaks_a_claim_only_if_it_is_fair(
-    taken: Any, name: str, standing: str
+@pytest.mark.parametrize(("name", "status"), [("Service", "BROKEN"), ("Fair", "HOLDS")])
+def test_a_lasso_violates_a_claim_only_if_it_is_fair(
+    cross_replay: Any, name: str, status: str
 ) -> None:
-    run = [*TWO, step("serve", "Client2", ["Client1"])]
-    found = taken(name, "served", run, loop=1, binding={"c": "Client1"})
-    assert found.standing is ClaimStatus[standing]
+    lasso = [*TWO, step("serve", "Client2", ["Client1"])]
+    result = cross_replay(name, "served", lasso, loop=1, binding={"c": "Client1"})
+    assert result.standing is ClaimStatus[status]
     assert (
-        taken(name, "served", run, loop=2, binding={"c": "Client1"}).standing is ClaimStatus.HOLDS
+        cross_replay(name, "served", lasso, loop=2, binding={"c": "Client1"}).standing
+        is ClaimStatus.HOLDS
     )
 
 
-def test_a_run_of_another_protocol_is_refused(taken: Any) -> None:
+def test_a_trace_of_an_unrelated_spec_is_rejected(cross_replay: Any) -> None:
     with pytest.raises(ConfigError, match="a report for Old, not for Service"):
-        taken("Service", "entered", [{"action": None, "state": {"open": True}}])
+        cross_replay("Service", "entered", [{"action": None, "state": {"open": True}}])

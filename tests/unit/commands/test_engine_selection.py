@@ -1,4 +1,4 @@
-"""Which engine explores, and what is said where compiled code cannot."""
+"""Engine selection, and the note when the native engine is unavailable."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
     return prepare_single_spec(str(path), ())
 
 
-def test_a_machine_that_compiles_says_nothing(tmp_path: Path) -> None:
+def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
     assert native_unavailable_reason() is None
     result = explore(clock(tmp_path), Options(), EngineOptions())
     assert (result.engine, result.note) == ("native", None)
@@ -67,7 +67,7 @@ def test_a_machine_that_compiles_says_nothing(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_a_machine_that_cannot_compile_is_left_to_the_python_engine(
+def test_a_machine_that_cannot_compile_falls_back_to_the_python_engine(
     target: str, value: object, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     spec = clock(tmp_path)
@@ -75,26 +75,26 @@ def test_a_machine_that_cannot_compile_is_left_to_the_python_engine(
     result = explore(spec, Options(), EngineOptions())
     assert (result.engine, result.figures.distinct) == ("python", 4)
     assert result.note == f"the python engine explores: {why}"
-    for refused in (
+    for call in (
         lambda: explore(spec, Options(), EngineOptions(Engine.NATIVE)),
         lambda: llvm_text(spec),
     ):
         with pytest.raises(ConfigError) as caught:
-            refused()
-        (finding,) = caught.value.diagnostics
-        assert (finding.code, why in finding.message) == ("MC303", True)
+            call()
+        (diagnostic,) = caught.value.diagnostics
+        assert (diagnostic.code, why in diagnostic.message) == ("MC303", True)
 
 
-def test_llvmlite_that_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_llvmlite_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "llvmlite.binding", None)
     assert native_unavailable_reason() == "llvmlite is not installed"
 
 
 @pytest.mark.parametrize("engine", [Engine.AUTO, Engine.NATIVE])
-def test_an_initial_state_that_raises_is_shown_and_not_noted(
+def test_an_initial_state_that_raises_is_reported_without_a_note(
     engine: Engine, tmp_path: Path
 ) -> None:
-    # The note said no more than the report, and was the only one for a mistake of the spec.
+    # A note would only repeat the report.
     result = explore(clock(tmp_path, start=7), Options(), EngineOptions(engine))
     assert result.note is None
     assert [each.name for each in result.properties] == ["early", "evaluation"]
@@ -104,7 +104,7 @@ def test_an_initial_state_that_raises_is_shown_and_not_noted(
     ("error", "reason"),
     [(MemoryError, Reason.MEMORY), (KeyboardInterrupt, Reason.INTERRUPTED)],
 )
-def test_what_ends_a_search_before_it_begins_is_a_result_too(
+def test_an_interruption_before_the_search_is_a_result(
     error: type[BaseException],
     reason: Reason,
     tmp_path: Path,
@@ -112,20 +112,20 @@ def test_what_ends_a_search_before_it_begins_is_a_result_too(
 ) -> None:
     spec = clock(tmp_path)
 
-    def compile_nothing(*_: object) -> None:
+    def failing_explore(*_: object) -> None:
         raise error
 
-    monkeypatch.setattr(engines, "_explore_natively", compile_nothing)
+    monkeypatch.setattr(engines, "_explore_natively", failing_explore)
     result = explore(spec, Options(), EngineOptions())
     assert (result.stopped, result.complete, result.figures.distinct) == (reason, False, 0)
 
 
-# Runs of many thousands of steps take longer to take again than to find; the figures were lost.
+# A trace of thousands of steps takes longer to replay than to find.
 @pytest.mark.parametrize(
     ("error", "reason"),
     [(MemoryError, Reason.MEMORY), (KeyboardInterrupt, Reason.INTERRUPTED)],
 )
-def test_what_ends_the_telling_of_a_run_leaves_the_figures(
+def test_an_interruption_during_replay_keeps_the_statistics(
     error: type[BaseException],
     reason: Reason,
     tmp_path: Path,
@@ -133,11 +133,11 @@ def test_what_ends_the_telling_of_a_run_leaves_the_figures(
 ) -> None:
     spec = clock(tmp_path, claim=3)
 
-    def take_nothing_again(*_: object) -> None:
+    def failing_replay(*_: object) -> None:
         raise error
 
     monkeypatch.setattr(
-        "modelcheck.explicit.engines.native_counterexamples.validate_trace", take_nothing_again
+        "modelcheck.explicit.engines.native_counterexamples.validate_trace", failing_replay
     )
     result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)

@@ -1,4 +1,4 @@
-"""What a result means: its verdict, the reason, the exit code."""
+"""Mapping a result to its verdict, reason and exit code."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ FINE = Result(
 )
 
 
-def broken(*found: tuple[str, ClaimKind]) -> Result:
-    properties = (PropertyResult(name, kind, Violated(RUN, ())) for name, kind in found)
+def broken(*violations: tuple[str, ClaimKind]) -> Result:
+    properties = (PropertyResult(name, kind, Violated(RUN, ())) for name, kind in violations)
     return replace(FINE, properties=tuple(properties))
 
 
@@ -60,7 +60,7 @@ RAISED = ("evaluation", ClaimKind.EVALUATION)
 
 
 @pytest.mark.parametrize(
-    ("found", "code"),
+    ("violations", "code"),
     [
         ((SAFE,), 12),
         ((STEP,), 12),
@@ -70,13 +70,13 @@ RAISED = ("evaluation", ClaimKind.EVALUATION)
         ((SAFE, STUCK, RAISED), 75),
     ],
 )
-def test_of_several_violations_the_worst_gives_the_code(
-    found: tuple[tuple[str, ClaimKind], ...], code: int
+def test_the_most_severe_violation_determines_the_exit_code(
+    violations: tuple[tuple[str, ClaimKind], ...], code: int
 ) -> None:
-    assert spec_status(broken(*found)) == (OverallVerdict.VIOLATED, None, code)
+    assert spec_status(broken(*violations)) == (OverallVerdict.VIOLATED, None, code)
 
 
-def test_all_well_is_zero() -> None:
+def test_a_result_that_holds_exits_with_zero() -> None:
     assert spec_status(FINE) == (OverallVerdict.HOLDS, None, 0)
 
 
@@ -98,7 +98,7 @@ def test_a_false_assumption_has_a_code_of_its_own() -> None:
     )
 
 
-def test_a_claim_without_a_verdict_makes_the_run_inconclusive() -> None:
+def test_an_inconclusive_claim_makes_the_result_inconclusive() -> None:
     open_ = PropertyResult("safe", ClaimKind.INVARIANT, Inconclusive(Reason.CONSTRAINT))
     assert spec_status(replace(FINE, properties=(open_,))).reason == "constraint"
 
@@ -120,7 +120,7 @@ def test_a_claim_without_a_verdict_makes_the_run_inconclusive() -> None:
         ((), replace(FINE, covers=(CoverResult("seen", None, ()),)), 14),
     ],
 )
-def test_a_twin_must_break_what_it_declares_and_nothing_else(
+def test_a_variant_must_violate_exactly_the_claims_it_declares(
     breaks: tuple[str, ...], result: Result, code: int
 ) -> None:
     assert variant_status(result, compare_violations(breaks, result)).exit_code == code
@@ -135,7 +135,7 @@ def test_a_twin_must_break_what_it_declares_and_nothing_else(
         (("safe", "step"), broken(SAFE), 14),
     ],
 )
-def test_a_twin_may_break_a_lemma_and_must_if_it_says_so(
+def test_a_variant_may_violate_a_lemma_and_must_if_it_declares_it(
     breaks: tuple[str, ...], result: Result, code: int
 ) -> None:
     declared = compare_violations(breaks, result, frozenset({"step"}))
@@ -151,11 +151,13 @@ def test_a_twin_may_break_a_lemma_and_must_if_it_says_so(
         (ended_early(Reason.TIME, broken(STUCK)), "breaks deadlock, undeclared"),
     ],
 )
-def test_of_a_twin_only_what_is_not_as_declared_is_named(result: Result, reason: str) -> None:
+def test_the_reason_names_only_the_deviations_from_the_declaration(
+    result: Result, reason: str
+) -> None:
     assert variant_status(result, compare_violations(("safe", "step"), result)).reason == reason
 
 
-def test_the_order_of_severity_is_that_of_the_contract() -> None:
+def test_exit_codes_are_in_the_documented_order_of_severity() -> None:
     order = [255, 150, 2, 75, 12, 11, 13, 14, 10, 20, 0]
     assert [int(code) for code in ExitCode] == order
     assert worst_exit_code([0, 20, 14, 75]) == 75

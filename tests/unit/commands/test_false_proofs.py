@@ -1,4 +1,4 @@
-"""What `mc prove` must not prove: each of these was once said to be proved."""
+"""Soundness regression tests: claims that `mc prove` must not prove."""
 
 from __future__ import annotations
 
@@ -56,11 +56,11 @@ class Halves(Spec):
 
 
 def proved(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object]:
-    """Give the verdict on each claim."""
-    (found,) = prove_all(ProveRequest(spec, for_all=for_all))
-    assert not isinstance(found, RejectedSpec), found.error
-    assert isinstance(found, Outcome)
-    return {each.name: each.verdict for each in found.result.properties}
+    """Return the verdict of each claim."""
+    (outcome,) = prove_all(ProveRequest(spec, for_all=for_all))
+    assert not isinstance(outcome, RejectedSpec), outcome.error
+    assert isinstance(outcome, Outcome)
+    return {each.name: each.verdict for each in outcome.result.properties}
 
 
 def written(folder: Path, text: str) -> str:
@@ -75,7 +75,7 @@ def test_a_false_assumption_of_a_variant_proves_nothing() -> None:
     assert not isinstance(verdicts["validity_when_quiet"], Holds)
 
 
-def test_a_start_that_raises_is_an_evaluation_error(tmp_path: Path) -> None:
+def test_an_init_that_raises_is_an_evaluation_error(tmp_path: Path) -> None:
     spec = written(tmp_path, STARTS.format(guard="10 // self.x >= 0"))
     for for_all in ((), ("M",)):
         verdict = proved(spec, for_all)[ClaimKind.EVALUATION.value]
@@ -83,15 +83,17 @@ def test_a_start_that_raises_is_an_evaluation_error(tmp_path: Path) -> None:
         assert "ZeroDivisionError" in str(verdict.trace.steps[0].error)
 
 
-def test_a_spec_without_a_start_is_an_evaluation_error(tmp_path: Path) -> None:
+def test_a_spec_without_an_initial_state_is_an_evaluation_error(tmp_path: Path) -> None:
     spec = written(tmp_path, STARTS.format(guard="self.x > M"))
     verdict = proved(spec)[ClaimKind.EVALUATION.value]
     assert isinstance(verdict, Violated)
     assert "no initial state" in str(verdict.trace.steps[0].error)
 
 
-def test_a_start_that_never_gets_to_its_fields_starts_nothing(tmp_path: Path) -> None:
-    # Fields without a value were a bug of the checker here.
+def test_an_init_that_is_disabled_before_it_sets_its_fields_is_an_evaluation_error(
+    tmp_path: Path,
+) -> None:
+    # The unset fields must not cause an internal error.
     text = STARTS.replace("self.x = oneof(range(0, M + 1))", "require(1 > 2)\n        self.x = 0")
     verdicts = proved(written(tmp_path, text.format(guard="True")))
     assert isinstance(verdicts[ClaimKind.EVALUATION.value], Violated)
@@ -112,29 +114,29 @@ def test_a_start_that_never_gets_to_its_fields_starts_nothing(tmp_path: Path) ->
         ("self.x != 0 and M != 5", False),
     ],
 )
-def test_that_every_size_starts_is_to_be_proved(
+def test_every_size_must_be_proved_to_have_an_initial_state(
     tmp_path: Path, guard: str, *, always: bool
 ) -> None:
-    # With `M < 6`, everything was said to be proved for every M: of M = 6 nothing starts.
+    # With the guard `M < 6`, M = 6 has no initial state, so nothing may be proved for all M.
     spec = written(tmp_path, STARTS.format(guard=guard))
     verdicts = proved(spec, ("M",))
     if always:
         assert all(isinstance(each, Holds) for each in verdicts.values())
         return
     assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
-    broken = verdicts[ClaimKind.EVALUATION.value]
-    assert isinstance(broken, Violated)
-    assert "no initial state" in str(broken.trace.steps[0].error)
+    violation = verdicts[ClaimKind.EVALUATION.value]
+    assert isinstance(violation, Violated)
+    assert "no initial state" in str(violation.trace.steps[0].error)
 
 
-def test_of_sizes_without_a_start_nothing_is_proved_when_one_claim_is_asked_for(
+def test_a_size_without_an_initial_state_is_detected_when_one_claim_is_selected(
     tmp_path: Path,
 ) -> None:
     spec = written(tmp_path, STARTS.format(guard="M < 6"))
-    (found,) = prove_all(ProveRequest(spec, for_all=("M",), properties=("small",)))
-    assert isinstance(found, Outcome)
-    assert found.exit_code == ExitCode.EVALUATION
-    (claim,) = (each for each in found.result.proofs if each.name == "evaluation")
+    (outcome,) = prove_all(ProveRequest(spec, for_all=("M",), properties=("small",)))
+    assert isinstance(outcome, Outcome)
+    assert outcome.exit_code == ExitCode.EVALUATION
+    (claim,) = (each for each in outcome.result.proofs if each.name == "evaluation")
     assert claim.values == (("M", 6),)
 
 
@@ -143,9 +145,9 @@ def test_a_claim_that_raises_in_some_state_is_an_evaluation_error(tmp_path: Path
     for for_all in ((), ("M",)):
         verdicts = proved(written(tmp_path, text), for_all)
         assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
-        broken = verdicts[ClaimKind.EVALUATION.value]
-        assert isinstance(broken, Violated)
-        assert broken.raiser == "small"
+        violation = verdicts[ClaimKind.EVALUATION.value]
+        assert isinstance(violation, Violated)
+        assert violation.raiser == "small"
 
 
 RING = """\
@@ -184,25 +186,27 @@ class Ring(Spec):
 """
 
 
-def test_no_lemma_is_asked_for_where_a_run_breaks_the_claim(tmp_path: Path) -> None:
-    # The run has more steps than the induction, so z3 finds none.
-    (found,) = prove_all(ProveRequest(written(tmp_path, RING), k=2))
-    assert isinstance(found, Outcome)
-    verdicts = {each.name: each.verdict for each in found.result.properties}
-    broken = verdicts["never_at_seven"]
-    assert isinstance(broken, Violated)
-    assert broken.trace.depth == 7
+def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(tmp_path: Path) -> None:
+    # The counterexample is longer than k, so z3 does not find it.
+    (outcome,) = prove_all(ProveRequest(written(tmp_path, RING), k=2))
+    assert isinstance(outcome, Outcome)
+    verdicts = {each.name: each.verdict for each in outcome.result.properties}
+    violation = verdicts["never_at_seven"]
+    assert isinstance(violation, Violated)
+    assert violation.trace.depth == 7
     assert verdicts["together"] == Inconclusive(Reason.INDUCTION)
-    obstacles = {each.name: each.obstacle for each in found.result.proofs}
+    obstacles = {each.name: each.obstacle for each in outcome.result.proofs}
     assert obstacles["together"] is not None
     assert obstacles["together"].is_reachable is False
-    assert found.exit_code == ExitCode.SAFETY
+    assert outcome.exit_code == ExitCode.SAFETY
 
 
-def test_what_is_in_the_way_of_evaluation_is_the_step_that_raises(tmp_path: Path) -> None:
-    (found,) = prove_all(ProveRequest(written(tmp_path, RING), k=1, properties=("evaluation",)))
-    assert isinstance(found, Outcome)
-    (claim,) = found.result.proofs
+def test_the_counterexample_to_induction_of_evaluation_is_the_step_that_raises(
+    tmp_path: Path,
+) -> None:
+    (outcome,) = prove_all(ProveRequest(written(tmp_path, RING), k=1, properties=("evaluation",)))
+    assert isinstance(outcome, Outcome)
+    (claim,) = outcome.result.proofs
     assert claim.obstacle is not None
     before, step = claim.obstacle.trace.steps
     assert step.action == "divide"
@@ -213,43 +217,45 @@ def test_what_is_in_the_way_of_evaluation_is_the_step_that_raises(tmp_path: Path
     assert other == token + 1
 
 
-def test_without_time_for_formulas_the_explorer_finds_the_run(
+def test_the_explicit_search_finds_a_counterexample_if_encoding_times_out(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def late(*_: object) -> None:
+    def time_out(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", late)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", time_out)
     verdicts = proved(written(tmp_path, RING))
     assert isinstance(verdicts["never_at_seven"], Violated)
     assert verdicts["together"] == Inconclusive(Reason.TIME)
 
 
-def test_a_certificate_that_there_is_no_time_for_is_not_passed_over(
+def test_a_certificate_that_times_out_makes_the_result_inconclusive(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def late(*_: object) -> None:
+    def time_out(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.build_certificate", late)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.build_certificate", time_out)
     spec = written(tmp_path, STARTS.format(guard="True"))
-    (found,) = prove_all(ProveRequest(spec, certified=True))
-    assert isinstance(found, Outcome)
-    assert found.result.note is not None
-    assert found.exit_code == ExitCode.INCONCLUSIVE
+    (outcome,) = prove_all(ProveRequest(spec, certified=True))
+    assert isinstance(outcome, Outcome)
+    assert outcome.result.note is not None
+    assert outcome.exit_code == ExitCode.INCONCLUSIVE
 
 
-def test_an_assumption_is_needed_where_only_runs_that_leave_bounds_break_a_claim(
+def test_an_assumption_is_needed_even_if_only_out_of_bounds_traces_violate_the_claim(
     tmp_path: Path,
 ) -> None:
     text = STARTS.format(guard=True).replace("oneof(range(0, M + 1))", "0").replace(">= 2", ">= 0")
-    (found,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
-    assert isinstance(found, Outcome)
-    (needed,) = next(each.needs for each in found.result.proofs if each.name == "small")
+    (outcome,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
+    assert isinstance(outcome, Outcome)
+    (needed,) = next(each.needs for each in outcome.result.proofs if each.name == "small")
     assert (needed.is_needed, needed.shown_by) == (True, None)
 
 
-def test_a_longer_run_shows_a_need_where_shorter_ones_leave_bounds(tmp_path: Path) -> None:
+def test_a_longer_trace_shows_the_need_for_an_assumption_if_shorter_ones_go_out_of_bounds(
+    tmp_path: Path,
+) -> None:
     text = (
         STARTS.format(guard=True)
         .replace("oneof(range(0, M + 1))", "2")
@@ -257,30 +263,30 @@ def test_a_longer_run_shows_a_need_where_shorter_ones_leave_bounds(tmp_path: Pat
     )
     text = text.replace("self.x > 1", "self.x < M").replace("self.x -= 1", "self.x += 1")
     text = text.replace("self.x <= M", "self.x <= M and (M >= 5 or self.x < 4)")
-    (found,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
-    assert isinstance(found, Outcome)
-    (needed,) = next(each.needs for each in found.result.proofs if each.name == "small")
+    (outcome,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
+    assert isinstance(outcome, Outcome)
+    (needed,) = next(each.needs for each in outcome.result.proofs if each.name == "small")
     assert needed.shown_by is not None
 
 
-def test_ctrl_c_as_z3_is_called_ends_a_proof_with_what_is_known(
+def test_ctrl_c_in_a_z3_call_ends_a_proof_with_partial_results(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    asked: list[str] = []
+    goal_names: list[str] = []
 
     def interrupted(theory: ProofContext, goal: Goal, k: int) -> Proof:
-        asked.append(goal.name)
-        if len(asked) > 1:
+        goal_names.append(goal.name)
+        if len(goal_names) > 1:
             raise ArgumentError(_AS_CTYPES_SAYS_IT)
         return prove(theory, goal, k)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.prove", interrupted)
     verdicts = proved(str(ALL_N / "majority_vote.py"))
-    assert isinstance(verdicts[asked[0]], Holds)
+    assert isinstance(verdicts[goal_names[0]], Holds)
     assert Inconclusive(Reason.INTERRUPTED) in verdicts.values()
 
 
-def test_ctrl_c_as_z3_is_called_is_ctrl_c_wherever_proofs_begin(
+def test_ctrl_c_in_a_z3_call_during_encoding_is_raised_as_keyboard_interrupt(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def interrupted(*_: object) -> None:

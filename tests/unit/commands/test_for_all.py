@@ -1,4 +1,4 @@
-"""What holds at some sizes only is not proved for every size."""
+"""A claim that holds only at some sizes is not proved for all sizes."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ MAJORITY: Final = len(Process) // 2 + 1
 
 
 def proved(folder: Path, text: str, *names: str) -> frozenset[str]:
-    """Give the claims of a spec that are proved for every value of these parameters."""
+    """Return the claims that are proved for all values of the parameters `names`."""
     path = folder / "sized.py"
     path.write_text(f"{HEAD}\n{text}", encoding="utf-8")
     target = Target(path, "Sized")
@@ -67,7 +67,7 @@ class Sized(Spec):
     assert "evaluation" not in proved(tmp_path, text, "Process")
 
 
-def test_sets_of_two_sorts_that_are_described_alike_differ_in_size(tmp_path: Path) -> None:
+def test_similar_sets_over_two_sorts_may_differ_in_size(tmp_path: Path) -> None:
     text = """
 class Thing(Symmetric, size=2):
     pass
@@ -91,14 +91,14 @@ class Sized(Spec):
     def as_many_as_itself(self) -> bool:
         return len({p for p in Process if self.on}) == len({q for q in Process if self.on})
 """
-    found = proved(tmp_path, text, "Process", "Thing")
-    assert found == {"as_many_as_itself", "evaluation"}
+    claims = proved(tmp_path, text, "Process", "Thing")
+    assert claims == {"as_many_as_itself", "evaluation"}
 
 
 @pytest.mark.parametrize(
     ("bound", "code"), [("N", "MC343"), ("MAJORITY", "MC347"), ("len(Process) // 2", "MC347")]
 )
-def test_bounds_that_follow_from_a_size_are_refused(tmp_path: Path, bound: str, code: str) -> None:
+def test_bounds_derived_from_a_size_are_rejected(tmp_path: Path, bound: str, code: str) -> None:
     text = f"""
 class Sized(Spec):
     count: Annotated[int, Interval(ge=0, le={bound})]
@@ -112,12 +112,12 @@ class Sized(Spec):
         require(self.count < {bound})
         self.count += 1
 """
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as raised:
         proved(tmp_path, text, "Process", "N")
-    assert {each.code for each in refused.value.diagnostics} == {code}
+    assert {each.code for each in raised.value.diagnostics} == {code}
 
 
-def test_of_no_size_nothing_is_proved(tmp_path: Path) -> None:
+def test_contradictory_assumptions_on_sizes_are_rejected(tmp_path: Path) -> None:
     text = """
 class Sized(Spec):
     seen: set[Process]
@@ -138,9 +138,9 @@ class Sized(Spec):
     def nobody(self) -> bool:
         return len(self.seen) == 0
 """
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as raised:
         proved(tmp_path, text, "Process")
-    assert [each.code for each in refused.value.diagnostics] == ["MC355"]
+    assert [each.code for each in raised.value.diagnostics] == ["MC355"]
 
 
 SEEN: Final = """
@@ -170,7 +170,7 @@ def test_a_claim_that_raises_at_larger_sizes_is_an_evaluation_error(
 
 
 @pytest.mark.parametrize(
-    ("condition", "found"),
+    ("condition", "expected"),
     [
         ("happened(self.see)", {"evaluation"}),
         ("happened(self.see) and the(self.seen) in self.seen", set[str]()),
@@ -178,18 +178,18 @@ def test_a_claim_that_raises_at_larger_sizes_is_an_evaluation_error(
         ("len({(p, q) for p in self.seen for q in self.seen}) == 4", {"evaluation"}),
     ],
 )
-def test_what_no_formula_says_may_be_anything_where_only_errors_are_asked(
-    tmp_path: Path, condition: str, found: set[str]
+def test_an_unencodable_condition_is_abstracted_when_checking_only_for_errors(
+    tmp_path: Path, condition: str, expected: set[str]
 ) -> None:
     text = f"""{SEEN}
     @cover
     def seen_there(self) -> bool:
         return {condition}
 """
-    assert proved(tmp_path, text, "Process") == found
+    assert proved(tmp_path, text, "Process") == expected
 
 
-def test_a_claim_that_is_proved_raises_nowhere(tmp_path: Path) -> None:
+def test_a_guarded_partial_operation_is_proved_not_to_raise(tmp_path: Path) -> None:
     text = f"""{SEEN}
     @invariant
     def asked(self) -> bool:
@@ -230,7 +230,9 @@ class Small(Component, Generic[E]):
 """
 
 
-def test_a_constant_of_another_file_is_not_the_one_that_follows_from_a_size(tmp_path: Path) -> None:
+def test_a_constant_of_another_file_is_not_confused_with_a_size_dependent_one(
+    tmp_path: Path,
+) -> None:
     (tmp_path / "fewer.py").write_text(FEW, encoding="utf-8")
     text = f"""
 from fewer import few
@@ -241,9 +243,9 @@ MOST: Final = len(Process)
     def few_are_seen(self) -> bool:
         return few(len(self.seen))
 """
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as raised:
         proved(tmp_path, text, "Process")
-    assert [each.code for each in refused.value.diagnostics] == ["MC346"]
+    assert [each.code for each in raised.value.diagnostics] == ["MC346"]
 
 
 BAGGED: Final = """
@@ -264,7 +266,7 @@ class Sized(Spec):
 """
 
 
-def test_what_a_component_is_given_is_the_constant_of_the_spec(tmp_path: Path) -> None:
+def test_a_component_argument_is_the_constant_of_the_spec(tmp_path: Path) -> None:
     (tmp_path / "fewer.py").write_text(FEW, encoding="utf-8")
     text = f"""{BAGGED.format(made="Bag", given="MOST")}
     @invariant
@@ -278,15 +280,15 @@ def test_what_a_component_is_given_is_the_constant_of_the_spec(tmp_path: Path) -
     assert proved(tmp_path, text, "Process") == {"within", "evaluation"}
 
 
-def test_what_a_component_gives_to_another_is_its_own_constant(tmp_path: Path) -> None:
+def test_an_argument_of_a_nested_component_is_the_constant_of_its_own_file(tmp_path: Path) -> None:
     (tmp_path / "fewer.py").write_text(FEW, encoding="utf-8")
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as raised:
         proved(tmp_path, BAGGED.format(made="Small", given=""), "Process")
-    assert [each.code for each in refused.value.diagnostics] == ["MC346"]
+    assert [each.code for each in raised.value.diagnostics] == ["MC346"]
 
 
-def test_a_sort_with_the_name_of_integers_is_refused(tmp_path: Path) -> None:
+def test_a_sort_named_int_is_rejected(tmp_path: Path) -> None:
     text = f"class Int(Symmetric, size=2): ...\n{SEEN.replace('Process', 'Int')}"
-    with pytest.raises(ConfigError) as refused:
+    with pytest.raises(ConfigError) as raised:
         proved(tmp_path, text, "Int")
-    assert [each.code for each in refused.value.diagnostics] == ["MC356"]
+    assert [each.code for each in raised.value.diagnostics] == ["MC356"]

@@ -1,4 +1,4 @@
-"""`mc prove` on specs so small that every answer can be seen."""
+"""`mc prove` on specs small enough to check by hand."""
 
 from __future__ import annotations
 
@@ -49,33 +49,33 @@ def proved(
 ) -> Outcome:
     path = folder / "spec.py"
     path.write_text(COUNTER.format(go=go, claims=claims), encoding="utf-8")
-    (found,) = prove_all(ProveRequest(str(path), k=k, properties=properties))
-    assert isinstance(found, Outcome), found
-    return found
+    (outcome,) = prove_all(ProveRequest(str(path), k=k, properties=properties))
+    assert isinstance(outcome, Outcome), outcome
+    return outcome
 
 
-def verdict_of(found: Outcome, name: str) -> Verdict:
-    return next(each.verdict for each in found.result.properties if each.name == name)
+def verdict_of(outcome: Outcome, name: str) -> Verdict:
+    return next(each.verdict for each in outcome.result.properties if each.name == name)
 
 
-def proof_of(found: Outcome, name: str) -> ClaimProof:
-    return next(each for each in found.result.proofs if each.name == name)
+def proof_of(outcome: Outcome, name: str) -> ClaimProof:
+    return next(each for each in outcome.result.proofs if each.name == name)
 
 
 TWICE = "self.x, self.y = (self.x + 2) % 8, self.x % 2"
 
 
-def test_a_claim_that_no_step_leads_from_is_proved_over_one_step(tmp_path: Path) -> None:
-    found = proved(tmp_path, TWICE, claim("even", "self.x % 2 == 0"))
-    assert isinstance(verdict_of(found, "even"), Holds)
-    assert proof_of(found, "even").k == 1
+def test_an_inductive_claim_is_proved_with_k_1(tmp_path: Path) -> None:
+    outcome = proved(tmp_path, TWICE, claim("even", "self.x % 2 == 0"))
+    assert isinstance(verdict_of(outcome, "even"), Holds)
+    assert proof_of(outcome, "even").k == 1
 
 
 LATER = "self.x = oneof((self.x, self.y))"
-"""`y` never changes: `x` stays 0 in every run, and anything may follow where `y` is not 0."""
+"""`y` never changes, so `x` stays 0 in reachable states but not where `y` is nonzero."""
 
 
-def test_a_claim_that_is_inductive_over_two_steps_is_no_proof_over_one(tmp_path: Path) -> None:
+def test_a_2_inductive_claim_is_not_proved_with_k_1(tmp_path: Path) -> None:
     go = "self.x, self.y = self.y, 0"
     low = claim("low", "self.x == 0")
     one = proved(tmp_path, go, low, k=1)
@@ -85,10 +85,10 @@ def test_a_claim_that_is_inductive_over_two_steps_is_no_proof_over_one(tmp_path:
     assert proof_of(two, "low").k == 2
 
 
-def test_a_counterexample_to_induction_is_one_step_that_no_run_reaches(tmp_path: Path) -> None:
-    found = proved(tmp_path, LATER, claim("low", "self.x != 5"))
-    assert verdict_of(found, "low") == Inconclusive(Reason.INDUCTION)
-    obstacle = proof_of(found, "low").obstacle
+def test_a_counterexample_to_induction_is_one_unreachable_step(tmp_path: Path) -> None:
+    outcome = proved(tmp_path, LATER, claim("low", "self.x != 5"))
+    assert verdict_of(outcome, "low") == Inconclusive(Reason.INDUCTION)
+    obstacle = proof_of(outcome, "low").obstacle
     assert obstacle is not None
     assert obstacle.is_reachable is False
     before, after = obstacle.trace.steps
@@ -99,112 +99,116 @@ def test_a_counterexample_to_induction_is_one_step_that_no_run_reaches(tmp_path:
     assert after.state[0] == 5
 
 
-def test_a_lemma_that_excludes_it_proves_the_claim(tmp_path: Path) -> None:
+def test_a_lemma_that_excludes_the_counterexample_to_induction_proves_the_claim(
+    tmp_path: Path,
+) -> None:
     lemma = claim("nothing", "self.y == 0", "invariant(lemma=True)")
-    found = proved(tmp_path, LATER, claim("low", "self.x != 5") + lemma)
-    assert found.exit_code == 0
-    assert proof_of(found, "low").lemmas == ("nothing",)
+    outcome = proved(tmp_path, LATER, claim("low", "self.x != 5") + lemma)
+    assert outcome.exit_code == 0
+    assert proof_of(outcome, "low").lemmas == ("nothing",)
 
 
-def test_a_lemma_that_is_true_and_not_inductive_is_left_out(tmp_path: Path) -> None:
+def test_a_true_but_non_inductive_lemma_is_not_used(tmp_path: Path) -> None:
     lemma = claim("not_seven", "self.x != 7", "invariant(lemma=True)")
-    found = proved(tmp_path, LATER, claim("same", "self.y < 10") + lemma)
-    assert isinstance(verdict_of(found, "same"), Holds)
-    assert verdict_of(found, "not_seven") == Inconclusive(Reason.INDUCTION)
-    assert "not_seven" not in proof_of(found, "same").lemmas
-    assert found.exit_code == 20
+    outcome = proved(tmp_path, LATER, claim("same", "self.y < 10") + lemma)
+    assert isinstance(verdict_of(outcome, "same"), Holds)
+    assert verdict_of(outcome, "not_seven") == Inconclusive(Reason.INDUCTION)
+    assert "not_seven" not in proof_of(outcome, "same").lemmas
+    assert outcome.exit_code == 20
 
 
-def test_lemmas_are_proved_together_where_none_is_inductive_by_itself(tmp_path: Path) -> None:
+def test_mutually_inductive_lemmas_are_proved_together(tmp_path: Path) -> None:
     lemmas = claim("first", "self.x == 0", "invariant(lemma=True)")
     lemmas += claim("second", "self.y == 0", "invariant(lemma=True)")
     go = "self.x, self.y = self.y, self.x"
-    found = proved(tmp_path, go, claim("both", "self.x + self.y == 0") + lemmas, k=1)
-    assert found.exit_code == 0
-    assert proof_of(found, "first").lemmas == ("second",)
+    outcome = proved(tmp_path, go, claim("both", "self.x + self.y == 0") + lemmas, k=1)
+    assert outcome.exit_code == 0
+    assert proof_of(outcome, "first").lemmas == ("second",)
 
 
-def test_a_lemma_that_is_false_is_violated_by_a_run_and_helps_nobody(tmp_path: Path) -> None:
+def test_a_false_lemma_is_violated_and_not_used(tmp_path: Path) -> None:
     lemma = claim("few", "self.x < 3", "invariant(lemma=True)")
     go = "self.x = min(self.x + 1, 6)"
-    found = proved(tmp_path, go, claim("low", "self.x <= 6") + lemma)
-    broken = verdict_of(found, "few")
-    assert isinstance(broken, Violated)
-    assert broken.trace.depth == 3
-    assert isinstance(verdict_of(found, "low"), Holds)
-    assert proof_of(found, "low").lemmas == ()
-    assert found.exit_code == 12
+    outcome = proved(tmp_path, go, claim("low", "self.x <= 6") + lemma)
+    violation = verdict_of(outcome, "few")
+    assert isinstance(violation, Violated)
+    assert violation.trace.depth == 3
+    assert isinstance(verdict_of(outcome, "low"), Holds)
+    assert proof_of(outcome, "low").lemmas == ()
+    assert outcome.exit_code == 12
 
 
-def test_what_is_claimed_of_steps_is_proved_and_refuted(tmp_path: Path) -> None:
+def test_step_invariants_are_proved_and_refuted(tmp_path: Path) -> None:
     grows = claim("grows", "self.x >= old(self).x", "step_invariant")
     small = claim("small", "self.x <= old(self).x", "step_invariant")
-    found = proved(tmp_path, "self.x = min(self.x + 1, 6)", grows + small)
-    assert isinstance(verdict_of(found, "grows"), Holds)
-    broken = verdict_of(found, "small")
-    assert isinstance(broken, Violated)
-    assert broken.trace.depth == 1
+    outcome = proved(tmp_path, "self.x = min(self.x + 1, 6)", grows + small)
+    assert isinstance(verdict_of(outcome, "grows"), Holds)
+    violation = verdict_of(outcome, "small")
+    assert isinstance(violation, Violated)
+    assert violation.trace.depth == 1
 
 
-def test_a_claim_that_is_false_after_more_steps_than_the_induction_has_is_violated(
+def test_a_claim_with_a_counterexample_longer_than_k_is_violated(
     tmp_path: Path,
 ) -> None:
-    found = proved(tmp_path, "self.x = min(self.x + 1, 8)", claim("low", "self.x < 8"), k=1)
-    broken = verdict_of(found, "low")
-    assert isinstance(broken, Violated)
-    assert broken.trace.depth == 8
+    outcome = proved(tmp_path, "self.x = min(self.x + 1, 8)", claim("low", "self.x < 8"), k=1)
+    violation = verdict_of(outcome, "low")
+    assert isinstance(violation, Violated)
+    assert violation.trace.depth == 8
 
 
-def test_leaving_a_bound_is_a_violated_evaluation(tmp_path: Path) -> None:
-    found = proved(tmp_path, "self.x += 1", claim("any", "True"))
-    broken = verdict_of(found, "evaluation")
-    assert isinstance(broken, Violated)
-    assert broken.trace.depth == 10
-    assert found.exit_code == 75
+def test_an_out_of_bounds_value_violates_evaluation(tmp_path: Path) -> None:
+    outcome = proved(tmp_path, "self.x += 1", claim("any", "True"))
+    violation = verdict_of(outcome, "evaluation")
+    assert isinstance(violation, Violated)
+    assert violation.trace.depth == 10
+    assert outcome.exit_code == 75
 
 
-def test_a_constraint_hides_nothing_from_an_induction(tmp_path: Path) -> None:
-    hides = claim("short", "self.x < 5", "constraint")
-    found = proved(tmp_path, "self.x = min(self.x + 1, 9)", claim("low", "self.x < 7") + hides)
-    assert isinstance(verdict_of(found, "low"), Inconclusive)
-    true = proved(tmp_path, "self.x = min(self.x + 1, 6)", claim("low", "self.x < 7") + hides)
+def test_induction_ignores_constraints(tmp_path: Path) -> None:
+    constraint = claim("short", "self.x < 5", "constraint")
+    outcome = proved(
+        tmp_path, "self.x = min(self.x + 1, 9)", claim("low", "self.x < 7") + constraint
+    )
+    assert isinstance(verdict_of(outcome, "low"), Inconclusive)
+    true = proved(tmp_path, "self.x = min(self.x + 1, 6)", claim("low", "self.x < 7") + constraint)
     assert isinstance(verdict_of(true, "low"), Holds)
 
 
-def test_nothing_is_said_of_claims_where_there_is_no_state(tmp_path: Path) -> None:
+def test_claims_are_inconclusive_without_an_initial_state(tmp_path: Path) -> None:
     text = COUNTER.format(go="self.x = 0", claims=claim("low", "self.x < 3"))
     path = tmp_path / "spec.py"
     path.write_text(
         text.replace("self.y = 0", "self.y = 0\n        require(self.x > 0)", 1), encoding="utf-8"
     )
-    (found,) = prove_all(ProveRequest(str(path)))
-    assert isinstance(found, Outcome)
-    assert verdict_of(found, "low") == Inconclusive(Reason.EVALUATION)
+    (outcome,) = prove_all(ProveRequest(str(path)))
+    assert isinstance(outcome, Outcome)
+    assert verdict_of(outcome, "low") == Inconclusive(Reason.EVALUATION)
 
 
-def test_of_one_property_nothing_else_is_shown(tmp_path: Path) -> None:
+def test_only_the_selected_property_is_reported(tmp_path: Path) -> None:
     claims = claim("low", "self.x <= 6") + claim("lower", "self.y == 0")
-    found = proved(tmp_path, "self.x = min(self.x + 1, 6)", claims, properties=("low",))
-    assert [each.name for each in found.result.properties] == ["low"]
-    assert [each.name for each in found.result.proofs] == ["low"]
+    outcome = proved(tmp_path, "self.x = min(self.x + 1, 6)", claims, properties=("low",))
+    assert [each.name for each in outcome.result.properties] == ["low"]
+    assert [each.name for each in outcome.result.proofs] == ["low"]
 
 
-def test_what_is_not_asked_for_helps_where_it_must(tmp_path: Path) -> None:
+def test_an_unselected_claim_is_still_used_as_a_lemma(tmp_path: Path) -> None:
     claims = claim("low", "self.x != 5") + claim("nothing", "self.y == 0")
-    found = proved(tmp_path, LATER, claims, properties=("low",))
-    assert isinstance(verdict_of(found, "low"), Holds)
+    outcome = proved(tmp_path, LATER, claims, properties=("low",))
+    assert isinstance(verdict_of(outcome, "low"), Holds)
 
 
-def test_without_time_nothing_is_proved(tmp_path: Path) -> None:
+def test_a_zero_time_limit_proves_nothing(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
     path.write_text(COUNTER.format(go=TWICE, claims=claim("low", "self.x < 9")), encoding="utf-8")
-    (found,) = prove_all(ProveRequest(str(path), seconds=0.0))
-    assert isinstance(found, Outcome)
-    assert {each.verdict for each in found.result.properties} == {Inconclusive(Reason.TIME)}
-    assert found.exit_code == 20
+    (outcome,) = prove_all(ProveRequest(str(path), seconds=0.0))
+    assert isinstance(outcome, Outcome)
+    assert {each.verdict for each in outcome.result.properties} == {Inconclusive(Reason.TIME)}
+    assert outcome.exit_code == 20
 
 
-def test_ctrl_c_gives_what_was_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_c_keeps_the_verdicts_so_far(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupted(*_: object) -> None:
         raise KeyboardInterrupt
 
@@ -213,8 +217,8 @@ def test_ctrl_c_gives_what_was_found(tmp_path: Path, monkeypatch: pytest.MonkeyP
     text = COUNTER.format(go=LATER, claims=claim("low", "self.x != 5") + lemma)
     path.write_text(text, encoding="utf-8")
     monkeypatch.setattr("modelcheck.commands.proofs.prove.prove", interrupted)
-    (found,) = prove_all(ProveRequest(str(path)))
-    assert isinstance(found, Outcome)
-    assert isinstance(verdict_of(found, "nothing"), Holds)
-    assert verdict_of(found, "low") == Inconclusive(Reason.INTERRUPTED)
-    assert found.exit_code == 20
+    (outcome,) = prove_all(ProveRequest(str(path)))
+    assert isinstance(outcome, Outcome)
+    assert isinstance(verdict_of(outcome, "nothing"), Holds)
+    assert verdict_of(outcome, "low") == Inconclusive(Reason.INTERRUPTED)
+    assert outcome.exit_code == 20

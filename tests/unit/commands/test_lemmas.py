@@ -1,4 +1,4 @@
-"""Lemmas: invariants that help proofs are told from claims by word, and checked like them."""
+"""Lemmas: invariants marked `lemma=True`, which support proofs and are checked like claims."""
 
 from __future__ import annotations
 
@@ -78,11 +78,11 @@ def written(folder: Path, limit: int = 3) -> Path:
 
 
 def outcomes(spec: str, variant: str | None = None) -> list[Outcome]:
-    found = list(check(CheckRequest(spec, variant=variant, keep_going=True)))
-    return [each for each in found if isinstance(each, Outcome)]
+    results = list(check(CheckRequest(spec, variant=variant, keep_going=True)))
+    return [each for each in results if isinstance(each, Outcome)]
 
 
-def test_only_an_invariant_that_says_so_is_a_lemma(tmp_path: Path) -> None:
+def test_only_an_invariant_with_lemma_true_is_a_lemma(tmp_path: Path) -> None:
     module = lower(load_spec_file(written(tmp_path), {}), "Lamp").module
     normal = normalise(module)
     assert [each.name for each in module.claims if each.lemma] == ["short"]
@@ -92,23 +92,23 @@ def test_only_an_invariant_that_says_so_is_a_lemma(tmp_path: Path) -> None:
         assert "\ninvariant known()" in text
 
 
-def test_a_twin_need_not_name_the_lemma_that_it_breaks(tmp_path: Path) -> None:
-    _, twin = outcomes(str(written(tmp_path)), variant="all")
-    assert twin.declared is not None
-    assert twin.declared.found == ("lit",)
-    assert twin.exit_code == ExitCode.HOLDS
+def test_a_variant_need_not_declare_the_lemma_it_violates(tmp_path: Path) -> None:
+    _, variant = outcomes(str(written(tmp_path)), variant="all")
+    assert variant.declared is not None
+    assert variant.declared.found == ("lit",)
+    assert variant.exit_code == ExitCode.HOLDS
 
 
-def test_of_a_twin_the_claim_is_shown_and_not_the_lemma_that_is_false_before(
+def test_a_variant_shows_its_declared_claim_instead_of_a_lemma_violated_earlier(
     tmp_path: Path,
 ) -> None:
     spec = f"{written(tmp_path, limit=4)}::Slow"
-    for named, broken in (((), "lit"), (("short",), "short")):
+    for named, expected in (((), "lit"), (("short",), "short")):
         (outcome,) = check(CheckRequest(spec, properties=named))
         assert isinstance(outcome, Outcome)
         verdicts = {each.name: each.verdict for each in outcome.result.properties}
-        assert [name for name in verdicts if isinstance(verdicts[name], Violated)] == [broken]
-        assert find_trace(spec, (), named[0] if named else None).name == broken
+        assert [name for name in verdicts if isinstance(verdicts[name], Violated)] == [expected]
+        assert find_trace(spec, (), named[0] if named else None).name == expected
 
 
 @pytest.mark.parametrize("command", ["check", "bmc", "simulate --seed 1"])
@@ -155,7 +155,7 @@ violated = { lit = 3, short = 3 }
         ("{ lit = 3, short = 3, known = 3 }", ExitCode.UNREACHED),
     ],
 )
-def test_a_manifest_has_the_lemmas_that_a_twin_breaks(
+def test_a_manifest_lists_the_lemmas_that_a_variant_violates(
     violated: str, code: ExitCode, tmp_path: Path
 ) -> None:
     path = written(tmp_path)
@@ -167,11 +167,11 @@ def test_a_manifest_has_the_lemmas_that_a_twin_breaks(
 def test_a_lemma_that_is_false_is_a_violated_claim(tmp_path: Path) -> None:
     (outcome,) = outcomes(f"{written(tmp_path, limit=9)}::Slow")
     assert outcome.exit_code == ExitCode.SAFETY
-    (found,) = (each for each in outcome.result.properties if isinstance(each.verdict, Violated))
-    assert found.name == "short"
+    (violated,) = (each for each in outcome.result.properties if isinstance(each.verdict, Violated))
+    assert violated.name == "short"
 
 
-def test_the_page_of_a_spec_has_its_lemmas_apart(tmp_path: Path) -> None:
+def test_the_page_of_a_spec_has_a_section_for_lemmas(tmp_path: Path) -> None:
     (page,) = generate_pages(str(written(tmp_path)))
     assert isinstance(page, SpecPage)
     claims, lemmas = page.text.split("## Lemmas")

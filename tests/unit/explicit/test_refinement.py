@@ -1,4 +1,4 @@
-"""`@refines`: which steps are steps of the abstract spec, and what is said of the others."""
+"""`@refines`: matching steps against the abstract spec, and reporting those that do not match."""
 
 from __future__ import annotations
 
@@ -191,7 +191,7 @@ class Late(Vote):
 
 @variant(breaks="few")
 class Unnamed(Vote):
-    """A twin that breaks a claim, and the mapping, which it does not name."""
+    """Violate a claim, and also the refinement, which is not declared."""
 
     @action
     def close(self) -> None:
@@ -277,7 +277,7 @@ def verdict_on(result: Result, name: str) -> Verdict:
     return next(each.verdict for each in result.properties if each.name == name)
 
 
-def test_a_spec_refines_one_that_does_the_same_steps_or_nothing(path: Path) -> None:
+def test_a_spec_whose_steps_match_or_stutter_refines_the_abstract_spec(path: Path) -> None:
     result = explored(path, "Vote")
     assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
     assert [each.kind for each in result.properties if each.name == "counted"] == [
@@ -285,7 +285,7 @@ def test_a_spec_refines_one_that_does_the_same_steps_or_nothing(path: Path) -> N
     ]
 
 
-def test_actions_of_the_abstract_spec_that_no_step_is_are_told(path: Path) -> None:
+def test_abstract_actions_that_are_never_matched_are_reported(path: Path) -> None:
     matched = (AbstractActionCoverage("counted", "Counted", ("vote", "close"), ("overflow",)),)
     assert explored(path, "Vote").matched == matched
     assert orbits(path, "Vote").matched == matched
@@ -305,11 +305,11 @@ def test_the_abstract_spec_has_the_parameters_of_the_spec(path: Path) -> None:
         assert dict(sized.abstract["counted"].module.parameters) == {"N": int(size)}
 
 
-def test_a_spec_is_only_held_to_the_spec_that_it_names(path: Path) -> None:
+def test_refinement_is_checked_only_against_the_directly_named_spec(path: Path) -> None:
     assert not program(path, "Vote").abstract["counted"].module.refinements
 
 
-def test_a_step_that_is_none_is_the_last_of_a_shortest_run(path: Path) -> None:
+def test_an_unmatched_step_ends_a_shortest_counterexample(path: Path) -> None:
     verdict = verdict_on(explored(path, "Late"), "counted")
     assert isinstance(verdict, Violated)
     assert [each.action for each in verdict.trace.steps] == [None, "close", "vote"]
@@ -321,7 +321,7 @@ def test_a_step_that_is_none_is_the_last_of_a_shortest_run(path: Path) -> None:
     assert unmatched.ways == (("vote", ()), ("close", ()), ("overflow", ()))
 
 
-def test_a_run_begins_where_the_abstract_spec_does(path: Path) -> None:
+def test_an_initial_state_must_map_to_an_abstract_initial_state(path: Path) -> None:
     verdict = verdict_on(explored(path, "Begun"), "counted")
     assert isinstance(verdict, Violated)
     assert verdict.trace.depth == 0
@@ -333,43 +333,43 @@ def test_a_run_begins_where_the_abstract_spec_does(path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("twin", "depth", "said"),
+    ("variant", "depth", "message"),
     [("Beyond", 2, "counted gives no abstract state: votes[YES] is 6"), ("Raising", 2, "KeyError")],
 )
-def test_a_state_that_is_mapped_to_nothing_is_an_evaluation_error(
-    path: Path, twin: str, depth: int, said: str
+def test_a_mapping_that_gives_no_valid_state_is_an_evaluation_error(
+    path: Path, variant: str, depth: int, message: str
 ) -> None:
-    for result in (explored(path, twin), orbits(path, twin)):
+    for result in (explored(path, variant), orbits(path, variant)):
         assert verdict_on(result, "counted") != Holds(Completeness(result.method, None))
         verdict = verdict_on(result, "evaluation")
         assert isinstance(verdict, Violated)
         assert (verdict.trace.depth, verdict.raiser) == (depth, "counted")
-        assert said in (verdict.message or "")
+        assert message in (verdict.message or "")
 
 
-def test_where_a_mapping_raises_every_state_is_looked_at(path: Path) -> None:
+def test_symmetry_reduction_is_disabled_if_the_mapping_raises(path: Path) -> None:
     result = orbits(path, "Raising")
     assert result.symmetry.group_order == 1
     assert EVERY_STATE in (result.note or "")
 
 
 @pytest.mark.parametrize("name", ["Vote", "Late", "Unnamed", "Begun", "Blind"])
-def test_one_state_per_orbit_says_the_same_of_the_mapping(path: Path, name: str) -> None:
-    fewer, every = orbits(path, name), explored(path, name)
-    assert fewer.symmetry.group_order == 6
-    assert fewer.figures.distinct < every.figures.distinct
-    assert fewer.matched == every.matched
+def test_symmetry_reduction_does_not_change_the_refinement_verdict(path: Path, name: str) -> None:
+    reduced, full = orbits(path, name), explored(path, name)
+    assert reduced.symmetry.group_order == 6
+    assert reduced.figures.distinct < full.figures.distinct
+    assert reduced.matched == full.matched
     depths = [
-        [(each.name, isinstance(each.verdict, Violated)) for each in found.properties]
-        for found in (fewer, every)
+        [(each.name, isinstance(each.verdict, Violated)) for each in actual.properties]
+        for actual in (reduced, full)
     ]
     assert depths[0] == depths[1]
-    one, other = (verdict_on(found, "counted") for found in (fewer, every))
+    one, other = (verdict_on(actual, "counted") for actual in (reduced, full))
     if isinstance(one, Violated) and isinstance(other, Violated):
         assert one.trace.depth == other.trace.depth
 
 
-def test_a_plain_check_ends_with_the_level_of_the_step_that_is_none(path: Path) -> None:
+def test_by_default_the_search_stops_at_the_level_of_the_unmatched_step(path: Path) -> None:
     assert explored(path, "Late", Options()).stopped is Reason.STOPPED
     assert explored(path, "Late", Options()).figures == explored_natively(path, "Late").figures
 
@@ -378,28 +378,28 @@ def explored_natively(path: Path, name: str) -> Result:
     return explore_natively(program(path, name), Options(), means(is_symmetric=False))
 
 
-def test_a_mapping_that_is_not_asked_for_is_not_looked_at(path: Path) -> None:
+def test_a_refinement_that_is_not_selected_is_not_checked(path: Path) -> None:
     result = explored(path, "Late", Options(keep_going=True, properties=frozenset({"few"})))
     assert [each.name for each in result.properties] == ["few"]
     assert not result.matched
 
 
-def test_a_mapping_is_not_decided_under_a_limit(path: Path) -> None:
+def test_a_refinement_is_inconclusive_under_a_limit(path: Path) -> None:
     options = Options(limits=Limits(depth=1))
-    for found in (explored(path, "Vote", options), orbits(path, "Vote", options)):
-        assert verdict_on(found, "counted") == Inconclusive(Reason.DEPTH)
+    for actual in (explored(path, "Vote", options), orbits(path, "Vote", options)):
+        assert verdict_on(actual, "counted") == Inconclusive(Reason.DEPTH)
 
 
-def test_random_runs_find_the_step_too(path: Path) -> None:
+def test_simulation_finds_the_unmatched_step(path: Path) -> None:
     result = simulate(program(path, "Late"), SimulationOptions(50, 6, seed=1))
     verdict = verdict_on(result, "counted")
     assert isinstance(verdict, Violated)
     assert verdict.unmatched is not None
-    begun = verdict_on(
+    initial = verdict_on(
         simulate(program(path, "Begun"), SimulationOptions(50, 6, seed=1)), "counted"
     )
-    assert isinstance(begun, Violated)
-    assert begun.trace.depth == 0
+    assert isinstance(initial, Violated)
+    assert initial.trace.depth == 0
 
 
 def test_the_typed_form_shows_the_mapping(path: Path) -> None:
@@ -490,9 +490,9 @@ class Leaping(Slow):
 '''
 
 
-@pytest.mark.parametrize(("name", "broken"), [("Slow", []), ("Leaping", ["counts"])])
-def test_a_spec_may_refine_several_and_the_one_that_it_derives_from(
-    tmp_path: Path, name: str, broken: list[str]
+@pytest.mark.parametrize(("name", "expected"), [("Slow", []), ("Leaping", ["counts"])])
+def test_a_spec_may_refine_several_specs_including_its_base_class(
+    tmp_path: Path, name: str, expected: list[str]
 ) -> None:
     path = tmp_path / "twice.py"
     path.write_text(TWICE, encoding="utf-8")
@@ -501,9 +501,9 @@ def test_a_spec_may_refine_several_and_the_one_that_it_derives_from(
     for result in results:
         assert {each.name for each in result.properties} == {"counts", "blinks"}
         violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-        assert violated == broken
+        assert violated == expected
     assert results[0].matched == results[1].matched
-    if not broken:
+    if not expected:
         assert [each.missed for each in results[0].matched] == [(), ()]
     report, _ = reported("check", f"{path}::{name}", "--keep-going")
     assert [each["abstract"] for each in report["refinements"]] == ["Count", "Light"]
@@ -588,7 +588,9 @@ class Latch(Spec):
 
 
 @pytest.mark.parametrize(("seen", "holds"), [("self.seen", True), ("door.State.OPEN", False)])
-def test_two_modules_may_have_classes_of_one_name(tmp_path: Path, seen: str, holds: bool) -> None:
+def test_two_modules_may_have_classes_with_the_same_name(
+    tmp_path: Path, seen: str, holds: bool
+) -> None:
     path = tmp_path / "latch.py"
     (tmp_path / "door.py").write_text(DOOR, encoding="utf-8")
     path.write_text(LATCH.replace("FOUND", seen), encoding="utf-8")
@@ -682,11 +684,11 @@ class Idle(Ballots):
 
 
 @pytest.mark.parametrize(
-    ("kind", "broken"), [("weak", ["Idle"]), ("strong", ["Weaker", "Idle"]), (None, [])]
+    ("kind", "expected"), [("weak", ["Idle"]), ("strong", ["Weaker", "Idle"]), (None, [])]
 )
 @pytest.mark.parametrize("by", ["action", "method"])
-def test_fair_runs_are_to_be_fair_runs_of_the_abstract_spec(
-    tmp_path: Path, kind: str | None, broken: list[str], by: str
+def test_a_fair_refinement_requires_the_abstract_fairness_constraints(
+    tmp_path: Path, kind: str | None, expected: list[str], by: str
 ) -> None:
     method = f"""@fair("{kind}")
     def votes_are_counted(self) -> bool:
@@ -699,21 +701,21 @@ def test_fair_runs_are_to_be_fair_runs_of_the_abstract_spec(
     options = Options(properties=frozenset({"tally"}))
     for name in ("Ballots", "Weaker", "Idle"):
         for result in (explored(path, name, options), orbits(path, name, options)):
-            (found,) = result.properties
-            assert (found.name, found.kind) == ("tally", ClaimKind.REFINEMENT)
-            assert isinstance(found.verdict, Violated) == (name in broken)
-            if isinstance(found.verdict, Violated):
-                assert found.verdict.loop is not None
-                assert (found.verdict.message or "").startswith("seen as Tally, vote")
+            (actual,) = result.properties
+            assert (actual.name, actual.kind) == ("tally", ClaimKind.REFINEMENT)
+            assert isinstance(actual.verdict, Violated) == (name in expected)
+            if isinstance(actual.verdict, Violated):
+                assert actual.verdict.loop is not None
+                assert (actual.verdict.message or "").startswith("seen as Tally, vote")
 
 
-def test_a_verdict_on_fairness_that_is_open_leaves_the_refinement_open() -> None:
-    def found(verdict: Verdict) -> PropertyResult:
+def test_an_inconclusive_fairness_check_makes_the_refinement_inconclusive() -> None:
+    def actual(verdict: Verdict) -> PropertyResult:
         return PropertyResult("tally", ClaimKind.REFINEMENT, verdict)
 
     holds, outside = Holds(Completeness(Method.EXHAUSTIVE, None)), Inconclusive(Reason.CONSTRAINT)
     late = Inconclusive(Reason.TIME)
-    for steps, runs, both in [
+    for steps, liveness, both in [
         (holds, holds, holds),
         (holds, late, late),
         (outside, holds, outside),
@@ -721,11 +723,15 @@ def test_a_verdict_on_fairness_that_is_open_leaves_the_refinement_open() -> None
         (late, outside, late),
     ]:
         figures = Statistics(1, 1, 0)
-        result = Result(Method.EXHAUSTIVE, figures, True, None, (found(steps),), (), (), ())
-        assert merge_results(result, LivenessResult((found(runs),))).properties == (found(both),)
+        result = Result(Method.EXHAUSTIVE, figures, True, None, (actual(steps),), (), (), ())
+        assert merge_results(result, LivenessResult((actual(liveness),))).properties == (
+            actual(both),
+        )
 
 
-def test_a_run_that_is_not_fair_there_is_told_and_taken_again(tmp_path: Path) -> None:
+def test_a_lasso_that_is_unfair_in_the_abstract_spec_is_reported_and_replays(
+    tmp_path: Path,
+) -> None:
     path, saved = tmp_path / "fair.py", tmp_path / "run.json"
     text = FAIR.replace("FAIRNESS", "").replace(
         "@action\n    def vote", '@action(fair="weak")\n    def vote'
@@ -733,16 +739,16 @@ def test_a_run_that_is_not_fair_there_is_told_and_taken_again(tmp_path: Path) ->
     path.write_text(text, encoding="utf-8")
     text, code = called("check", f"{path}::Idle")
     assert code == 13
-    told = "seen as Tally, vote is enabled continuously from step 2 on, and never taken"
-    assert told in " ".join(text.split())
+    sentence = "seen as Tally, vote is enabled continuously from step 2 on, and never taken"
+    assert sentence in " ".join(text.split())
     saved.write_text(called("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
     assert "tally is not broken by it" in called("replay", f"{path}::Ballots", str(saved))[0]
     explained = " ".join(called("why", str(saved))[0].split())
-    assert told in explained
+    assert sentence in explained
     assert "lost" not in explained
 
 
-# As a person sees it
+# Reports on the command line
 
 
 def called(*arguments: str) -> tuple[str, int]:
@@ -754,8 +760,8 @@ def called(*arguments: str) -> tuple[str, int]:
 
 def reported(*arguments: str) -> tuple[dict[str, Any], int]:
     text, code = called(*arguments, "--json")
-    found: dict[str, Any] = json.loads(text.splitlines()[-1])
-    return found, code
+    actual: dict[str, Any] = json.loads(text.splitlines()[-1])
+    return actual, code
 
 
 def test_an_abstract_action_that_is_never_taken_is_exit_code_14(path: Path) -> None:
@@ -776,7 +782,7 @@ def test_an_abstract_action_that_is_never_taken_is_exit_code_14(path: Path) -> N
     }
 
 
-def test_a_step_that_is_none_is_exit_code_12_and_shown(path: Path) -> None:
+def test_an_unmatched_step_is_reported_with_exit_code_12(path: Path) -> None:
     text, code = called("check", f"{path}::Late")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
@@ -790,19 +796,19 @@ def test_a_step_that_is_none_is_exit_code_12_and_shown(path: Path) -> None:
         "             overflow  disabled",
     ]
     report, _ = reported("check", f"{path}::Late")
-    (found,) = [each for each in report["properties"] if each["name"] == "counted"]
-    assert found["kind"] == "refinement"
-    assert found["depth"] == 2
-    assert found["abstract"]["spec"] == "Counted"
-    assert found["abstract"]["before"] != found["abstract"]["after"]
-    assert [each["action"] for each in found["abstract"]["instead"]] == [
+    (actual,) = [each for each in report["properties"] if each["name"] == "counted"]
+    assert actual["kind"] == "refinement"
+    assert actual["depth"] == 2
+    assert actual["abstract"]["spec"] == "Counted"
+    assert actual["abstract"]["before"] != actual["abstract"]["after"]
+    assert [each["action"] for each in actual["abstract"]["instead"]] == [
         "vote",
         "close",
         "overflow",
     ]
 
 
-def test_a_start_that_is_none_is_told(path: Path) -> None:
+def test_an_unmatched_initial_state_is_reported(path: Path) -> None:
     text, code = called("check", f"{path}::Begun")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
@@ -814,16 +820,16 @@ def test_a_start_that_is_none_is_told(path: Path) -> None:
     ]
 
 
-def test_a_twin_of_the_mapping_is_caught_and_need_not_be_named(path: Path) -> None:
-    for name, found in (("Late", ["counted"]), ("Begun", ["counted"]), ("Unnamed", ["few"])):
+def test_a_variant_may_but_need_not_declare_that_it_violates_the_refinement(path: Path) -> None:
+    for name, actual in (("Late", ["counted"]), ("Begun", ["counted"]), ("Unnamed", ["few"])):
         report, _ = reported("check", f"{path}::Vote", "--variant", name)
-        assert report["variant"] == {"breaks": found, "found": found, "as_declared": True}
+        assert report["variant"] == {"breaks": actual, "found": actual, "as_declared": True}
     report, code = reported("check", f"{path}::Vote", "--variant", "Blind")
     assert code == 14
     assert report["variant"]["as_declared"] is False
 
 
-def test_a_run_to_a_step_that_is_none_can_be_taken_again(path: Path, tmp_path: Path) -> None:
+def test_a_counterexample_to_a_refinement_replays(path: Path, tmp_path: Path) -> None:
     saved = tmp_path / "run.json"
     _, code = called("check", f"{path}::Late", "--report", "json", "-o", str(saved))
     assert code == 12
@@ -832,16 +838,16 @@ def test_a_run_to_a_step_that_is_none_can_be_taken_again(path: Path, tmp_path: P
     assert text.startswith("allowed    2 steps of Late\n")
 
 
-def test_a_mapping_that_raises_can_be_walked_through(path: Path) -> None:
-    found = find_trace(f"{path}::Raising", (), "evaluation")
-    assert found.raiser == "counted"
-    entry = stop_at(found, None).entry
+def test_a_mapping_that_raises_can_be_debugged(path: Path) -> None:
+    actual = find_trace(f"{path}::Raising", (), "evaluation")
+    assert actual.raiser == "counted"
+    entry = stop_at(actual, None).entry
     assert isinstance(entry, DebugCall)
     with pytest.raises(KeyError):
         entry.context.run(entry.method, *entry.arguments)
 
 
-# Elements of sorts that both specs speak of
+# Sorts shared by both specs
 
 COURT = '''
 """A court: its chair speaks last."""
@@ -910,27 +916,31 @@ class Talk(Spec):
 '''
 
 
-def test_the_constants_of_the_abstract_spec_are_kept_by_the_symmetries(tmp_path: Path) -> None:
+def test_the_symmetry_group_fixes_the_constants_of_the_abstract_spec(tmp_path: Path) -> None:
     (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
     (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
-    fewer, every = orbits(tmp_path / "talk.py", "Talk"), explored(tmp_path / "talk.py", "Talk")
-    assert (fewer.symmetry.group_order, fewer.figures.distinct, every.figures.distinct) == (2, 6, 8)
-    for found in (fewer, every):
-        verdict = verdict_on(found, "court")
+    reduced, full = orbits(tmp_path / "talk.py", "Talk"), explored(tmp_path / "talk.py", "Talk")
+    assert (reduced.symmetry.group_order, reduced.figures.distinct, full.figures.distinct) == (
+        2,
+        6,
+        8,
+    )
+    for actual in (reduced, full):
+        verdict = verdict_on(actual, "court")
         assert isinstance(verdict, Violated)
         assert verdict.trace.depth == 1
 
 
-def test_a_field_that_is_changed_through_another_name_is_refused(tmp_path: Path) -> None:
+def test_mutating_an_abstract_field_through_an_alias_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
     line = "        court.heard = {judge for judge in Judge if judge not in self.silent}\n"
     shared = TALK.replace(line, f"{line.replace('court.heard', 'heard')}{SHARED}")
     (tmp_path / "talk.py").write_text(shared, encoding="utf-8")
     with pytest.raises(SpecError) as error:
         lower(load_spec_file(tmp_path / "talk.py", {}), "Talk")
-    (finding,) = error.value.diagnostics
-    assert finding.code == "MC181"
-    assert finding.message.startswith("`court.heard` changed when `heard` did in line ")
+    (diagnostic,) = error.value.diagnostics
+    assert diagnostic.code == "MC181"
+    assert diagnostic.message.startswith("`court.heard` changed when `heard` did in line ")
 
 
 SHARED = """        court.heard = heard
@@ -938,7 +948,7 @@ SHARED = """        court.heard = heard
 """
 
 
-def test_an_assumption_of_the_abstract_spec_that_is_false_is_noted(tmp_path: Path) -> None:
+def test_a_false_assumption_of_the_abstract_spec_is_noted(tmp_path: Path) -> None:
     assumed = """
     @assume
     def small(self) -> bool:
@@ -947,10 +957,10 @@ def test_an_assumption_of_the_abstract_spec_that_is_false_is_noted(tmp_path: Pat
     court = COURT.replace("action, init, one", "action, assume, init, one")
     (tmp_path / "court.py").write_text(f"{court}{assumed}", encoding="utf-8")
     (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
-    (found,) = check(CheckRequest(str(tmp_path / "talk.py")))
-    assert isinstance(found, Outcome)
-    assert found.result.note == "what is claimed of Court may be false here: it assumes small"
+    (actual,) = check(CheckRequest(str(tmp_path / "talk.py")))
+    assert isinstance(actual, Outcome)
+    assert actual.result.note == "what is claimed of Court may be false here: it assumes small"
     (tmp_path / "court.py").write_text(f"{court}{assumed.replace('3', '4')}", encoding="utf-8")
-    (found,) = check(CheckRequest(str(tmp_path / "talk.py")))
-    assert isinstance(found, Outcome)
-    assert found.result.note is None
+    (actual,) = check(CheckRequest(str(tmp_path / "talk.py")))
+    assert isinstance(actual, Outcome)
+    assert actual.result.note is None

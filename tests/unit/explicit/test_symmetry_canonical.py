@@ -1,4 +1,4 @@
-"""Canonical states where nothing that the state says of one element tells it from the others."""
+"""Canonicalisation of states whose elements all have the same signature, such as regular graphs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def atom(index: int) -> Atom:
 
 
 def edges(*cycles: tuple[int, ...], back: bool = False) -> State:
-    """Give the state whose only field has the edges of these cycles."""
+    """Return a state whose only field holds the edges of these cycles."""
     pairs = [pair for cycle in cycles for pair in pairwise((*cycle, cycle[0]))]
     if back:
         pairs += [(b, a) for a, b in pairs]
@@ -34,9 +34,9 @@ def edges(*cycles: tuple[int, ...], back: bool = False) -> State:
 
 
 def some(count: int) -> list[Permutation]:
-    """Give so many permutations, always the same."""
-    chance = random.Random(3)  # noqa: S311  # a test, not a secret
-    return [{"P": tuple(chance.sample(range(SIZE), SIZE))} for _ in range(count)]
+    """Return `count` pseudo-random permutations, from a fixed seed."""
+    rng = random.Random(3)  # noqa: S311  # not for cryptography
+    return [{"P": tuple(rng.sample(range(SIZE), SIZE))} for _ in range(count)]
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_regular_graphs_have_one_canonical_state_each(state: State) -> None:
     Canonical.of((Field("network", SetType(COPY)),), WHOLE).check(state, some(200))
 
 
-def test_graphs_that_differ_have_canonical_states_that_differ() -> None:
+def test_non_isomorphic_graphs_have_different_canonical_states() -> None:
     canonical = Canonical.of((Field("network", SetType(COPY)),), WHOLE)
     one = canonical.check(edges((0, 1, 2), (3, 4, 5, 6), back=True), some(5))
     other = canonical.check(edges((0, 1, 2, 3, 4, 5, 6), back=True), some(5))
@@ -64,13 +64,13 @@ def test_graphs_that_differ_have_canonical_states_that_differ() -> None:
 
 def test_a_state_of_many_words_has_a_canonical_state() -> None:
     wide = MapType(P, MapType(P, IntType(0, 1 << 60)))
-    chance = random.Random(5)  # noqa: S311  # a test, not a secret
+    rng = random.Random(5)  # noqa: S311  # not for cryptography
 
     def number() -> Value:
-        return chance.choice((0, 1, 1 << 59))
+        return rng.choice((0, 1, 1 << 59))
 
     def row() -> Value:
-        return MapValue((atom(i), number()) for i in range(SIZE) if chance.random() < 0.7)
+        return MapValue((atom(i), number()) for i in range(SIZE) if rng.random() < 0.7)
 
     state: State = (MapValue((atom(i), row()) for i in range(SIZE)),)
     Canonical.of((Field("grid", wide),), WHOLE).check(state, some(100))
@@ -81,16 +81,16 @@ def test_columns_of_any_number_and_width_are_sorted(size: int) -> None:
     sort = SortType("P", size, symmetric=True)
     group = SymmetryGroup((SortPartition(sort, ((0,), tuple(range(1, size)))),))
     fields = (Field("a", SetType(sort)), Field("b", MapType(sort, IntType(0, 1 << 40))))
-    chance = random.Random(size)  # noqa: S311  # a test, not a secret
-    there = frozenset(atom(i) for i in range(size) if chance.random() < 0.5)
-    counts = MapValue((atom(i), chance.choice((0, 7, 1 << 40))) for i in range(size))
-    ways: list[Permutation] = [
-        {"P": (0, *chance.sample(range(1, size), size - 1))} for _ in range(50)
+    rng = random.Random(size)  # noqa: S311  # not for cryptography
+    members = frozenset(atom(i) for i in range(size) if rng.random() < 0.5)
+    counts = MapValue((atom(i), rng.choice((0, 7, 1 << 40))) for i in range(size))
+    permutations: list[Permutation] = [
+        {"P": (0, *rng.sample(range(1, size), size - 1))} for _ in range(50)
     ]
-    found = Canonical.of(fields, group).check((there, counts), ways)
-    after = found[1]
+    canonical_state = Canonical.of(fields, group).check((members, counts), permutations)
+    after = canonical_state[1]
     assert isinstance(after, MapValue)
-    columns = [(atom(i) in found[0], after[atom(i)]) for i in range(1, size)]  # type: ignore[operator]  # a set
-    before = [(atom(i) in there, counts[atom(i)]) for i in range(size)]
+    columns = [(atom(i) in canonical_state[0], after[atom(i)]) for i in range(1, size)]  # type: ignore[operator]  # a set
+    before = [(atom(i) in members, counts[atom(i)]) for i in range(size)]
     assert columns == sorted(before[1:])
-    assert (atom(0) in found[0], after[atom(0)]) == before[0]  # type: ignore[operator]  # a set
+    assert (atom(0) in canonical_state[0], after[atom(0)]) == before[0]  # type: ignore[operator]  # a set

@@ -1,4 +1,4 @@
-"""Which elements of a spec are interchangeable, what a permutation does, and how sorts are told."""
+"""A spec's symmetry group, the action of a permutation, and the canonicalisation plan."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def each(sort: SortType, *values: Value) -> Value:
 def spec(
     *constants: Value, written: Value = None, sorts: tuple[SortType, ...] = (P, Q, R)
 ) -> Module:
-    """Give a spec that reads these constants, and one that its file does not declare."""
+    """Return a module that reads `constants`, and `written` as an undeclared constant."""
     place = FieldPlace("x", P)
     read = [Constant(f"C{i}", each, P) for i, each in enumerate(constants)]
     body = tuple(Assign(place, each) for each in (Constant("HERE", written, P), *read))
@@ -77,9 +77,9 @@ def test_without_constants_all_elements_of_symmetric_sorts_are_interchangeable()
     assert group.names == ("P", "Q")
 
 
-def test_a_constant_that_the_spec_does_not_read_tells_no_elements_apart() -> None:
-    read_by_a_twin = NamedConstant("LEADER", atom(P, 0), parameter=False)
-    assert symmetry_group(replace(spec(), constants=(read_by_a_twin,))) == BOTH
+def test_an_unread_constant_does_not_distinguish_elements() -> None:
+    read_by_a_variant = NamedConstant("LEADER", atom(P, 0), parameter=False)
+    assert symmetry_group(replace(spec(), constants=(read_by_a_variant,))) == BOTH
     assert symmetry_group(spec(atom(P, 0))) != BOTH
 
 
@@ -106,27 +106,27 @@ def test_an_ordered_sort_has_no_symmetry() -> None:
         (each(P, each(P, 0, 1, 1, 1), 5, 5, 5), ((0,), (1, 2, 3))),
     ],
 )
-def test_what_a_constant_says_of_elements_tells_them_apart(
+def test_a_constant_partitions_the_elements_of_a_sort(
     constant: Value, classes: tuple[tuple[int, ...], ...]
 ) -> None:
-    for found in (symmetry_group(spec(constant)), symmetry_group(spec(written=constant))):
-        assert {each.sort.name: each.classes for each in found.sorts}.get(
+    for group in (symmetry_group(spec(constant)), symmetry_group(spec(written=constant))):
+        assert {each.sort.name: each.classes for each in group.sorts}.get(
             "P", ((0,), (1,), (2,), (3,))
         ) == classes
 
 
-def test_several_constants_tell_more_elements_apart_together() -> None:
+def test_several_constants_refine_the_partition_together() -> None:
     group = symmetry_group(spec(atom(P, 0), each(P, 1, 2, 2, 1), each(Q, 3, 3, 4)))
     assert group.sorts == (SortPartition(P, ((0,), (1, 2), (3,))), SortPartition(Q, ((0, 1), (2,))))
     assert group.order == 4
 
 
-def test_a_sort_of_which_no_two_elements_are_interchangeable_is_not_in_the_group() -> None:
+def test_a_sort_without_interchangeable_elements_is_not_in_the_group() -> None:
     assert symmetry_group(spec(each(P, 1, 2, 3, 4))).names == ("Q",)
 
 
-def test_a_permutation_changes_elements_wherever_they_stand() -> None:
-    ways = {"P": (1, 2, 0, 3)}
+def test_a_permutation_applies_to_nested_elements() -> None:
+    permutation = {"P": (1, 2, 0, 3)}
     value: Value = (
         frozenset({atom(P, 0)}),
         each(P, 5, 6, 7, 8),
@@ -135,7 +135,7 @@ def test_a_permutation_changes_elements_wherever_they_stand() -> None:
         None,
         True,
     )
-    assert permute_value(value, ways) == (
+    assert permute_value(value, permutation) == (
         frozenset({atom(P, 1)}),
         each(P, 7, 5, 6, 8),
         BagValue([(atom(P, 0), 2)]),
@@ -159,7 +159,7 @@ def test_a_permutation_changes_elements_wherever_they_stand() -> None:
         (MapType(P, IntType(1, 1)), (StridedBits(0, 1, 1),)),
     ],
 )
-def test_a_type_in_which_every_bit_speaks_of_one_element_has_columns(
+def test_a_type_whose_bits_each_concern_one_element_has_columns(
     type_: Type, runs: tuple[StridedBits, ...]
 ) -> None:
     assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) == runs
@@ -180,7 +180,7 @@ def test_a_type_in_which_every_bit_speaks_of_one_element_has_columns(
         ListType(P, 2),
     ],
 )
-def test_where_bits_relate_elements_there_are_no_columns(type_: Type) -> None:
+def test_a_type_that_relates_elements_has_no_columns(type_: Type) -> None:
     assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) is None
 
 
@@ -192,7 +192,7 @@ def test_sorts_with_columns_are_sorted_and_the_others_searched() -> None:
 
 
 @pytest.mark.parametrize("size", range(1, 8))
-def test_a_network_sorts_every_order(size: int) -> None:
+def test_the_batcher_network_sorts_every_input(size: int) -> None:
     for order in (*permutations(range(size)), *product((0, 1), repeat=size)):
         values = list(order)
         for low, high in batcher_network(size):

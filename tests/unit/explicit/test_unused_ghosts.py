@@ -1,4 +1,4 @@
-"""Ghosts that make states in vain are named; those that anything depends on are not."""
+"""Ghost fields that only multiply states are reported; those that anything reads are not."""
 
 from __future__ import annotations
 
@@ -76,12 +76,12 @@ ASKING: Final = {
     def up(self) -> bool:
         return old(self).presses < 4
 """,
-    "what is possible": """
+    "a call of possible": """
     @invariant
     def goes_on(self) -> bool:
         return possible(self.press)
 """,
-    "whole runs": """
+    "a temporal property": """
     @temporal
     def ever(self) -> Formula:
         return always(lambda: not self.lit or self.lit)
@@ -90,26 +90,26 @@ ASKING: Final = {
 
 
 def unread(folder: Path, more: str = "", even: str = "not self.lit") -> tuple[str, ...]:
-    """Give the ghosts that both engines name."""
+    """Return the unread ghost fields, asserting that both engines agree."""
     path = folder / "lamp.py"
     path.write_text(SPEC.replace("{even}", even) + more, encoding="utf-8")
     program, options = program_of(path, "Lamp"), Options(Limits(states=50))
-    found = explore(program, options)
-    assert natively(program, options, workers=1).unread == found.unread
-    return found.unread
+    result = explore(program, options)
+    assert natively(program, options, workers=1).unread == result.unread
+    return result.unread
 
 
-def test_a_ghost_that_no_claim_reads_and_that_makes_states_is_named(tmp_path: Path) -> None:
-    # `even` only ever follows from `lit`: without it there would be as many states.
+def test_an_unread_ghost_that_multiplies_states_is_reported(tmp_path: Path) -> None:
+    # `even` is a function of `lit`, so it adds no states.
     assert unread(tmp_path) == ("presses",)
 
 
 @pytest.mark.parametrize("more", ASKING.values(), ids=ASKING)
-def test_a_ghost_that_is_asked_about_is_not_named(more: str, tmp_path: Path) -> None:
+def test_a_ghost_that_a_claim_depends_on_is_not_reported(more: str, tmp_path: Path) -> None:
     assert unread(tmp_path, more) == ()
 
 
-def test_a_ghost_that_another_one_needs_is_not_named(tmp_path: Path) -> None:
+def test_a_ghost_that_a_used_ghost_depends_on_is_not_reported(tmp_path: Path) -> None:
     claim = """
     @cover
     def is_even(self) -> bool:

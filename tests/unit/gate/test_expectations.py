@@ -1,4 +1,4 @@
-"""Results compared with what is expected: both explorations, every difference once."""
+"""Comparing results with a manifest: with and without symmetry, each mismatch reported once."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ from modelcheck.semantics.results.verdict import (
 
 
 def explored(path: Path, name: str) -> ActualResult:
-    """Explore a class of the spec with symmetry and without."""
+    """Check a spec class with and without symmetry reduction."""
 
-    def once(*, is_symmetric: bool) -> Outcome:
+    def check_once(*, is_symmetric: bool) -> Outcome:
         means = EngineOptions(is_symmetric=is_symmetric, workers=1)
         request = CheckRequest(f"{path}::{name}", keep_going=True, means=means, regardless=True)
-        found = next(check(request))
-        assert isinstance(found, Outcome)
-        return found
+        actual = next(check(request))
+        assert isinstance(actual, Outcome)
+        return actual
 
-    every, orbits = once(is_symmetric=False), once(is_symmetric=True)
-    return ActualResult(name, every.module, every.result, orbits.result, "look")
+    full, orbits = check_once(is_symmetric=False), check_once(is_symmetric=True)
+    return ActualResult(name, full.module, full.result, orbits.result, "look")
 
 
 @pytest.fixture(scope="module")
@@ -52,17 +52,19 @@ def room(path: Path) -> ActualResult:
     return explored(path, "Room")
 
 
-def said(path: Path, found: ActualResult) -> list[str]:
-    """Give the sentences of what differs from the default model."""
+def said(path: Path, actual: ActualResult) -> list[str]:
+    """Return the messages of the mismatches with the default model."""
     default, *_ = read_manifest(path).models
-    return [each.message for each in find_mismatches(default.expected, found)]
+    return [each.message for each in find_mismatches(default.expected, actual)]
 
 
-def test_what_is_as_expected_differs_in_nothing(path: Path, room: ActualResult) -> None:
+def test_an_expected_result_has_no_mismatches(path: Path, room: ActualResult) -> None:
     assert said(path, room) == []
 
 
-def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: ActualResult) -> None:
+def test_a_mismatch_mentions_symmetry_only_if_it_occurs_only_with_symmetry(
+    path: Path, room: ActualResult
+) -> None:
     assert room.orbits is not None
     unreached = replace(room.orbits, covers=(CoverResult("light", None, ()),))
     assert said(path, replace(room, orbits=unreached)) == [
@@ -72,7 +74,7 @@ def test_only_what_differs_with_symmetry_is_told_of_it(path: Path, room: ActualR
     assert said(path, both) == ["`light` is listed in `covers`, but it is not reached"]
 
 
-def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> None:
+def test_a_longer_trace_with_symmetry_is_a_mismatch(path: Path, room: ActualResult) -> None:
     assert room.orbits is not None
     (cover,) = room.orbits.covers
     assert cover.witness is not None
@@ -83,15 +85,15 @@ def test_a_longer_run_with_symmetry_differs(path: Path, room: ActualResult) -> N
     ]
 
 
-def test_orbits_of_what_is_not_symmetric_differ(path: Path, room: ActualResult) -> None:
+def test_expected_orbits_without_a_symmetric_sort_are_a_mismatch(
+    path: Path, room: ActualResult
+) -> None:
     assert said(path, replace(room, orbits=None)) == [
         "mismatched `orbits`: expected 2, found none (no sort is symmetric)"
     ]
 
 
-def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(
-    path: Path, room: ActualResult
-) -> None:
+def test_either_search_being_incomplete_is_a_mismatch(path: Path, room: ActualResult) -> None:
     assert room.orbits is not None
     stopped = replace(
         room.orbits, complete=False, stopped=Reason.MEMORY, figures=Statistics(1, 1, 0)
@@ -101,54 +103,56 @@ def test_one_of_the_two_that_did_not_come_to_its_end_is_enough(
     ]
 
 
-def test_a_run_without_end_has_no_length(path: Path, room: ActualResult) -> None:
+def test_a_lasso_is_expected_as_a_loop_instead_of_a_length(path: Path, room: ActualResult) -> None:
     witness = room.every_state.covers[0].witness
     assert witness is not None
-    broken = PropertyResult(
+    violation = PropertyResult(
         "one_lamp", ClaimKind.TEMPORAL, Violated(witness, (), loop=LassoLoop(0))
     )
-    found = replace(room, every_state=replace(room.every_state, properties=(broken,)), orbits=None)
+    actual = replace(
+        room, every_state=replace(room.every_state, properties=(violation,)), orbits=None
+    )
     default, *_ = read_manifest(path).models
     rest = replace(default.expected, result=ResultKind.LIVENESS, orbits=None, holds=())
 
-    def told(*violated: tuple[str, TraceLength]) -> list[str]:
-        return [each.message for each in find_mismatches(replace(rest, violated=violated), found)]
+    def mismatches(*violated: tuple[str, TraceLength]) -> list[str]:
+        return [each.message for each in find_mismatches(replace(rest, violated=violated), actual)]
 
-    assert told(("one_lamp", LOOP)) == []
-    assert told(("one_lamp", 1)) == [
+    assert mismatches(("one_lamp", LOOP)) == []
+    assert mismatches(("one_lamp", 1)) == [
         "mismatched `violated.one_lamp`: expected 1 step, found a loop"
     ]
-    assert told() == [
+    assert mismatches() == [
         "the claim `one_lamp` is violated by a loop, but the manifest does not list this"
     ]
 
 
-def test_an_action_of_a_refined_spec_that_is_never_taken_differs(
-    path: Path, room: ActualResult
-) -> None:
+def test_an_unmatched_abstract_action_is_a_mismatch(path: Path, room: ActualResult) -> None:
     matched = AbstractActionCoverage("counted", "Lamps", ("off",), ("on",))
-    every = replace(room.every_state, matched=(matched,))
-    assert said(path, replace(room, every_state=every, orbits=None))[1:] == [
+    full = replace(room.every_state, matched=(matched,))
+    assert said(path, replace(room, every_state=full, orbits=None))[1:] == [
         "the action `on` of `Lamps` is never taken, but the manifest does not list this"
     ]
 
 
-def test_what_is_violated_says_how_a_run_ends(room: ActualResult) -> None:
+def test_the_result_kind_follows_the_most_severe_violation(room: ActualResult) -> None:
     result = room.every_state
     witness = result.covers[0].witness
     assert witness is not None
     violated = Violated(witness, ())
-    stuck = PropertyResult("deadlock", ClaimKind.DEADLOCK, violated)
+    deadlock = PropertyResult("deadlock", ClaimKind.DEADLOCK, violated)
     raised = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
     unsafe = PropertyResult("one_lamp", ClaimKind.INVARIANT, violated)
-    endless = PropertyResult("lit", ClaimKind.TEMPORAL, violated)
+    liveness = PropertyResult("lit", ClaimKind.TEMPORAL, violated)
     outside = replace(result, assumptions=(AssumptionResult("few", holds=False),))
     assert result_kind(result) is ResultKind.SUCCESS
     assert result_kind(outside) is ResultKind.ASSUMPTION
-    assert result_kind(replace(outside, properties=(stuck,))) is ResultKind.DEADLOCK
-    assert result_kind(replace(result, properties=(endless,))) is ResultKind.LIVENESS
-    assert result_kind(replace(result, properties=(stuck, unsafe))) is ResultKind.SAFETY
-    assert result_kind(replace(result, properties=(stuck, unsafe, raised))) is ResultKind.EVALUATION
+    assert result_kind(replace(outside, properties=(deadlock,))) is ResultKind.DEADLOCK
+    assert result_kind(replace(result, properties=(liveness,))) is ResultKind.LIVENESS
+    assert result_kind(replace(result, properties=(deadlock, unsafe))) is ResultKind.SAFETY
+    assert (
+        result_kind(replace(result, properties=(deadlock, unsafe, raised))) is ResultKind.EVALUATION
+    )
 
 
 ENDLESS = '''
@@ -196,7 +200,7 @@ untested = ["goes_out"]
 """
 
 
-def test_a_fair_set_without_a_step_may_be_declared_to_be_untested(tmp_path: Path) -> None:
+def test_a_vacuous_fairness_constraint_may_be_declared_untested(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(ENDLESS, encoding="utf-8")
     path.with_suffix(".toml").write_text(EXPECTED, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""What a folder holds, and what is said of what is passed over."""
+"""Spec discovery in a folder, and the notes on skipped files."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ def test_links_are_followed_and_each_folder_is_searched_once() -> None:
     Path("specs/again").symlink_to("../shared", target_is_directory=True)
     Path("shared/deep/back").symlink_to("../..", target_is_directory=True)
     Path("specs/d.py").symlink_to("../shared/b.py")
-    found = discover(Path("specs"))
-    assert specs(found) == ["specs/0/b.py", "specs/0/deep/c.py", "specs/a.py", "specs/d.py"]
-    assert found.notes == ()
+    result = discover(Path("specs"))
+    assert specs(result) == ["specs/0/b.py", "specs/0/deep/c.py", "specs/a.py", "specs/d.py"]
+    assert result.notes == ()
 
 
 def test_a_link_that_git_wrote_as_text_is_followed() -> None:
@@ -46,7 +46,7 @@ def test_a_link_that_git_wrote_as_text_is_followed() -> None:
     assert specs(discover(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
 
 
-def test_what_cannot_be_read_is_found_so_that_its_check_says_so(
+def test_unreadable_entries_are_listed_so_that_checking_them_reports_the_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     write(**{"specs/a.py": SPEC, "specs/locked/b.py": SPEC, "specs/notes.txt": ""})
@@ -55,44 +55,44 @@ def test_what_cannot_be_read_is_found_so_that_its_check_says_so(
     Path("specs/data.csv").symlink_to("nowhere.csv")
     Path("specs/.#a.py").symlink_to("somebody@host")
     Path("specs/wide.py").write_text(SPEC, encoding="utf-16")
-    listed = Path.iterdir
+    real_iterdir = Path.iterdir
 
     def refuse(path: Path) -> Iterator[Path]:
         if path.name == "locked":
             raise PermissionError
-        return listed(path)
+        return real_iterdir(path)
 
     monkeypatch.setattr(Path, "iterdir", refuse)
-    found = discover(Path("specs"))
+    result = discover(Path("specs"))
     wrong = ["specs/gone", "specs/locked", "specs/lost.py", "specs/wide.py"]
-    assert specs(found) == ["specs/a.py", *wrong]
+    assert specs(result) == ["specs/a.py", *wrong]
 
 
-def test_what_is_passed_over_is_named_once_for_each_reason() -> None:
+def test_skipped_files_are_noted_once_per_reason() -> None:
     write(**{"specs/a.py": SPEC, "specs/old.py": "print 'old'", "specs/.b.py": SPEC})
     write(**{f"specs/{name}/x.py": SPEC for name in (".git", "node_modules", "env")})
     write(**{"specs/env/pyvenv.cfg": "", "specs/__pycache__/a.pyc": "", "specs/.cache/x": ""})
     frame = "import pandas_of_tomorrow as p\nclass F(p.Frame): ...\n"
     write(**{f"specs/{name}.py": frame for name in "fghij"})
-    found = discover(Path("specs"))
-    assert specs(found) == ["specs/a.py"]
+    result = discover(Path("specs"))
+    assert specs(result) == ["specs/a.py"]
     why = "a class derives from something of `pandas_of_tomorrow`, which is not found"
-    assert found.notes == (
+    assert result.notes == (
         "skipped `specs/.b.py`, `specs/.git`, `specs/env` and 1 more: hidden or tool-generated",
         f"skipped `specs/f.py`, `specs/g.py`, `specs/h.py` and 2 more: {why}",
         "skipped `specs/old.py`: no Python, and `modelcheck` is not imported",
     )
 
 
-def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
+def test_a_folder_manifest_excludes_the_paths_it_lists() -> None:
     write(
         **{f"specs/{name}": SPEC for name in ("a.py", "test_a.py", "drafts/b.py", "in/test_c.py")}
     )
     write(**{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'})
-    found = discover(Path())
-    assert specs(found) == ["specs/a.py", "specs/in/test_c.py"]
+    result = discover(Path())
+    assert specs(result) == ["specs/a.py", "specs/in/test_c.py"]
     note = "skipped `specs/drafts`, `specs/test_a.py`: excluded by specs/modelcheck.toml"
-    assert found.notes == (note,)
+    assert result.notes == (note,)
     assert specs(discover(Path("specs/drafts"))) == ["specs/drafts/b.py"]
 
 
@@ -111,12 +111,12 @@ def test_the_manifest_of_a_folder_leaves_out_what_it_names() -> None:
         ("[folder", "MC314", 1, "is not TOML"),
     ],
 )
-def test_a_wrong_manifest_of_a_folder_is_refused(
+def test_an_invalid_folder_manifest_is_rejected(
     text: str, code: str, place: int, sentence: str
 ) -> None:
     write(**{"specs/a.py": SPEC, "specs/modelcheck.toml": text})
     with pytest.raises(ConfigError) as caught:
         discover(Path("specs"))
-    (finding,) = [each for each in caught.value.diagnostics if each.code == code]
-    assert sentence in finding.message
-    assert (finding.span.path, finding.span.line) == ("specs/modelcheck.toml", place)
+    (diagnostic,) = [each for each in caught.value.diagnostics if each.code == code]
+    assert sentence in diagnostic.message
+    assert (diagnostic.span.path, diagnostic.span.line) == ("specs/modelcheck.toml", place)

@@ -1,4 +1,4 @@
-"""Manifests: what is read, and where each fault of one is found."""
+"""Reading manifests, and the location of each error in one."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from modelcheck.source.diagnostic import ConfigError
 
 
 def faults(folder: Path, manifest: str | None) -> list[tuple[str, int, int]]:
-    """Give the code, line and column of each fault."""
+    """Return the code, line and column of each diagnostic."""
     with pytest.raises(ConfigError) as raised:
         read_manifest(write_room(folder, manifest=manifest))
-    found = raised.value.diagnostics
-    return [(each.code, each.span.line, each.span.column) for each in found]
+    diagnostics = raised.value.diagnostics
+    return [(each.code, each.span.line, each.span.column) for each in diagnostics]
 
 
-def test_a_manifest_is_read_into_models_and_twins(tmp_path: Path) -> None:
+def test_a_manifest_is_read_into_models_and_variants(tmp_path: Path) -> None:
     default, large = read_manifest(write_room(tmp_path)).models
     assert (default.name, default.time, default.mode) == (
         "default",
@@ -28,37 +28,45 @@ def test_a_manifest_is_read_into_models_and_twins(tmp_path: Path) -> None:
         Mode.EXHAUSTIVE,
     )
     assert (default.parameters, large.parameters) == ((), (("Lamp", "3"),))
-    ((name, twin),) = default.twins
-    assert (name, twin.result, twin.violated) == ("Bright", ResultKind.SAFETY, (("one_lamp", 2),))
-    figures = (twin.distinct, twin.generated, twin.depth, twin.orbits, twin.covers)
+    ((name, variant),) = default.twins
+    assert (name, variant.result, variant.violated) == (
+        "Bright",
+        ResultKind.SAFETY,
+        (("one_lamp", 2),),
+    )
+    figures = (variant.distinct, variant.generated, variant.depth, variant.orbits, variant.covers)
     assert figures == (4, 17, 2, 3, (("light", 1),))
 
 
-def test_parameters_are_as_they_are_typed(tmp_path: Path) -> None:
+def test_parameters_are_converted_to_their_command_line_form(tmp_path: Path) -> None:
     written = 'parameters = { A = 3, B = true, C = [1, 2], D = "A", E = [1] }'
     text = changed(MANIFEST, "parameters = { Lamp = 3 }", written)
     _, large = read_manifest(write_room(tmp_path, manifest=text)).models
-    given = (("A", "3"), ("B", "true"), ("C", "1,2"), ("D", "A"), ("E", "1,"))
-    assert large.parameters == given
+    expected = (("A", "3"), ("B", "true"), ("C", "1,2"), ("D", "A"), ("E", "1,"))
+    assert large.parameters == expected
 
 
 def test_a_claim_may_be_violated_by_a_loop(tmp_path: Path) -> None:
     text = changed(MANIFEST, "one_lamp = 2", 'one_lamp = "loop"')
     text = changed(text, '"safety failure"', '"liveness failure"')
     default, _ = read_manifest(write_room(tmp_path, manifest=text)).models
-    ((_, twin),) = default.twins
-    assert (twin.result, twin.violated) == (ResultKind.LIVENESS, (("one_lamp", "loop"),))
+    ((_, variant),) = default.twins
+    assert (variant.result, variant.violated) == (ResultKind.LIVENESS, (("one_lamp", "loop"),))
 
 
-def test_what_is_expected_knows_where_it_stands(tmp_path: Path) -> None:
+def test_an_expectation_records_its_source_location(tmp_path: Path) -> None:
     default, _ = read_manifest(write_room(tmp_path)).models
-    twin = default.twins[0][1]
-    places = [twin.place("violated", "one_lamp"), twin.place("stateDepth"), twin.place("dead")]
-    assert [(each.line, each.column) for each in places] == [(17, 14), (15, 1), (11, 2)]
+    variant = default.twins[0][1]
+    spans = [
+        variant.place("violated", "one_lamp"),
+        variant.place("stateDepth"),
+        variant.place("dead"),
+    ]
+    assert [(each.line, each.column) for each in spans] == [(17, 14), (15, 1), (11, 2)]
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "found"),
+    ("before", "after", "expected"),
     [
         ('"fast"', '"fast"\nparameters = { Lamp = 3 }', [("MC316", 3, 1)]),
         ("totalStates = 9", f"totalStates = {'9' * 5000}", [("MC314", 0, 0)]),
@@ -85,10 +93,10 @@ def test_what_is_expected_knows_where_it_stands(tmp_path: Path) -> None:
         ("{ Lamp = 3 }", "{ Lamp = 3", [("MC314", 22, 24)]),
     ],
 )
-def test_a_fault_has_a_code_and_a_place(
-    before: str, after: str, found: list[tuple[str, int, int]], tmp_path: Path
+def test_an_error_has_a_code_and_a_location(
+    before: str, after: str, expected: list[tuple[str, int, int]], tmp_path: Path
 ) -> None:
-    assert set(found) <= set(faults(tmp_path, changed(MANIFEST, before, after)))
+    assert set(expected) <= set(faults(tmp_path, changed(MANIFEST, before, after)))
 
 
 def test_models_are_tables(tmp_path: Path) -> None:
@@ -97,13 +105,13 @@ def test_models_are_tables(tmp_path: Path) -> None:
     assert faults(tmp_path, "") == [("MC317", 0, 0)]
 
 
-def test_every_fault_is_told_at_once(tmp_path: Path) -> None:
+def test_all_errors_are_reported_together(tmp_path: Path) -> None:
     text = changed(MANIFEST, "stateDepth = 1", "depth = 1")
     text = changed(text, "stateDepth = 2", "stateDepth = '2'")
     assert faults(tmp_path, text) == [("MC315", 6, 1), ("MC317", 1, 2), ("MC316", 15, 1)]
 
 
-def test_no_manifest_and_no_text_are_faults(tmp_path: Path) -> None:
+def test_a_missing_or_unreadable_manifest_is_an_error(tmp_path: Path) -> None:
     assert faults(tmp_path, None) == [("MC313", 0, 0)]
     path = write_room(tmp_path)
     path.with_suffix(".toml").write_bytes(b"\xff")

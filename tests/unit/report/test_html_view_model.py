@@ -1,4 +1,4 @@
-"""What the page of a run says, before it is HTML: lanes, messages, lines, truths."""
+"""The view model of the HTML report: lanes, messages, executed lines and claim timelines."""
 
 from __future__ import annotations
 
@@ -288,38 +288,38 @@ class Commit(Spec):
 
 
 @pytest.fixture
-def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Told:
+def views(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ViewBuilder:
     monkeypatch.chdir(tmp_path)
-    return Told()
+    return ViewBuilder()
 
 
-class Told:
-    """Checks a spec, and gives what the page says of it."""
+class ViewBuilder:
+    """Checks a spec and returns parts of its view model."""
 
-    def chapter(self, spec: str, *properties: str) -> SpecView:
+    def spec_view(self, spec: str, *properties: str) -> SpecView:
         Path("spec.py").write_text(HEAD + spec, encoding="utf-8")
         (outcome,) = check(CheckRequest("spec.py", properties=properties))
         assert isinstance(outcome, Outcome)
         return build_spec_view(outcome, "the text")
 
     def finding(self, spec: str, *properties: str) -> Finding:
-        (finding,) = self.chapter(spec, *properties).findings
+        (finding,) = self.spec_view(spec, *properties).findings
         return finding
 
     def run(self, spec: str, *properties: str) -> Run:
-        found = self.finding(spec, *properties).trace
-        assert found is not None
-        return found
+        view = self.finding(spec, *properties).trace
+        assert view is not None
+        return view
 
 
 def ran(run: Run, step: int) -> list[str]:
-    """Give the lines that ran in a step."""
+    """Return the source lines that were executed in a step."""
     extracts = ((run.snippets[number], lines) for number, lines in run.steps[step].executed)
     return [dict(extract.lines)[line].strip() for extract, lines in extracts for line in lines]
 
 
-def test_a_message_goes_from_who_sends_it_over_links_to_who_gets_it_or_is_lost(told: Told) -> None:
-    finding = told.finding(CRASH)
+def test_a_message_on_a_link_is_delivered_lost_or_pending(views: ViewBuilder) -> None:
+    finding = views.finding(CRASH)
     assert finding.sentence.startswith("In the end, of two nodes")
     run = finding.trace
     assert run is not None
@@ -337,10 +337,10 @@ def test_a_message_goes_from_who_sends_it_over_links_to_who_gets_it_or_is_lost(t
     assert run.steps[2].arguments == "Node1, NEWS"
 
 
-def test_the_steps_that_the_run_is_about_have_marks_and_the_messages_to_them_matter(
-    told: Told,
+def test_relevant_steps_are_marked_and_their_incoming_messages_highlighted(
+    views: ViewBuilder,
 ) -> None:
-    finding = told.finding(CRASH)
+    finding = views.finding(CRASH)
     assert "True in `heard`" in finding.headline or "False in `heard`" in finding.headline
     run = finding.trace
     assert run is not None
@@ -352,21 +352,21 @@ def test_the_steps_that_the_run_is_about_have_marks_and_the_messages_to_them_mat
     assert [each.is_relevant for each in arrows] == [True, False, False]
 
 
-def test_who_crashes_is_marked_and_who_the_claim_is_about_has_its_name(told: Told) -> None:
-    run = told.run(CRASH)
+def test_a_lane_shows_its_crash_and_its_name_in_the_claim(views: ViewBuilder) -> None:
+    run = views.run(CRASH)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3"]
     assert [each.marks for each in run.lanes if each.marks] == [(("crashed", 3),)]
     assert sorted(each.alias for each in run.lanes if each.alias) == ["a", "b"]
 
 
-def test_what_stays_is_a_message_to_who_asks_for_it(told: Told) -> None:
-    run = told.run(BOARD, "unread")
+def test_reading_a_persistent_value_is_a_message_to_the_reader(views: ViewBuilder) -> None:
+    run = views.run(BOARD, "unread")
     writer, reader = run.steps[1].lane, run.steps[2].lane
     assert run.messages == (Message(f"Note(Node{writer + 1})", writer, reader, 1, 2),)
 
 
-def test_the_body_of_a_loop_goes_by_what_it_asks_for(told: Told) -> None:
-    run = told.run(SHELF, "unread")
+def test_each_value_read_in_a_loop_is_a_message(views: ViewBuilder) -> None:
+    run = views.run(SHELF, "unread")
     first, second, reader = (each.lane or 0 for each in run.steps[1:])
     assert run.messages == (
         Message("notes: True", first, reader, 1, 3),
@@ -374,8 +374,8 @@ def test_the_body_of_a_loop_goes_by_what_it_asks_for(told: Told) -> None:
     )
 
 
-def test_what_a_fault_takes_away_is_lost(told: Told) -> None:
-    run = told.run(POST, "none_lost")
+def test_a_message_removed_by_a_fault_is_lost(views: ViewBuilder) -> None:
+    run = views.run(POST, "none_lost")
     writer = run.steps[1].lane
     assert writer is not None
     (message,) = run.messages
@@ -384,29 +384,29 @@ def test_what_a_fault_takes_away_is_lost(told: Told) -> None:
     assert [each.is_fault for each in run.steps] == [False, False, True]
 
 
-def test_what_is_counted_is_heard_of_and_nothing_else(told: Told) -> None:
-    run = told.run(VOTE, "undecided")
+def test_only_the_counted_values_are_messages(views: ViewBuilder) -> None:
+    run = views.run(VOTE, "undecided")
     votes = {each.arguments: (number, each.lane) for number, each in enumerate(run.steps[:3])}
     step, voter = votes["True"]
     assert voter is not None
     assert run.messages == (Message("votes: True", voter, run.steps[3].lane or 0, step, 3),)
 
 
-def test_claims_that_one_run_breaks_show_it_once(told: Told) -> None:
-    first, second = told.chapter(VOTE).findings
+def test_a_trace_that_violates_several_claims_is_shown_once(views: ViewBuilder) -> None:
+    first, second = views.spec_view(VOTE).findings
     assert (first.name, second.name) == ("undecided", "open_to_all")
     assert first.trace is not None
     assert second.trace is None
 
 
-def test_what_is_on_links_is_listed_in_one_place(told: Told) -> None:
-    run = told.run(CRASH)
+def test_the_messages_on_links_are_listed_in_one_cell(views: ViewBuilder) -> None:
+    run = views.run(CRASH)
     (net,) = [number for number, each in enumerate(run.places) if each.field == "links.net"]
     assert run.steps[2].cells[net] == ("Node1 to Node1: NEWS", "Node1 to Node3: NEWS")
 
 
-def test_who_learns_of_a_process_and_has_no_name_has_a_lane(told: Told) -> None:
-    run = told.run(COMMIT)
+def test_an_unnamed_receiver_gets_its_own_lane(views: ViewBuilder) -> None:
+    run = views.run(COMMIT)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3", "others"]
     sender = run.steps[1].lane
     assert sender is not None
@@ -414,8 +414,8 @@ def test_who_learns_of_a_process_and_has_no_name_has_a_lane(told: Told) -> None:
     assert run.messages == (Message(f"Ready(Node{sender + 1})", sender, 3, 1, 2),)
 
 
-def test_the_lines_of_a_step_are_those_that_ran_in_helpers_too(told: Told) -> None:
-    run = told.run(CRASH)
+def test_the_executed_lines_of_a_step_include_its_helpers(views: ViewBuilder) -> None:
+    run = views.run(CRASH)
     assert ran(run, 1)[:2] == [
         "require(not any(self.heard[n] for n in Node))",
         "self.links.send_to_all(FIRST, Word.NEWS)",
@@ -425,29 +425,29 @@ def test_the_lines_of_a_step_are_those_that_ran_in_helpers_too(told: Told) -> No
     assert "self.heard[node] = True" not in ran(run, 3)
 
 
-def test_a_claim_is_true_until_the_step_that_breaks_it(told: Told) -> None:
-    run = told.run(CRASH)
+def test_a_claim_is_true_until_the_step_that_violates_it(views: ViewBuilder) -> None:
+    run = views.run(CRASH)
     assert run.timelines == (ClaimTimeline("nobody_is_left_out", (True, True, True, False)),)
     assert run.violating_steps == (3,)
 
 
-def test_the_state_has_a_cell_for_each_process(told: Told) -> None:
-    run = told.run(CRASH)
-    heard = [
+def test_the_state_has_a_cell_for_each_process(views: ViewBuilder) -> None:
+    run = views.run(CRASH)
+    entries = [
         (place.column, cell)
         for place, cell in zip(run.places, run.steps[-1].cells, strict=True)
         if place.row == "heard"
     ]
     names = [each.name for each in run.lanes]
-    assert [name for name, _ in heard] == names
-    assert sorted(cell for _, cell in heard) == ["False", "False", "True"]
+    assert [name for name, _ in entries] == names
+    assert sorted(cell for _, cell in entries) == ["False", "False", "True"]
     (foot,) = [each for each in footer_rows(run) if each.name == "heard"]
-    assert foot.values == tuple(cell for _, cell in heard)
+    assert foot.values == tuple(cell for _, cell in entries)
     assert foot.differs
 
 
-def test_a_loop_has_its_conditions_along_the_run_and_what_fairness_says(told: Told) -> None:
-    finding = told.finding(LOCK)
+def test_a_lasso_has_predicate_timelines_and_fairness_notes(views: ViewBuilder) -> None:
+    finding = views.finding(LOCK)
     run = finding.trace
     assert run is not None
     assert run.loop is not None
@@ -459,26 +459,26 @@ def test_a_loop_has_its_conditions_along_the_run_and_what_fairness_says(told: To
     assert any("disabled after step" in each for each in finding.notes)
 
 
-def test_where_a_run_is_over_it_is_said_what_a_process_waits_for() -> None:
+def test_a_finished_trace_shows_the_guard_that_a_process_waits_on() -> None:
     spec = Path(__file__).parents[3] / "specs" / "bracha_broadcast.py"
     claim = "totality_when_quiet"
-    asked = CheckRequest(str(spec), (("N", "3"),), properties=(claim,), regardless=True)
-    (outcome,) = check(asked)
+    request = CheckRequest(str(spec), (("N", "3"),), properties=(claim,), regardless=True)
+    (outcome,) = check(request)
     assert isinstance(outcome, Outcome)
     (finding,) = build_spec_view(outcome, "the text").findings
     lead, clause = finding.blocked
     assert "cannot take deliver(" in lead.text
     assert clause.values == "2 >= 3"
-    # The traitor is nowhere in the state, and what it says comes from somewhere all the same.
+    # The traitor is not in the state, but its messages still need a source lane.
     assert finding.trace is not None
     assert [each.name for each in finding.trace.lanes] == ["Process1", "Process2", "a traitor"]
-    heard = [each for each in finding.trace.messages if each.source == 2]
-    assert [(each.what, each.sent, each.taken) for each in heard] == [
+    entries = [each for each in finding.trace.messages if each.source == 2]
+    assert [(each.what, each.sent, each.taken) for each in entries] == [
         ("ONE", step, step) for step in (3, 4, 5)
     ]
 
 
-def test_the_step_after_which_there_is_no_way_back_is_told() -> None:
+def test_the_point_of_no_return_is_marked() -> None:
     spec = Path(__file__).parents[3] / "specs" / "isis.py"
     for has_pictures, lost in ((True, 6), (False, None)):
         (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_pictures=has_pictures))
@@ -488,28 +488,28 @@ def test_the_step_after_which_there_is_no_way_back_is_told() -> None:
         assert finding.trace.lost == lost
 
 
-def test_where_nothing_is_broken_the_runs_to_covers_are_shown(told: Told) -> None:
-    found = told.chapter(BOARD, "written")
-    assert found.verdict == "holds"
-    assert [(each.verdict, each.name, each.detail) for each in found.verdicts] == [
+def test_cover_witnesses_are_shown_if_nothing_is_violated(views: ViewBuilder) -> None:
+    view = views.spec_view(BOARD, "written")
+    assert view.verdict == "holds"
+    assert [(each.verdict, each.name, each.detail) for each in view.verdicts] == [
         ("reached", "written", "after 1 step")
     ]
-    (finding,) = found.findings
+    (finding,) = view.findings
     assert (finding.is_violation, finding.sentence) == (False, "Somebody writes.")
 
 
-def test_of_many_processes_those_that_take_part_have_a_lane() -> None:
+def test_with_many_processes_only_the_active_ones_have_a_lane() -> None:
     lanes = tuple(Lane(f"Node{number}", "Node", "", ()) for number in range(12))
     moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 3, 9))
     message = Message("NEWS", source=3, target=9, sent=1, taken=2)
-    found = drop_idle_lanes(Run(lanes, moments, (message,), (), (), (), ()))
-    assert [each.name for each in found.lanes] == ["Node3", "Node9"]
-    assert len(found.idle) == 10
-    assert [each.lane for each in found.steps] == [None, 0, 1]
-    assert [(each.source, each.target) for each in found.messages] == [(0, 1)]
+    view = drop_idle_lanes(Run(lanes, moments, (message,), (), (), (), ()))
+    assert [each.name for each in view.lanes] == ["Node3", "Node9"]
+    assert len(view.idle) == 10
+    assert [each.lane for each in view.steps] == [None, 0, 1]
+    assert [(each.source, each.target) for each in view.messages] == [(0, 1)]
 
 
-def test_of_a_long_text_the_part_stays_that_tells_it_from_others() -> None:
+def test_a_truncated_label_keeps_its_distinguishing_part() -> None:
     one, two = (f"Proposal(Message1, Priority({n}, Receiver{n}))" for n in (1, 2))
     assert truncate_label(one, [one, two], 28) == "…Priority(1, Receiver1))"
     assert truncate_label(one, [one, two], 8) == "…1, Rec…"
@@ -517,7 +517,7 @@ def test_of_a_long_text_the_part_stays_that_tells_it_from_others() -> None:
     assert truncate_label(one, [one, two], 42) == one
 
 
-def test_a_box_stands_where_it_hides_no_message() -> None:
+def test_a_chip_is_placed_where_it_hides_no_message() -> None:
     lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2"))
     marks: tuple[tuple[str, ...], ...] = ((), ("heard = NEWS",), ())
     moments = tuple(
@@ -532,7 +532,7 @@ def test_a_box_stands_where_it_hides_no_message() -> None:
     assert below.y > 0 > above.y + 17
 
 
-def test_a_message_runs_through_no_step_of_another() -> None:
+def test_an_arrow_bends_around_the_steps_of_other_lanes() -> None:
     lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2", "Node3"))
     moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 0, 1, 2))
     message = Message("NEWS", source=0, target=2, sent=1, taken=3)

@@ -1,4 +1,4 @@
-"""Values as JSON and back."""
+"""Encoding values as JSON, and decoding them."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
             parts = st.tuples(*(values(kind) for _, kind in fields))
-            return parts.map(lambda found: Record(name, names, found))
+            return parts.map(lambda items: Record(name, names, items))
         case UnionType(options):
             return st.one_of(*map(values, options))
         case SetType(element):
@@ -110,7 +110,7 @@ def test_decoding_what_was_encoded_gives_the_same_value(data: st.DataObject) -> 
         ),
     ],
 )
-def test_values_are_written_as_the_contract_says(value: Value, written: str) -> None:
+def test_values_are_encoded_in_the_documented_format(value: Value, written: str) -> None:
     assert json.dumps(encode(value)) == written
 
 
@@ -149,7 +149,7 @@ def test_values_are_written_as_the_contract_says(value: Value, written: str) -> 
         ),
     ],
 )
-def test_what_does_not_fit_is_named_with_its_place(
+def test_a_value_of_the_wrong_type_is_reported_with_its_path(
     written: object, type_: Type, fault: str
 ) -> None:
     with pytest.raises(DecodeError) as raised:

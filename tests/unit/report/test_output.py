@@ -1,4 +1,4 @@
-"""Progress on a terminal, and reports in files."""
+"""The progress line on a terminal, and writing reports to files."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def draw(line: ProgressLine, seconds: float) -> None:
     line.draw(distinct=1200, generated=4000, frontier=30, depth=5, seconds=seconds)
 
 
-def test_the_first_second_is_quiet_and_a_line_is_cleared_after_it() -> None:
+def test_the_progress_line_appears_after_one_second_and_can_be_cleared() -> None:
     stream = Terminal()
     line = ProgressLine(stream)
     draw(line, 0.9)
@@ -46,7 +46,7 @@ def test_a_file_gets_no_progress() -> None:
     assert stream.getvalue() == ""
 
 
-def test_looking_whether_a_report_can_be_written_changes_nothing(tmp_path: Path) -> None:
+def test_the_writability_check_changes_nothing(tmp_path: Path) -> None:
     old, new = tmp_path / "old.json", tmp_path / "new.json"
     old.write_text("kept")
     check_writable(old)
@@ -56,14 +56,12 @@ def test_looking_whether_a_report_can_be_written_changes_nothing(tmp_path: Path)
 
 
 @pytest.mark.parametrize("name", ["", "nowhere/report.json"])
-def test_a_place_that_cannot_be_written_is_refused_before_the_work(
-    tmp_path: Path, name: str
-) -> None:
+def test_an_unwritable_path_is_rejected_up_front(tmp_path: Path, name: str) -> None:
     with pytest.raises(ConfigError, match="cannot be written"):
         check_writable(tmp_path / name)
 
 
-def test_a_report_replaces_what_was_there_wholly(tmp_path: Path) -> None:
+def test_a_report_replaces_the_whole_previous_file(tmp_path: Path) -> None:
     path = tmp_path / "report.json"
     path.write_text("a longer text than before")
     write_report(path, "short\n")
@@ -71,7 +69,7 @@ def test_a_report_replaces_what_was_there_wholly(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == [path]
 
 
-def test_a_report_that_cannot_be_written_after_all_goes_to_standard_output(
+def test_a_report_that_fails_to_be_written_goes_to_standard_output(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(ConfigError, match="cannot be written"):
@@ -79,7 +77,7 @@ def test_a_report_that_cannot_be_written_after_all_goes_to_standard_output(
     assert capsys.readouterr().out == "the report\n"
 
 
-def test_ctrl_c_between_specs_loses_no_report_of_those_before(
+def test_ctrl_c_between_specs_keeps_the_earlier_reports(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def interrupted() -> Iterator[SpecResult]:
@@ -87,10 +85,10 @@ def test_ctrl_c_between_specs_loses_no_report_of_those_before(
         raise KeyboardInterrupt
 
     path = tmp_path / "report.json"
-    to = make_report_writer("json", path, as_json=False, quiet=False, color="never")
-    assert Reporter(to, brief=True).show_all(interrupted()) == 20
-    found = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
-    assert [(each["verdict"], each["reason"]) for each in found] == [
+    writer = make_report_writer("json", path, as_json=False, quiet=False, color="never")
+    assert Reporter(writer, brief=True).show_all(interrupted()) == 20
+    reports = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
+    assert [(each["verdict"], each["reason"]) for each in reports] == [
         ("holds", None),
         (None, "interrupted"),
     ]

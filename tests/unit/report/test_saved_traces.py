@@ -1,4 +1,4 @@
-"""Saved reports, read back as traces; what is wrong with a file is said in words."""
+"""Reading saved reports as traces, and the diagnostics for invalid files."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def module() -> Typed:
     )
 
 
-def report(**changed: object) -> dict[str, Any]:  # Any: JSON that the tests take apart
+def report(**changed: object) -> dict[str, Any]:  # Any: JSON that the tests index into
     steps: list[dict[str, object]] = [
         {"action": None, "arguments": {}, "choices": ["P1"], "state": {"leader": "P1", "term": 0}},
         {"action": "run", "arguments": {"p": "P2"}, "choices": [], "state": None},
@@ -67,11 +67,11 @@ def report(**changed: object) -> dict[str, Any]:  # Any: JSON that the tests tak
 def finding(text: str, name: str | None = None) -> Diagnostic:
     with pytest.raises(ConfigError) as raised:
         decode_trace(read_saved_trace(text, "run.json", "Election", name), module())
-    (found,) = raised.value.diagnostics
-    return found
+    (diagnostic,) = raised.value.diagnostics
+    return diagnostic
 
 
-def test_the_first_property_with_a_run_is_read_as_a_trace() -> None:
+def test_the_first_property_with_a_trace_is_read_by_default() -> None:
     saved = read_saved_trace(json.dumps(report()), "run.json", "Election", None)
     assert saved.name == "one_leader"
     assert decode_trace(saved, module()) == Trace(
@@ -84,12 +84,12 @@ def test_a_cover_is_read_by_its_name() -> None:
     assert len(saved.steps) == 1
 
 
-def test_parameters_come_back_as_they_are_typed() -> None:
+def test_parameters_are_returned_in_their_command_line_form() -> None:
     saved = read_saved_trace(json.dumps(report()), "run.json", "Election", None)
     assert saved.parameters == (("P", "2"), ("FAST", "true"), ("K", "1,2"), ("W", "3,"))
 
 
-def test_of_one_report_a_line_the_one_of_the_spec_is_read() -> None:
+def test_the_matching_report_is_selected_from_json_lines() -> None:
     other = json.dumps(report(spec="specs/election.py::Broken"))
     saved = read_saved_trace(f"{other}\n{json.dumps(report())}\n", "run.json", "Election", None)
     assert saved.name == "one_leader"
@@ -100,42 +100,42 @@ def test_a_report_on_several_lines_is_read() -> None:
     assert read_saved_trace(text, "run.json", "Election", None).name == "one_leader"
 
 
-def test_a_truncated_file_is_named() -> None:
+def test_a_truncated_file_is_invalid_json() -> None:
     assert isinstance(finding(json.dumps(report())[:200]), InvalidJson)
 
 
-def test_an_empty_file_is_named() -> None:
+def test_an_empty_file_is_invalid_json() -> None:
     assert isinstance(finding(""), InvalidJson)
 
 
 @pytest.mark.parametrize(
     "text", ["[]", "1", "{}", '{"schema": 1}', '{"schema": "modelcheck/1"}', "9" * 9999]
 )
-def test_json_that_is_no_report_is_named(text: str) -> None:
+def test_json_that_is_not_a_report_is_rejected(text: str) -> None:
     assert isinstance(finding(text), NotAReport)
 
 
-def test_a_step_that_is_no_object_is_named() -> None:
+def test_a_step_that_is_not_an_object_is_rejected() -> None:
     text = json.dumps(report(properties=[{"name": "x", "trace": [1]}]))
     assert finding(text) == NotAReport("run.json", "a step is not an object")
 
 
-def test_another_version_is_named() -> None:
+def test_another_schema_version_is_rejected() -> None:
     text = json.dumps(report(schema="modelcheck/2"))
     assert finding(text) == SchemaMismatch("run.json", "modelcheck/2", "modelcheck/1")
 
 
-def test_another_spec_is_named() -> None:
+def test_a_report_of_another_spec_is_rejected() -> None:
     text = json.dumps(report(spec="specs/isis.py::Isis"))
     assert finding(text) == ReportSpecMismatch("run.json", "Isis", "Election")
 
 
-def test_a_report_without_a_run_is_named() -> None:
+def test_a_report_without_a_trace_is_rejected() -> None:
     text = json.dumps(report(properties=[], covers=[]))
     assert finding(text) == NoTrace("run.json", "Election")
 
 
-def test_a_property_without_a_run_is_named() -> None:
+def test_a_property_without_a_trace_is_rejected() -> None:
     text = json.dumps(report())
     assert finding(text, "held") == NoSuchTrace("run.json", "held", "`one_leader`, `elected`")
 
@@ -158,12 +158,14 @@ def test_a_property_without_a_run_is_named() -> None:
         ),
     ],
 )
-def test_a_step_that_does_not_fit_is_named(step: dict[str, object], problem: str) -> None:
+def test_a_step_that_does_not_match_the_spec_is_rejected(
+    step: dict[str, object], problem: str
+) -> None:
     text = json.dumps(report(properties=[{"name": "x", "trace": [step]}]))
     assert finding(text) == InvalidTraceValue("run.json", 0, problem)
 
 
-def test_a_state_outside_of_its_bound_is_read() -> None:
+def test_an_out_of_bounds_state_is_read() -> None:
     step = {"action": None, "state": {"leader": "P1", "term": 9}, "error": "term is 9"}
     text = json.dumps(report(properties=[{"name": "x", "trace": [step]}]))
     saved = read_saved_trace(text, "run.json", "Election", None)

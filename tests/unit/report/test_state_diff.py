@@ -1,4 +1,4 @@
-"""What a step changed, as lines: only what differs, where it differs."""
+"""State diffs: one line for each value that a step changed."""
 
 from __future__ import annotations
 
@@ -73,26 +73,26 @@ def entry(number: int, *, agreed: bool) -> Record:
         ),
     ],
 )
-def test_only_what_differs_is_told(old: Value, new: Value, lines: tuple[str, ...]) -> None:
+def test_only_the_differences_are_listed(old: Value, new: Value, lines: tuple[str, ...]) -> None:
     assert tuple(map(str, diff_states(["x"], (old,), (new,)))) == lines
 
 
 @given(st.lists(st.integers(0, 3), max_size=7), st.lists(st.integers(0, 3), max_size=7))
-def test_the_edits_of_a_list_make_the_other_of_it(old: list[int], new: list[int]) -> None:
-    found = diff_lists(tuple(old), tuple(new))
-    made = list[Value](old)
-    for each in reversed(found):
-        assert made[each.at : each.at + len(each.cut)] == list(each.cut)
-        made[each.at : each.at + len(each.cut)] = each.put
-    assert made == new
-    assert sum(len(each.put) for each in found) <= len(new)
-    assert all(new[each.to : each.to + len(each.put)] == list(each.put) for each in found)
+def test_applying_a_list_diff_yields_the_new_list(old: list[int], new: list[int]) -> None:
+    changes = diff_lists(tuple(old), tuple(new))
+    patched = list[Value](old)
+    for each in reversed(changes):
+        assert patched[each.at : each.at + len(each.cut)] == list(each.cut)
+        patched[each.at : each.at + len(each.cut)] = each.put
+    assert patched == new
+    assert sum(len(each.put) for each in changes) <= len(new)
+    assert all(new[each.to : each.to + len(each.put)] == list(each.put) for each in changes)
 
 
-def test_fields_come_in_their_order() -> None:
-    found = diff_states(["b", "a"], (1, 1), (2, 2))
-    assert [str(each) for each in found] == ["b: 1 -> 2", "a: 1 -> 2"]
+def test_changes_are_in_field_order() -> None:
+    changes = diff_states(["b", "a"], (1, 1), (2, 2))
+    assert [str(each) for each in changes] == ["b: 1 -> 2", "a: 1 -> 2"]
 
 
-def test_a_bag_below_zero_shows_the_count() -> None:
+def test_a_negative_bag_count_is_shown_explicitly() -> None:
     assert format_value(BagValue([(P1, 2), (P2, -1)])) == "{P1 x2, P2: -1}"

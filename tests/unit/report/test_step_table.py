@@ -1,4 +1,4 @@
-"""The run as a table."""
+"""A trace rendered as a table of steps."""
 
 from __future__ import annotations
 
@@ -73,28 +73,30 @@ def table(spec: Typed, *steps: Step, width: int = 80) -> list[str]:
     return step_table(spec, Trace(steps), RenderOptions(width)).splitlines()
 
 
-def test_of_several_initial_states_the_fields_that_differ_are_shown() -> None:
+def test_the_initial_row_shows_the_fields_that_init_chooses() -> None:
     assert nondeterministic_init_fields(module(*CHOSEN)) == {"turn"}
     assert table(module(*CHOSEN), Step(None, (), (2,), (2, 0)))[1:] == ["   0  start   turn: 2"]
 
 
-def test_of_the_one_initial_state_nothing_is_shown() -> None:
+def test_the_initial_row_is_empty_for_a_deterministic_init() -> None:
     assert nondeterministic_init_fields(module(*FIXED)) == set()
     assert table(module(*FIXED), Step(None, (), (), (1, 0)))[1:] == ["   0  start"]
 
 
 def one_of(*values: int) -> OneOf:
-    """Give a choice of its own: two are told apart by what they are, not by what they say."""
+    """Return a fresh `OneOf` node; choices are distinguished by identity, not by equality."""
     return OneOf(SetLiteral(tuple(map(number, values)), SetType(INT)), INT)
 
 
 def chosen(*body: Stmt, choices: tuple[Value, ...]) -> list[str]:
-    """Give what is said of the choices of a step."""
-    found = ChoiceLabeler(module(*FIXED, act=body)).choices((1, 0), Step("act", (), choices, None))
-    return list(choice_lines(found))
+    """Return the lines that label the choices of a step."""
+    labelled = ChoiceLabeler(module(*FIXED, act=body)).choices(
+        (1, 0), Step("act", (), choices, None)
+    )
+    return list(choice_lines(labelled))
 
 
-def test_a_choice_is_told_by_the_name_it_is_given_to() -> None:
+def test_a_choice_is_labelled_with_the_name_it_is_assigned_to() -> None:
     assert chosen(Assign(X, one_of(1, 2)), choices=(2,)) == ["x=2"]
     both = (Assign(X, one_of(1, 2)), Assign(TURN, one_of(1, 2)))
     assert chosen(*both, choices=(2, 1)) == ["x=2, turn=1"]
@@ -102,19 +104,19 @@ def test_a_choice_is_told_by_the_name_it_is_given_to() -> None:
     assert chosen(If(test, (Assign(X, one_of(3)),), ()), choices=(1, 3)) == ["oneof: 1", "x=3"]
 
 
-def test_of_two_branches_the_one_that_was_taken_tells_the_name() -> None:
+def test_a_choice_is_labelled_by_the_branch_that_was_taken() -> None:
     for size, name in ((1, "x"), (3, "log")):
         test = Compare(Relation.LT, number(size), number(2))
         branches = If(test, (Assign(X, one_of(5, 6)),), (Assign(LOG, one_of(5, 6)),))
         assert chosen(branches, choices=(6,)) == [f"{name}=6"]
 
 
-def test_choices_that_are_parts_of_a_value_are_told_together() -> None:
+def test_the_choices_within_one_value_are_listed_together() -> None:
     parts = ListLiteral((one_of(1, 2), one_of(1, 2)), ListType(INT, None))
     assert chosen(Assign(X, parts), choices=(1, 2)) == ["oneof for x: 1, 2"]
 
 
-def test_the_result_of_a_helper_has_the_name_that_it_is_given_to() -> None:
+def test_a_choice_returned_by_a_helper_is_labelled_with_the_assigned_name() -> None:
     helper = Function("pick", (Parameter("limit", INT),), (Return(one_of(1, 2)),), INT)
     call = Call(helper, (one_of(7),), False, INT)
     assert chosen(Assign(X, call), choices=(7, 2)) == ["limit=7, x=2"]
@@ -141,13 +143,13 @@ def test_the_changes_keep_forty_columns_beside_long_names_and_calls() -> None:
 
 
 def counted(steps: int, *, loop: int | None = None, is_full: bool = False) -> list[str]:
-    """Give the table of a run that counts."""
-    taken = (Step("act", (), (), (number, 0)) for number in range(1, steps + 1))
-    trace = Trace((Step(None, (), (), (0, 0)), *taken))
+    """Return the table of a trace that counts up."""
+    counting = (Step("act", (), (), (number, 0)) for number in range(1, steps + 1))
+    trace = Trace((Step(None, (), (), (0, 0)), *counting))
     return step_table(module(*FIXED), trace, RenderOptions(is_full=is_full), loop=loop).splitlines()
 
 
-def test_a_long_run_is_folded_unless_all_of_it_is_wanted() -> None:
+def test_a_long_trace_is_elided_unless_the_full_table_is_requested() -> None:
     assert len(counted(30)) == 32
     assert len(counted(31, is_full=True)) == 33
     assert counted(31)[2:] == [
@@ -160,7 +162,7 @@ def test_a_long_run_is_folded_unless_all_of_it_is_wanted() -> None:
     ]
 
 
-def test_what_is_taken_for_ever_is_folded_by_itself() -> None:
+def test_the_loop_of_a_lasso_is_elided_separately() -> None:
     assert [line[:6] for line in counted(60, loop=20)] == [
         *(" step ", "    0 ", "    1 ", "  ... ", "   20 "),
         *("|  21 ", "| ... ", "|  60 ", "      "),

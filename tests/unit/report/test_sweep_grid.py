@@ -1,4 +1,4 @@
-"""The map of a sweep on the page."""
+"""The grid of a parameter sweep in the HTML report."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from modelcheck.report.html.sweep_grid import sweep_grids
 from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Sweep
 
 
-def test_a_map_has_the_first_parameter_across_and_the_second_down() -> None:
+def test_a_grid_has_the_first_parameter_across_and_the_second_down() -> None:
     cells = tuple(
         Cell(
             (("N", n), ("F", f)),

@@ -1,4 +1,4 @@
-"""The runs of a report for people."""
+"""Traces in the text report."""
 
 from __future__ import annotations
 
@@ -63,16 +63,18 @@ class Lamp(Spec):
 def check_lamp(tmp_path_factory: pytest.TempPathFactory) -> Outcome:
     path = tmp_path_factory.mktemp("lamp") / "lamp.py"
     path.write_text(SPEC, encoding="utf-8")
-    (found,) = check(CheckRequest(str(path), keep_going=True, means=EngineOptions(Engine.PYTHON)))
-    assert isinstance(found, Outcome)
-    return found
+    (outcome,) = check(CheckRequest(str(path), keep_going=True, means=EngineOptions(Engine.PYTHON)))
+    assert isinstance(outcome, Outcome)
+    return outcome
 
 
-def lines(lamp: Outcome, page: RenderOptions, label: str) -> list[str]:
-    """Give what stands behind a label, and the line after it."""
-    found = text_report(lamp, page).split("\n")
+def lines(lamp: Outcome, options: RenderOptions, label: str) -> list[str]:
+    """Return each line that starts with `label`, joined with the line after it."""
+    report_lines = text_report(lamp, options).split("\n")
     return [
-        f"{line} / {after.strip()}" for line, after in pairwise(found) if line.startswith(label)
+        f"{line} / {after.strip()}"
+        for line, after in pairwise(report_lines)
+        if line.startswith(label)
     ]
 
 
@@ -83,19 +85,19 @@ def test_a_claim_is_followed_by_the_first_paragraph_of_its_docstring(lamp: Outco
     assert still.endswith(f" / {VISIBLE}")
 
 
-def test_a_run_that_breaks_several_claims_is_shown_once(lamp: Outcome) -> None:
+def test_a_trace_that_violates_several_claims_is_shown_once(lamp: Outcome) -> None:
     runs = [line.partition(" / ")[0] for line in lines(lamp, RenderOptions(), "run")]
     same = "run        1 step (shortest trace); same trace as dark"
     assert runs == ["run        1 step (shortest trace)", same, same]
     assert len(lines(lamp, RenderOptions(), "step  ")) == 1
 
 
-def test_the_run_to_a_cover_is_shown_where_it_is_asked_for(lamp: Outcome) -> None:
+def test_a_cover_witness_is_shown_only_if_the_cover_is_selected(lamp: Outcome) -> None:
     (reached,) = lines(lamp, RenderOptions(), "reached")
     assert "after 1 step / states" in reached
     assert f"mc check {lamp.spec} --property bright" in text_report(lamp, RenderOptions())
-    asked = RenderOptions(asked=frozenset({"bright"}))
-    (reached,) = lines(lamp, asked, "reached")
+    selected = RenderOptions(asked=frozenset({"bright"}))
+    (reached,) = lines(lamp, selected, "reached")
     assert reached.endswith(" / Somebody sees.")
-    assert len(lines(lamp, asked, "run")) == 4
-    assert f"mc debug {lamp.spec} --property bright --step 1" in text_report(lamp, asked)
+    assert len(lines(lamp, selected, "run")) == 4
+    assert f"mc debug {lamp.spec} --property bright --step 1" in text_report(lamp, selected)

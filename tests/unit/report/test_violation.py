@@ -1,4 +1,4 @@
-"""Why a claim is violated, in words."""
+"""The textual explanation of a violated claim."""
 
 from __future__ import annotations
 
@@ -67,8 +67,8 @@ def module(condition: Expr, kind: ClaimKind = ClaimKind.INVARIANT) -> Typed:
 
 def told(condition: Expr, binding: Binding = ()) -> list[str]:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
-    found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, binding))
-    return explain_violation(module(condition), {}, found, 80)
+    result = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, binding))
+    return explain_violation(module(condition), {}, result, 80)
 
 
 def test_a_comparison_shows_both_sides() -> None:
@@ -79,11 +79,11 @@ def test_the_binding_comes_first() -> None:
     assert told(SMALL, (("a", P1),))[0] == "with a = P1, this is false:"
 
 
-def test_of_a_conjunction_only_what_is_false_is_told() -> None:
+def test_a_conjunction_shows_only_its_false_conjunct() -> None:
     assert told(And((LARGE, Not(SMALL)))) == ["this is false:", "  n > 5    3 > 5"]
 
 
-def test_of_a_disjunction_everything_is_told() -> None:
+def test_a_disjunction_shows_every_disjunct() -> None:
     assert told(Or((SMALL, LARGE))) == [
         "both are false:",
         "  n < 2    3 < 2",
@@ -91,7 +91,7 @@ def test_of_a_disjunction_everything_is_told() -> None:
     ]
 
 
-def test_under_a_negation_what_is_true_is_told() -> None:
+def test_a_negation_shows_its_true_operand() -> None:
     small = Compare(Relation.LT, N, Literal(9, INT))
     assert told(Not(small)) == ["this is true:", "  n < 9    3 < 9"]
     assert told(Or((SMALL, Not(small)))) == [
@@ -101,11 +101,11 @@ def test_under_a_negation_what_is_true_is_told() -> None:
     ]
 
 
-def test_under_a_negation_the_value_of_a_condition_would_say_the_opposite() -> None:
+def test_a_negated_boolean_local_is_shown_without_a_value() -> None:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     busy = Local("busy", BOOL)
-    found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, (("busy", True),)))
-    assert explain_violation(module(Or((SMALL, Not(busy)))), {}, found, 80) == [
+    result = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, (("busy", True),)))
+    assert explain_violation(module(Or((SMALL, Not(busy)))), {}, result, 80) == [
         "with busy = True, both are false:",
         "  n < 2    3 < 2",
         "  not busy",
@@ -117,7 +117,7 @@ def test_membership_shows_the_element_and_the_set() -> None:
     assert told(every) == ["for p = P2, this is false:", "  p in done    P2 in {P1}"]
 
 
-def test_nothing_found_is_told_for_every_element() -> None:
+def test_a_false_any_is_explained_for_every_element() -> None:
     some = Quantified(Quantifier.ANY, SMALL, EACH)
     assert told(some) == [
         "this is false, element by element:",
@@ -127,7 +127,7 @@ def test_nothing_found_is_told_for_every_element() -> None:
     ]
 
 
-def test_a_conditional_tells_the_branch_and_why_it_was_taken() -> None:
+def test_a_conditional_shows_the_branch_and_why_it_was_taken() -> None:
     assert told(Conditional(LARGE, LARGE, SMALL, BOOL)) == [
         "since this is false:",
         "  n > 5    3 > 5",
@@ -136,7 +136,7 @@ def test_a_conditional_tells_the_branch_and_why_it_was_taken() -> None:
     ]
 
 
-def test_a_helper_is_told_by_its_name() -> None:
+def test_a_helper_is_shown_by_name() -> None:
     helper = Function("settled", (Parameter("p", P),), (Return(IN_DONE),), BOOL)
     call = Call(helper, (Local("a", P),), old=False, type=BOOL)
     assert told(call, (("a", P2),)) == [
@@ -145,7 +145,7 @@ def test_a_helper_is_told_by_its_name() -> None:
     ]
 
 
-def test_of_long_arguments_of_a_helper_only_the_clauses_tell() -> None:
+def test_long_arguments_of_a_helper_are_abbreviated() -> None:
     many = ListLiteral((N,) * 20, ListType(INT))
     parameters = (Parameter("p", P), Parameter("many", ListType(INT)))
     helper = Function("settled", parameters, (Return(IN_DONE),), BOOL)
@@ -158,20 +158,20 @@ def test_a_clause_is_shown_as_it_is_written() -> None:
     span = Span("spec.py", 2, 5, 3, 10)
     written = Compare(Relation.LT, N, Literal(2, INT), span=span)
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
-    found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
-    lines = explain_violation(module(written), {"spec.py": source}, found, 80)
+    result = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
+    lines = explain_violation(module(written), {"spec.py": source}, result, 80)
     assert lines == ["this is false:", "  self.n < 2    3 < 2"]
 
 
 def test_a_deadlock_says_why_the_state_is_not_final() -> None:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
-    found = PropertyResult("deadlock", ClaimKind.DEADLOCK, Violated(trace, ()))
-    assert explain_violation(module(SMALL, ClaimKind.FINAL), {}, found, 80) == [
+    result = PropertyResult("deadlock", ClaimKind.DEADLOCK, Violated(trace, ()))
+    assert explain_violation(module(SMALL, ClaimKind.FINAL), {}, result, 80) == [
         "deadlock: no action is enabled in the last state, and it is not final:",
         "  claim with a = P1: this is false:",
         "    n < 2    3 < 2",
     ]
-    assert explain_violation(module(SMALL), {}, found, 80) == [
+    assert explain_violation(module(SMALL), {}, result, 80) == [
         "deadlock: no action is enabled in the last state (use @final to allow",
         "termination)",
     ]
@@ -180,32 +180,32 @@ def test_a_deadlock_says_why_the_state_is_not_final() -> None:
 def test_an_evaluation_error_says_what_was_raised() -> None:
     trace = Trace((Step(None, (), (), None, "n is 4, outside 0..3"),))
     violated = Violated(trace, (), "n is 4, outside 0..3")
-    found = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
-    assert explain_violation(module(SMALL), {}, found, 80) == ["n is 4, outside 0..3"]
+    result = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
+    assert explain_violation(module(SMALL), {}, result, 80) == ["n is 4, outside 0..3"]
 
 
-def test_a_claim_that_raises_shows_what_raises_and_the_values_in_it() -> None:
+def test_a_claim_that_raises_shows_the_failing_expression_and_its_values() -> None:
     by_zero = Arith(ArithOp.FLOORDIV, Literal(6, INT), Arith(ArithOp.SUB, N, Literal(3, INT)))
     claim = Quantified(
         Quantifier.ALL, Or((Not(IN_DONE), Compare(Relation.LT, by_zero, Literal(9, INT)))), EACH
     )
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     violated = Violated(trace, (("a", P2),), "claim raises ...", "claim")
-    found = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
-    assert explain_violation(module(claim), {}, found, 80) == [
+    result = PropertyResult("evaluation", ClaimKind.EVALUATION, violated)
+    assert explain_violation(module(claim), {}, result, 80) == [
         "claim raises ...",
         "with a = P2, this raises:",
         "  6 // (n - 3)    6 // 0",
     ]
 
 
-def test_a_denied_membership_is_told_as_it_is_written() -> None:
+def test_not_in_and_is_none_are_shown_as_written() -> None:
     source = SourceFile("spec.py", "P1 not in self.done\nself.n is None\n")
     inside = Membership(Literal(P1, P), DONE, span=Span("spec.py", 1, 1, 1, 20))
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
-    found = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
-    lines = explain_violation(module(Not(inside)), {"spec.py": source}, found, 80)
+    result = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, ()))
+    lines = explain_violation(module(Not(inside)), {"spec.py": source}, result, 80)
     assert lines == ["this is false:", "  P1 not in self.done    P1 not in {P1}"]
     nothing = Compare(Relation.EQ, N, Literal(None, NONE), span=Span("spec.py", 2, 1, 2, 15))
-    lines = explain_violation(module(nothing), {"spec.py": source}, found, 80)
+    lines = explain_violation(module(nothing), {"spec.py": source}, result, 80)
     assert lines == ["this is false:", "  self.n is None    3 is None"]

@@ -1,4 +1,4 @@
-"""A run in a sentence: how the processes of a claim differ, or how they are."""
+"""The one-sentence summary of a counterexample: how the claim's processes differ."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def kept(*values: Value) -> MapValue:
 
 
 @pytest.mark.parametrize(
-    ("inner", "first", "second", "said"),
+    ("inner", "first", "second", "expected"),
     [
         (
             ListType(NODE),
@@ -63,35 +63,36 @@ def kept(*values: Value) -> MapValue:
         (BOOL, True, True, ""),
     ],
 )
-def test_two_processes_are_told_apart_by_what_is_kept_for_each(
-    inner: Type, first: Value, second: Value, said: str
+def test_two_processes_are_contrasted_by_their_entries_in_a_dict(
+    inner: Type, first: Value, second: Value, expected: str
 ) -> None:
     field = Field("f", MapType(NODE, inner))
-    assert join_phrases([*difference_phrases(field, kept(first, second), (ONE, TWO))]) == said
+    assert join_phrases([*difference_phrases(field, kept(first, second), (ONE, TWO))]) == expected
 
 
-def test_two_processes_are_told_apart_by_who_is_in_a_set() -> None:
-    found = difference_phrases(Field("up", SetType(NODE)), frozenset({TWO}), (ONE, TWO))
-    assert join_phrases([*found]) == "Node1 is not in `up`, and Node2 is"
+def test_two_processes_are_contrasted_by_membership_in_a_set() -> None:
+    actual = difference_phrases(Field("up", SetType(NODE)), frozenset({TWO}), (ONE, TWO))
+    assert join_phrases([*actual]) == "Node1 is not in `up`, and Node2 is"
 
 
-def test_of_one_process_it_is_said_how_it_is() -> None:
+def test_a_single_process_is_described_by_its_values() -> None:
     fields: list[tuple[Field, Value]] = [
         (Field("up", SetType(NODE)), frozenset({TWO})),
         (Field("heard", MapType(NODE, BOOL)), MapValue(())),
         (Field("round", INT), 3),
     ]
-    told = [phrase for field, value in fields for phrase in value_phrases(field, value, (ONE,))]
+    summary = [phrase for field, value in fields for phrase in value_phrases(field, value, (ONE,))]
     assert (
-        join_phrases(told) == "Node1 is not in `up`, and has nothing in `heard`, and `round` is 3"
+        join_phrases(summary)
+        == "Node1 is not in `up`, and has nothing in `heard`, and `round` is 3"
     )
 
 
-def test_of_two_processes_that_are_alike_nothing_is_said() -> None:
+def test_two_identical_processes_are_not_described() -> None:
     assert not [*value_phrases(Field("f", MapType(NODE, BOOL)), kept(True, True), (ONE, TWO))]
 
 
-def test_of_a_step_it_is_said_what_it_changed() -> None:
+def test_a_step_is_described_by_what_it_changed() -> None:
     field = Field("f", MapType(NODE, SetType(NODE)))
     before, after = kept(frozenset({THREE}), frozenset()), kept(frozenset(), frozenset())
     assert join_phrases([*change_phrases(field, before, after, (ONE, TWO))]) == (
@@ -99,11 +100,11 @@ def test_of_a_step_it_is_said_what_it_changed() -> None:
     )
 
 
-def test_of_a_claim_about_whole_runs_it_is_said_what_never_comes() -> None:
+def test_a_liveness_violation_is_described_by_what_never_happens() -> None:
     spec = "specs/fifo_broadcast.py::WithoutRescan"
     (outcome,) = outcomes(spec, asked=("delivery",))
-    (found,) = outcome.result.properties
-    assert isinstance(found.verdict, Violated)
-    told = violation_headline(outcome.module, found, found.verdict)
-    assert told.said == "Process1 never has Message(Process1, 2) in `log`."
-    assert told.fields == {"log"}
+    (actual,) = outcome.result.properties
+    assert isinstance(actual.verdict, Violated)
+    summary = violation_headline(outcome.module, actual, actual.verdict)
+    assert summary.said == "Process1 never has Message(Process1, 2) in `log`."
+    assert summary.fields == {"log"}

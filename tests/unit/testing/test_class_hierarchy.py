@@ -1,4 +1,4 @@
-"""What the text of a file tells of its classes, and where it tells nothing."""
+"""Static detection of spec classes in a file, and the cases that it cannot decide."""
 
 from __future__ import annotations
 
@@ -57,17 +57,17 @@ def answer(text: str, folder: Path) -> Answer:
         "from words import Spec\nclass Group:\n    class S(Spec): ...",
         "from factory import make\nS = make(2)",
         "from words import Spec\ndef make():\n    class S(Spec): ...\n    return S\nS = make()",
-        # Which class it is, only its execution tells.
+        # Only running the file reveals the base class.
         "from table import SPECS\nclass S(SPECS['a']): ...",
         "from table import pick\nclass S(pick()): ...",
-        # What is written as specs are is taken for one, so that its check says what is wrong.
+        # A file that looks like a spec counts as one, so that checking it reports the error.
         "from modelchek import Spec, init\nclass S(Spec):\n    @init\n    def start(self): ...",
         "from modelcheck.lang import Spec\nclass (",
         "from words import Spec\nclass (",
         "\ufeffimport modelcheck as m\nclass S(m.Spec): ...",
     ],
 )
-def test_a_class_that_derives_from_spec_is_seen(text: str, tmp_path: Path) -> None:
+def test_a_subclass_of_spec_is_detected(text: str, tmp_path: Path) -> None:
     assert answer(text, tmp_path) is True
 
 
@@ -91,7 +91,7 @@ def test_a_class_that_derives_from_spec_is_seen(text: str, tmp_path: Path) -> No
         "from words import Spec\nspec = Spec()\nprint(spec)",
     ],
 )
-def test_other_classes_make_no_spec(text: str, tmp_path: Path) -> None:
+def test_other_classes_are_not_specs(text: str, tmp_path: Path) -> None:
     assert answer(text, tmp_path) is False
 
 
@@ -104,14 +104,14 @@ def test_a_file_is_run_only_if_it_imports_the_language(tmp_path: Path) -> None:
     assert ran.exists()
 
 
-def test_what_cannot_be_told_is_said(tmp_path: Path) -> None:
+def test_an_undetermined_answer_has_a_reason(tmp_path: Path) -> None:
     why = "a class derives from something of `no_such_package`, which is not found"
     text = "import no_such_package as n\nclass S(n.Model): ..."
     assert answer(text, tmp_path) == Undetermined(why)
     assert isinstance(answer("print 'an old script'", tmp_path), Undetermined)
 
 
-def test_a_test_may_import_from_the_folder_in_which_tests_are_run(tmp_path: Path) -> None:
+def test_a_test_may_import_from_the_root_folder(tmp_path: Path) -> None:
     for name in ("specs", "tests"):
         (tmp_path / name).mkdir()
     room = "from modelcheck.lang import Spec\nclass Room(Spec): ...\n"
@@ -123,7 +123,7 @@ def test_a_test_may_import_from_the_folder_in_which_tests_are_run(tmp_path: Path
     assert defines_spec(test, BaseClassResolver()) is False
 
 
-def test_a_file_that_is_no_text_may_be_a_spec(tmp_path: Path) -> None:
+def test_a_file_that_is_not_utf_8_may_be_a_spec(tmp_path: Path) -> None:
     path = tmp_path / "s.py"
     path.write_text("from modelcheck.lang import Spec\nclass S(Spec): ...", encoding="utf-16")
     assert defines_spec(path, BaseClassResolver()) is True
