@@ -1,7 +1,7 @@
-"""The language: what the author of a spec imports.
+"""The specification language: everything that a spec imports.
 
-Declarations only.  The words stay harmless outside of a check: decorators mark,
-`require(False)` raises `Disabled`, `oneof` says what it is for.
+These names are safe to use outside a check: decorators only attach metadata, `require(False)`
+raises `Disabled`, and `oneof` raises an error that explains its purpose.
 """
 
 from __future__ import annotations

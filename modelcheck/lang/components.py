@@ -1,7 +1,7 @@
-"""Components: parts of a spec with state, steps and claims of their own, such as links.
+"""Components: reusable parts of a spec, such as links, with their own state and actions.
 
-What the user of a component hands it when it is made is *given*: methods that it calls back
-(indications), the elements of a sort, constants.  All the rest of it is state.
+A component's constructor arguments (callbacks, sorts and constants) are fixed. All its other fields
+are state.
 """
 
 from __future__ import annotations
@@ -14,33 +14,33 @@ _E_co = TypeVar("_E_co", covariant=True)
 
 
 class Component:
-    """A part of a spec: annotated fields, requests as methods, `@action` and `@invariant`.
+    """Base class of components: annotated fields, request methods, actions and invariants.
 
-    `self.links = PerfectLinks(Process, deliver=self.delivered)` in `@init` makes one, and
-    `links: PerfectLinks[Process, Message]` declares it.  `__init__` keeps what it is given
-    under the name of the parameter, and sets every field.
+    Declare one as `links: PerfectLinks[Process, Message]` and create it in `@init` with `self.links
+    = PerfectLinks(Process, deliver=self.delivered)`. `__init__` must store each argument under its
+    parameter's name and assign every field.
     """
 
 
 class Elements(Protocol[_E_co]):
-    """The elements of a sort, given to a component: `Process` itself, as `Elements[Process]`."""
+    """The type of a sort passed to a component: `Process` is an `Elements[Process]`."""
 
     def __iter__(self) -> Iterator[_E_co]:
         """Iterate over the elements, in index order."""
         ...
 
     def __len__(self) -> int:
-        """Give the number of elements."""
+        """Return the number of elements."""
         ...
 
 
 @dataclass(frozen=True)
 class Wiring:
-    """How a component of a spec is made again over a state, without running its `__init__`.
+    """The data needed to rebuild a component around a state without calling `__init__`.
 
-    `path` leads to it from the spec, such as `order.links`.  `handlers` has, by the name of
-    what is given, the name that its owner knows the method by, which is `links.send` for one of
-    another component; `things` has all else.
+    `path` is its attribute path from the spec, such as `order.links`. `handlers` maps each callback
+    argument to the method's path from the component's owner, such as `links.send`. `things` holds
+    the other arguments.
     """
 
     path: str

@@ -1,4 +1,4 @@
-"""Claims about whole runs: the words that make a formula of conditions on a moment."""
+"""Linear temporal logic (LTL) operators, for building formulas from state predicates."""
 
 from __future__ import annotations
 
@@ -9,46 +9,46 @@ from typing import Literal, NoReturn, TypeAlias
 
 @dataclass(frozen=True, eq=False)
 class Formula:
-    """What is true of a run from some moment on; only the words below make one."""
+    """An LTL formula. Build one with `always`, `eventually` and the other operators."""
 
     word: Literal["always", "eventually", "implies", "all_of", "any_of"]
     claims: tuple[Claim, ...]
 
     def __bool__(self) -> NoReturn:
-        """Refuse `and`, `or`, `not` and `if`, which would drop a part without a word."""
+        """Reject `and`, `or`, `not` and `if`, which would silently drop an operand."""
         message = "a formula is neither true nor false by itself: use all_of, any_of, implies"
         raise TypeError(message)
 
 
 Claim: TypeAlias = Formula | Callable[[], bool]
-"""A formula, or a condition on a moment: a lambda, or a method of the spec that is not called."""
+"""A formula or a state predicate: a lambda, or a bound method of the spec."""
 
 
 def always(claim: Claim, /) -> Formula:
-    """From now on, at every moment."""
+    """`claim` holds in the current state and in all later ones (TLA+ `[]`)."""
     return Formula("always", (claim,))
 
 
 def eventually(claim: Claim, /) -> Formula:
-    """Now or at some later moment."""
+    """`claim` holds in the current state or in a later one (TLA+ `<>`)."""
     return Formula("eventually", (claim,))
 
 
 def implies(first: Claim, then: Claim, /) -> Formula:
-    """If `first` is true now, so is `then`.  Only now: for "whenever", see `leads_to`."""
+    """If `first` holds in the current state, so does `then`. For "whenever", use `leads_to`."""
     return Formula("implies", (first, then))
 
 
 def leads_to(first: Claim, then: Claim, /) -> Formula:
-    """Whenever `first` is true, `then` is true at that moment or a later one."""
+    """Whenever `first` holds, `then` holds in that state or a later one (TLA+ `~>`)."""
     return always(implies(first, eventually(then)))
 
 
 def all_of(*claims: Claim) -> Formula:
-    """All are true now: `all_of(*(self.recovers(p) for p in Process))`."""
+    """Conjunction, as in `all_of(*(self.recovers(p) for p in Process))`."""
     return Formula("all_of", claims)
 
 
 def any_of(*claims: Claim) -> Formula:
-    """At least one is true now."""
+    """Disjunction: at least one of `claims` holds."""
     return Formula("any_of", claims)

@@ -1,4 +1,4 @@
-"""The decorators of a spec.  They only mark: a marked method stays the function it was."""
+"""The `Spec` base class and its decorators, which attach metadata and wrap nothing."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _A = TypeVar("_A", bound="Spec")
 
 
 class Role(Enum):
-    """What a marked method is to its spec."""
+    """The role that a decorator assigns to a method."""
 
     INIT = "init"
     ACTION = "action"
@@ -38,9 +38,9 @@ class Role(Enum):
 
 @dataclass(frozen=True)
 class Mark:
-    """A decorator's words, kept on the method; `abstract` is a spec, if its author is right.
+    """The arguments of a method's decorator, stored on the method.
 
-    `compares_fairness` says of a mapping that fair runs must be fair runs there, too.
+    `abstract` is the unvalidated argument of `@refines`, and `compares_fairness` its `fair`.
     """
 
     role: Role
@@ -56,7 +56,7 @@ class Mark:
 
 @dataclass(frozen=True)
 class VariantMark:
-    """`@variant`'s words, kept on the class."""
+    """The arguments of `@variant`, stored on the class."""
 
     breaks: tuple[str, ...]
     parameters: tuple[tuple[str, object], ...] = ()
@@ -64,9 +64,9 @@ class VariantMark:
 
 
 class Spec:
-    """A protocol: annotated fields are its state, marked methods its steps and claims.
+    """Base class of specs: annotated fields are state, decorated methods actions and claims.
 
-    A class to fill in; only the reference engine and the debugger make instances.
+    Do not instantiate it: only the Python engine and the debugger create instances.
     """
 
 
@@ -89,26 +89,29 @@ def action(
     fault: bool = False,
     hears: str | None = None,
 ) -> _Step | Callable[[_Step], _Step]:
-    """Mark an atomic step; its parameters are chosen by the checker.
+    """Declare an atomic action. The checker tries all values of its parameters.
 
-    `fair` says that a step which stays possible ("weak"), or is possible again and again
-    ("strong"), is taken in the end: one set of steps for each value of the parameters, see
-    `fair`.  `by` names the parameter that acts (by default the first one of a sort), a field of one
-    ("m.node"), or in two words who else acts: "the leader".  A `fault` is a step that no design
-    wants, as a crash, a loss or a lie: runs are shown with as few as can be.  `hears` names whose
-    word the step goes by, if that is not an element of a sort: "a traitor".
+    `fair` adds a fairness condition for each combination of arguments: the action is eventually
+    taken if it stays enabled ("weak") or is enabled infinitely often ("strong"). See also `@fair`.
+
+    `by` names the actor in diagrams: a parameter (default: the first one whose type is a sort), a
+    field of one ("m.node"), or a two-word description ("the leader"). `hears` names the sender that
+    the action reacts to if that is not an element of a sort ("a traitor").
+
+    `fault` labels an unwanted event, such as a crash, a loss or a lie. Counterexamples are shown
+    with as few faults as possible.
     """
     mark = Mark(Role.ACTION, fair=fair, by=by, fault=fault, hears=hears)
 
-    def marked(method: _Step) -> _Step:
+    def decorate(method: _Step) -> _Step:
         setattr(method, MARK, mark)
         return method
 
-    return marked if method is None else marked(method)
+    return decorate if method is None else decorate(method)
 
 
 def init(method: _Step) -> _Step:
-    """Mark the method that sets every field; `oneof` in it makes several initial states."""
+    """Declare the method that assigns every field. Use `oneof` for several initial states."""
     setattr(method, MARK, Mark(Role.INIT))
     return method
 
@@ -120,62 +123,63 @@ def invariant(*, lemma: bool = False) -> Callable[[_Claim], _Claim]: ...
 def invariant(
     method: _Claim | None = None, /, *, lemma: bool = False
 ) -> _Claim | Callable[[_Claim], _Claim]:
-    """Mark a claim on every reachable state, for all values of its parameters.
+    """Declare a claim that must hold in every reachable state, for all parameter values.
 
-    A `lemma` is claimed to help proofs: it is checked as any other, and a twin may break it.
+    A `lemma` is an auxiliary invariant for proofs. It is checked like any other, but a variant may
+    violate it without declaring so.
     """
     mark = Mark(Role.INVARIANT, lemma=lemma)
 
-    def marked(method: _Claim) -> _Claim:
+    def decorate(method: _Claim) -> _Claim:
         setattr(method, MARK, mark)
         return method
 
-    return marked if method is None else marked(method)
+    return decorate if method is None else decorate(method)
 
 
 def step_invariant(method: _Claim) -> _Claim:
-    """Mark a claim on every step: `self` is after it, `old(self)` before."""
+    """Declare a claim about every step: `old(self)` is the state before, `self` after."""
     setattr(method, MARK, Mark(Role.STEP_INVARIANT))
     return method
 
 
 def temporal(method: _Temporal, /) -> _Temporal:
-    """Mark a claim about the first moment of every fair run, for all values of the parameters."""
+    """Declare an LTL property that every fair behaviour must satisfy, for all parameters."""
     setattr(method, MARK, Mark(Role.TEMPORAL))
     return method
 
 
 def fair(kind: Literal["weak", "strong"], /) -> Callable[[_Claim], _Claim]:
-    """Mark a set of steps that runs are fair to, one set for each value of the parameters.
+    """Declare a fairness condition on a set of steps, one for each combination of arguments.
 
-    The method says of a step whether it is in the set: `self` is the state after it, `old(self)`
-    the one before, `happened(...)` tells the action.  "weak": if from some moment on such a step
-    is always possible, one is taken.  "strong": if one is possible again and again, one is taken.
-    `@action(fair=...)` is short for one set for each value of the action's parameters.
+    The method returns whether a step is in the set: `old(self)` is the state before it, `self` the
+    state after, and `happened(...)` tests its action. Such a step is eventually taken if one stays
+    enabled ("weak") or is enabled infinitely often ("strong"). `@action(fair=...)` is shorthand for
+    one set per combination of the action's arguments.
     """
     mark = Mark(Role.FAIR, fair=kind)
 
-    def marked(method: _Claim) -> _Claim:
+    def decorate(method: _Claim) -> _Claim:
         setattr(method, MARK, mark)
         return method
 
-    return marked
+    return decorate
 
 
 def cover(method: _Claim) -> _Claim:
-    """Mark what must be reached, for some values of its parameters: else claims are vacuous."""
+    """Declare a condition that must be reachable for some arguments, to rule out vacuity."""
     setattr(method, MARK, Mark(Role.COVER))
     return method
 
 
 def final(method: _Claim) -> _Claim:
-    """Mark the states in which having no next step is not a deadlock."""
+    """Declare the states in which termination is expected, and is not a deadlock."""
     setattr(method, MARK, Mark(Role.FINAL))
     return method
 
 
 def assume(method: _Claim) -> _Claim:
-    """Mark a condition on the parameters, under which the claims are made."""
+    """Declare an assumption about the spec's parameters, under which the claims are made."""
     setattr(method, MARK, Mark(Role.ASSUME))
     return method
 
@@ -187,37 +191,35 @@ def constraint(*, within: bool = False) -> Callable[[_Claim], _Claim]: ...
 def constraint(
     method: _Claim | None = None, /, *, within: bool = False
 ) -> _Claim | Callable[[_Claim], _Claim]:
-    """Mark a condition outside of which states are not expanded (TLC's CONSTRAINT).
+    """Declare a constraint: states that violate it are not expanded (TLC's CONSTRAINT).
 
-    With `old(self)` it is one of steps (ACTION_CONSTRAINT).
-
-    `within` says that it is part of the question: claims then hold within it, and that is enough.
+    If it uses `old(self)`, it constrains steps (ACTION_CONSTRAINT). With `within=True` it is an
+    accepted bound, and the verdict is `holds within` instead of `inconclusive`.
     """
     mark = Mark(Role.CONSTRAINT, within=within)
 
-    def marked(method: _Claim) -> _Claim:
+    def decorate(method: _Claim) -> _Claim:
         setattr(method, MARK, mark)
         return method
 
-    return marked if method is None else marked(method)
+    return decorate if method is None else decorate(method)
 
 
 def refines(
     abstract: type[_A], /, *, fair: bool = False
 ) -> Callable[[Callable[[_S, _A], None]], Callable[[_S, _A], None]]:
-    """Mark the mapping to the spec `abstract`, whose steps this one's must be.
+    """Declare a refinement mapping to the spec `abstract`.
 
-    The method sets every field of an `abstract` state from `self`.  Where a run of this spec
-    begins, the state it gives must be an initial one; every step must be a step of `abstract`
-    there, or leave that state as it is; and every action of `abstract` must be taken.  With
-    `fair=True`, fair runs must be fair runs there, too.
+    The method assigns every field of an `abstract` state from `self`. Initial states must map to
+    initial states, every step must map to an abstract step or a stuttering step, and every abstract
+    action must be taken. With `fair=True`, fair behaviours must also map to fair behaviours.
     """
 
-    def marked(method: Callable[[_S, _A], None]) -> Callable[[_S, _A], None]:
+    def decorate(method: Callable[[_S, _A], None]) -> Callable[[_S, _A], None]:
         setattr(method, MARK, Mark(Role.REFINES, abstract=abstract, compares_fairness=fair))
         return method
 
-    return marked
+    return decorate
 
 
 def variant(
@@ -226,10 +228,10 @@ def variant(
     parameters: Mapping[str, object] | None = None,
     of: type[Spec] | None = None,
 ) -> Callable[[_C], _C]:
-    """Mark a broken twin, which must break exactly the claims named by `breaks`.
+    """Declare a deliberately broken spec that must violate exactly the claims in `breaks`.
 
-    `parameters` changes parameters beside, or instead of, the twin's own methods; `of` names
-    the spec whose twin it is, where the twin does not derive from it.
+    `parameters` overrides parameter values, in addition to or instead of overriding methods. `of`
+    names the original spec if the variant does not derive from it.
     """
     mark = VariantMark(
         breaks=(breaks,) if isinstance(breaks, str) else tuple(breaks),
@@ -237,8 +239,8 @@ def variant(
         of=of,
     )
 
-    def marked(spec: _C) -> _C:
+    def decorate(spec: _C) -> _C:
         setattr(spec, VARIANT, mark)
         return spec
 
-    return marked
+    return decorate

@@ -1,4 +1,4 @@
-"""The canonical order of values, as CPython has them, and iteration in that order."""
+"""A canonical total order on Python values, and iteration in that order."""
 
 from __future__ import annotations
 
@@ -10,74 +10,75 @@ from typing import Any, Final, TypeAlias
 from modelcheck.lang.sorts import Sort
 from modelcheck.lang.values import Map
 
-_Any: TypeAlias = Any  # Any: an object of the author's program, known at run time only
+_Any: TypeAlias = Any  # an object of the user's program, known only at run time
 
-# Python's own, but they leave what they are asked of an `_Any`: narrowed to `set`, say, it
-# would be a set of unknown elements to the type checkers.
+# Aliases that do not narrow their argument: narrowing an `_Any` to `set` would give the type
+# checkers a set of unknown elements.
 class_of: Callable[[_Any], type[_Any]] = type
 is_a: Callable[[_Any, _Any], bool] = isinstance
 
 
 def field_names(cls: type[_Any]) -> tuple[str, ...] | None:
-    """Give the names of the fields of a dataclass; `None` for other classes."""
+    """Return the field names of a dataclass, or `None` for any other class."""
     fields = vars(cls).get("__dataclass_fields__")
     return None if fields is None else tuple(fields)
 
 
-Place: TypeAlias = tuple[Any, ...]  # Any: parts of places are compared where they are of one kind
+Place: TypeAlias = tuple[Any, ...]  # components are only compared with those of the same type
 
 
-def place_of(thing: _Any) -> Place:
-    """Give the place of a value in the canonical order, which is that of `ir.values.order_key`.
+def place_of(value: _Any) -> Place:
+    """Return the sort key of `value`, consistent with `ir.values.order_key`.
 
-    Raises: `TypeError` for what is not a value of the language.
+    Raises: `TypeError` if it is not a value of the language.
     """
-    if isinstance(thing, Sort):
-        return (3, type(thing).__name__, thing.index)
-    if is_a(thing, tuple):
-        if hasattr(thing, "_fields"):
-            return (4, type(thing).__name__, *map(place_of, thing))
-        return (4, f"({',' * (len(thing) - 1)})", *map(place_of, thing))
-    if (names := field_names(class_of(thing))) is not None:
-        return (4, type(thing).__name__, *(place_of(getattr(thing, name)) for name in names))
-    if thing is None:
+    if isinstance(value, Sort):
+        return (3, type(value).__name__, value.index)
+    if is_a(value, tuple):
+        if hasattr(value, "_fields"):
+            return (4, type(value).__name__, *map(place_of, value))
+        return (4, f"({',' * (len(value) - 1)})", *map(place_of, value))
+    if (names := field_names(class_of(value))) is not None:
+        return (4, type(value).__name__, *(place_of(getattr(value, name)) for name in names))
+    if value is None:
         return (0,)
-    if isinstance(thing, bool):
-        return (1, thing)
-    if isinstance(thing, int):
-        return (2, thing)
-    if isinstance(thing, Enum):
-        return (3, type(thing).__name__, list(type(thing)).index(thing))
-    return _place_of_container(thing)
+    if isinstance(value, bool):
+        return (1, value)
+    if isinstance(value, int):
+        return (2, value)
+    if isinstance(value, Enum):
+        return (3, type(value).__name__, list(type(value)).index(value))
+    return _place_of_container(value)
 
 
-def _place_of_container(thing: _Any) -> Place:
-    if is_a(thing, list):
-        return (5, *map(place_of, thing))
-    if is_a(thing, (set, frozenset)):
-        return (6, len(thing), *sorted(map(place_of, thing)))
-    if is_a(thing, Counter):
-        counts = sorted((place_of(each), n) for each, n in thing.items() if n)
+def _place_of_container(container: _Any) -> Place:
+    if is_a(container, list):
+        return (5, *map(place_of, container))
+    if is_a(container, (set, frozenset)):
+        return (6, len(container), *sorted(map(place_of, container)))
+    if is_a(container, Counter):
+        counts = sorted((place_of(each), n) for each, n in container.items() if n)
         return (8, len(counts), *counts)
-    if is_a(thing, Mapping):
-        pairs = sorted((place_of(key), place_of(value)) for key, value in thing.items())
+    if is_a(container, Mapping):
+        pairs = sorted((place_of(key), place_of(value)) for key, value in container.items())
         return (7, len(pairs), *pairs)
-    message = f"a {type(thing).__name__} is not a value of the language"
+    message = f"a {type(container).__name__} is not a value of the language"
     raise TypeError(message)
 
 
-# NOTE(order-of-sets): CPython iterates over a set in an order that depends on addresses and on
-# the seed of its hashes, over a dict in the order in which its keys came.  To a spec neither
-# means anything, but both would show: where some elements make an expression raise, and `all`
-# or `any` stops before them, or not; and in which of them is named.  So in a spec's module the
-# comprehensions, and `list`, go over sets and dicts in canonical order: see `in_order`.
+# NOTE(order-of-sets): CPython's set order depends on addresses and the hash seed, and its dict
+# order on insertion. Neither has a meaning in a spec, but both are observable: they decide whether
+# `all` or `any` short-circuits before an element that raises, and which element the error names. So
+# comprehensions and `list` in a spec's module iterate over sets and dicts in canonical order: see
+# `in_order`.
 def in_order(iterable: _Any) -> _Any:
-    """Give the elements of a set, a dict, or a view of one, in canonical order.
+    """Return the elements of a set, dict or dict view in canonical order.
 
-    Anything else is given as it is, and so are elements that are not values of the language.
+    Other iterables, and those whose elements are not values of the language, are returned
+    unchanged.
     """
     order = _ORDERS.get(class_of(iterable))
-    if order is None or len(iterable) < 2:  # noqa: PLR2004  # one element is in order
+    if order is None or len(iterable) < 2:  # noqa: PLR2004  # already sorted
         return iterable
     try:
         return order(iterable)
@@ -94,7 +95,7 @@ def _items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:
 
 
 def _values(view: _Any) -> list[_Any]:
-    mapping = view.mapping if hasattr(view, "mapping") else view._mapping  # noqa: SLF001  # of ABCs
+    mapping = view.mapping if hasattr(view, "mapping") else view._mapping  # noqa: SLF001  # ABC views
     return [mapping[key] for key in sorted(mapping, key=place_of)]
 
 

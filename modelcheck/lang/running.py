@@ -1,4 +1,4 @@
-"""What a body may ask of the run it is part of: guards, choices, the state before a step."""
+"""Run-time intrinsics: guards, nondeterministic choice, and access to the current step."""
 
 from __future__ import annotations
 
@@ -17,35 +17,35 @@ _B = TypeVar("_B")
 _C = TypeVar("_C")
 
 
-class Disabled(Exception):  # a guard that is false is not an error
-    """A guard is false: the step does not exist."""
+class Disabled(Exception):  # control flow, not an error
+    """Raised when a guard is false: the action is disabled for these arguments and choices."""
 
 
-class Failure(Exception):  # named after the word in the spec
-    """`fail` was reached: the spec says that this must not happen."""
+class Failure(Exception):  # named after `fail`
+    """Raised by `fail`: the spec reached a point that it declares unreachable."""
 
 
 class OutsideRunError(RuntimeError):
-    """A word that has a meaning only inside a run was used outside of one."""
+    """An intrinsic that needs a checker was called outside a check."""
 
 
 class Run(Protocol):
-    """The run that a body is part of."""
+    """The engine callbacks that implement the intrinsics while a method executes."""
 
     def choose(self, options: Sequence[object]) -> object:
-        """Give the option that this run takes; `options` is not empty."""
+        """Return the option to take in this execution; `options` is not empty."""
         ...
 
     def before(self, state: object) -> object:
-        """Give the spec as it was before the step that `state` is the outcome of."""
+        """Return the spec as it was before the step that produced `state`."""
         ...
 
     def happened(self, action: object, first: tuple[object, ...]) -> bool:
-        """Tell whether the step that is looked at is one of `action`, or any at all if `None`."""
+        """Return whether the current step is one of `action`, or any step if it is `None`."""
         ...
 
     def possible(self, action: object, first: tuple[object, ...]) -> bool:
-        """Tell whether `action` leads from the state that is looked at to another one."""
+        """Return whether `action` is enabled and would change the current state."""
         ...
 
 
@@ -55,19 +55,19 @@ current_run: ContextVar[Run | None] = ContextVar("current_run", default=None)
 @overload
 def require(condition: Literal[False]) -> NoReturn: ...
 @overload
-def require(condition: bool) -> None: ...  # a condition is what it takes
+def require(condition: bool) -> None: ...  # the argument is a condition
 def require(condition: bool) -> None:
-    """State a guard: where `condition` is false, the step does not exist.
+    """Guard the action: it is disabled if `condition` is false.
 
-    `require(False)` never returns: after `if x is None: require(False)`, `x` is not `None`.
-    Raises: `Disabled` when it is false.
+    `require(False)` never returns, so `if x is None: require(False)` narrows the type of `x`.
+    Raises: `Disabled` if `condition` is false.
     """
     if not condition:
         raise Disabled
 
 
 def fail(why: str) -> NoReturn:
-    """State that this point must not be reached; `why` is shown with the run that reached it.
+    """Assert that this point is unreachable; `why` is shown with the trace that reaches it.
 
     Raises: `Failure` always.
     """
@@ -83,17 +83,17 @@ def oneof(options: type[bool]) -> bool: ...
 
 
 def oneof(options: Iterable[object] | type[bool]) -> object:
-    """Choose one of `options`; a check follows every choice.
+    """Choose one of `options` nondeterministically; the checker explores every choice.
 
-    `oneof(bool)` is `False` or `True`.  With no option left the step does not exist.
-    Raises: `Disabled` when `options` is empty, `OutsideRunError` outside a run.
+    `oneof(bool)` is `False` or `True`. If there are no options, the action is disabled.
+    Raises: `Disabled` if `options` is empty, `OutsideRunError` outside a check.
     """
     run = current_run.get()
     if run is None:
         message = "oneof(...) chooses on behalf of a run: `mc check` explores every choice"
         raise OutsideRunError(message)
-    given = (False, True) if options is bool else options
-    distinct = list(dict.fromkeys(given))  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
+    candidates = (False, True) if options is bool else options
+    distinct = list(dict.fromkeys(candidates))  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
     if not distinct:
         raise Disabled
     return run.choose(distinct)
@@ -103,28 +103,29 @@ def subsets(
     elements: Iterable[_T],
     *,
     size: int | None = None,
-    min: int = 0,  # noqa: A002  # the language's word
+    min: int = 0,  # noqa: A002  # part of the public API
     max: int | None = None,  # noqa: A002
 ) -> list[frozenset[_T]]:
-    """Give the subsets of `elements` that have `size` members, or from `min` to `max`.
+    """Return the subsets of `elements` with exactly `size`, or `min` to `max`, members.
 
-    Smaller ones come first.  Cost: 2 to the number of elements.
+    Smaller subsets come first. Cost: exponential in the number of elements.
     """
     distinct = list(dict.fromkeys(in_order(elements)))
-    least = min if size is None else size
-    most = size if size is not None else len(distinct) if max is None else max
+    min_size = min if size is None else size
+    max_size = size if size is not None else len(distinct) if max is None else max
     return [
         frozenset(chosen)
-        for count in range(len(distinct) + 1)  # not up to `most`, for which there may be no memory
-        if least <= count <= most
+        for count in range(len(distinct) + 1)  # not `max_size`, which may be huge
+        if min_size <= count <= max_size
         for chosen in combinations(distinct, count)
     ]
 
 
 def old(state: _T) -> _T:
-    """Give the spec before the step: `old(self).view` in a step invariant or a cover.
+    """Return the state before the current step, as in `old(self).view`.
 
-    Raises: `OutsideRunError` where no step is being looked at.
+    Use it in a step invariant or a cover.
+    Raises: `OutsideRunError` if no step is being checked.
     """
     run = current_run.get()
     if run is None:
@@ -146,10 +147,11 @@ def happened(
     action: Callable[Concatenate[_A, _B, _C, ...], None], a: _A, b: _B, c: _C, /
 ) -> bool: ...
 def happened(action: Callable[..., None] | None = None, /, *first: object) -> bool:
-    """Say whether the step to this moment is one of `action`, with these first arguments.
+    """Return whether the last step was `action`, with these leading arguments.
 
-    `happened()` is true of every step.  Where a run begins, and after its end, there is none.
-    Raises: `OutsideRunError` where no step is being looked at.
+    `happened()` is true after any step. Both forms are false in an initial state and when the
+    behaviour stutters after its last step.
+    Raises: `OutsideRunError` if no step is being checked.
     """
     run = current_run.get()
     if run is None:
@@ -169,10 +171,10 @@ def possible(
     action: Callable[Concatenate[_A, _B, _C, ...], None], a: _A, b: _B, c: _C, /
 ) -> bool: ...
 def possible(action: Callable[..., None], /, *first: object) -> bool:
-    """Say whether `action` can make a step from here, with these first arguments.
+    """Return whether `action`, with these leading arguments, is enabled in this state.
 
-    A step leads to another state: an action that would change nothing makes none.
-    Raises: `OutsideRunError` where no state of a run is being looked at.
+    An action that would leave the state unchanged does not count as enabled.
+    Raises: `OutsideRunError` if no state is being checked.
     """
     run = current_run.get()
     if run is None:

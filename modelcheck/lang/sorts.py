@@ -14,47 +14,47 @@ if TYPE_CHECKING:
 _E = TypeVar("_E")
 
 MAX_SIZE: Final = 4096
-"""How many elements a sort may have: each is an object, and far fewer can be checked."""
+"""Each element is allocated as an object, and far fewer are feasible to check."""
 
 
 class SizeError(ValueError):
-    """A sort would have no element, or too many: its name and the size."""
+    """A sort is empty or too large. `args` holds its name and size."""
 
     def __str__(self) -> str:
-        """Say which sizes there may be."""
+        """Describe the invalid size."""
         name, size = self.args
         return f"a sort named {name} cannot have {size} elements"
 
 
 class SortMeta(type):
-    """Makes a sort's class the finite collection of its elements, in index order."""
+    """Metaclass that makes a sort's class iterable over its elements."""
 
-    _elements: tuple[Any, ...]  # Any: the elements of a class object are of that very class
+    _elements: tuple[Any, ...]  # instances of the class itself
 
     def __iter__(cls: type[_E]) -> Iterator[_E]:
         """Iterate over the elements, in index order."""
         return iter(cls._elements)  # type: ignore[attr-defined]  # declared on the metaclass
 
     def __len__(cls) -> int:
-        """Give the number of elements."""
+        """Return the number of elements."""
         return len(cls._elements)
 
     def __bool__(cls) -> bool:
-        """Keep a class object true, as every other class is."""
+        """Return `True`, like any class, regardless of `__len__`."""
         return True
 
 
 class Sort(metaclass=SortMeta):
-    """The common base of both kinds of sorts; a spec derives from one of the kinds."""
+    """The common base of `Symmetric` and `Ordered`; derive from one of those."""
 
     __slots__ = ("index",)
     _elements: ClassVar[tuple[Any, ...]] = ()  # Any: see SortMeta
     index: int
 
     def __init_subclass__(cls, *, size: int | None = None) -> None:
-        """Make the `size` elements of the sort; without a size the class is an abstract kind.
+        """Create the `size` elements of the sort. Without `size` the class is abstract.
 
-        Raises: `SizeError` unless `size` is from 1 to `MAX_SIZE`.
+        Raises: `SizeError` unless `size` is between 1 and `MAX_SIZE`.
         """
         super().__init_subclass__()
         if size is not None and not 1 <= size <= MAX_SIZE:
@@ -65,35 +65,29 @@ class Sort(metaclass=SortMeta):
         cls._elements = elements
 
     def __new__(cls) -> Self:
-        """Refuse to make a further element.
-
-        Raises: `TypeError` always; the elements exist once the class does.
-        """
+        """Raise `TypeError`: a sort's elements are all created with its class."""
         message = f"the elements of {cls.__name__} are fixed by its size; none can be made"
         raise TypeError(message)
 
     def __setattr__(self, name: str, value: object) -> None:
-        """Refuse to change an element.
-
-        Raises: `AttributeError` always.
-        """
+        """Raise `AttributeError`: elements are immutable."""
         message = f"{self!r} is a constant: its attribute {name} cannot be set to {value!r}"
         raise AttributeError(message)
 
     def __repr__(self) -> str:
-        """Give the element's name: the sort's name and the index, counted from 1."""
+        """Return the sort's name followed by the 1-based index."""
         return f"{type(self).__name__}{self.index + 1}"
 
     def __copy__(self) -> Self:
-        """Give the element itself: there is only one of it."""
+        """Return `self`: elements are singletons."""
         return self
 
     def __deepcopy__(self, memo: dict[int, object]) -> Self:
-        """Give the element itself: there is only one of it."""
+        """Return `self`: elements are singletons."""
         return self
 
     def __reduce__(self) -> tuple[object, tuple[object, ...]]:
-        """Pickle the element by its sort and index, so that it stays the only one."""
+        """Pickle by sort and index, to preserve identity."""
         return _element, (type(self), self.index)
 
 
@@ -104,15 +98,15 @@ def _element(sort: type[_E], index: int) -> _E:
 class Symmetric(Sort):
     """A sort of interchangeable elements (Murphi's scalarset, Ip and Dill 1996).
 
-    Elements are compared with `==` and `!=`, and serve as keys and members.  Whatever
-    could tell two of them apart is refused when the spec is read.
+    Elements can be compared with `==` and `!=` and used as keys and set members. Any operation that
+    would break the symmetry is rejected when the spec is loaded.
     """
 
     __slots__ = ()
 
 
 class Ordered(Sort):
-    """A sort whose elements are ordered by index; `min(P)` and `max(P)` are its ends."""
+    """A sort ordered by index, from `min(P)` to `max(P)`."""
 
     __slots__ = ()
 

@@ -1,4 +1,4 @@
-"""Values of the language that Python lacks: a frozen dict, ghosts, and constants of a sort."""
+"""Value types that Python lacks: a frozen dict, ghost fields, and constants of a sort."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ class GhostMark:
 
 
 Ghost = Annotated[_T, GhostMark()]
-"""A field that only claims may read: a history that the protocol itself does not have."""
+"""A history variable: a field that only claims may read, invisible to the protocol."""
 
 
 class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
-    """A frozen dict: hashable, so it may stand in sets, keys and records."""
+    """An immutable, hashable dict, for use in sets, keys and records."""
 
     __slots__ = ("_hash", "_items")
     _items: dict[_K, _V_co]
     _hash: int | None
 
-    @overload  # before pairs: a dict whose keys are pairs could be taken for these
+    @overload  # first: a dict with pairs as keys also matches the next overload
     def __init__(self, items: Mapping[_K, _V_co]) -> None: ...
     @overload
     def __init__(self, items: Iterable[tuple[_K, _V_co]] = ()) -> None: ...
@@ -40,9 +40,9 @@ class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
         self._hash = None
 
     def __getitem__(self, key: _K) -> _V_co:
-        """Give the value under `key`.
+        """Return the value for `key`.
 
-        Raises: `KeyError` when there is none.
+        Raises: `KeyError` if it is absent.
         """
         return self._items[key]
 
@@ -51,15 +51,15 @@ class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
         return iter(self._items)
 
     def __len__(self) -> int:
-        """Give the number of keys."""
+        """Return the number of keys."""
         return len(self._items)
 
     def __contains__(self, key: object) -> bool:
-        """Tell whether there is a value under `key`."""
+        """Return whether `key` is present."""
         return key in self._items
 
     def __or__(self, other: Mapping[_K, _V]) -> Map[_K, _V_co | _V]:
-        """Give the map that has the items of both; where both have a key, those of `other`."""
+        """Return the union of both maps; `other` wins for shared keys."""
         merged: dict[_K, _V_co | _V] = {**self._items}
         merged.update(other)
         return Map(merged)
@@ -77,17 +77,17 @@ class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
         return self._hash
 
     def __repr__(self) -> str:
-        """Show the map as the expression that makes it."""
+        """Return an expression that constructs the map."""
         return f"Map({self._items!r})"
 
 
 def one(sort: type[_E]) -> _E:
-    """Name an arbitrary but fixed element.
+    """Return an arbitrary but fixed element of a sort.
 
-    Written `SENDER: Final = one(Process)`.
-    Every call with one sort names the same element.  The symmetries of a spec leave it
-    where it is.
-    Raises: `ValueError` when the sort is empty.
+    Write `SENDER: Final = one(Process)`.
+
+    All calls with the same sort return the same element, and symmetry reduction never permutes it.
+    Raises: `ValueError` if the sort is empty.
     """
     elements = _elements(sort)
     if not elements:
@@ -97,24 +97,25 @@ def one(sort: type[_E]) -> _E:
 
 
 def _elements(sort: type[_E]) -> tuple[_E, ...]:
-    # The metaclass makes a sort iterable, which a bare `type[E]` does not say.
+    # The metaclass makes a sort iterable, which `type[E]` does not express.
     return tuple(cast("Iterable[_E]", sort))
 
 
 class LengthError(ValueError):
-    """`each` has more or fewer values than elements: the sort's name, its size, the values."""
+    """`each` got the wrong number of values. `args` holds the sort's name and both counts."""
 
     def __str__(self) -> str:
-        """Say how many there are of both."""
-        name, size, given = self.args
-        return f"{name} has {size} elements, but {given} values are given"
+        """Describe the mismatch."""
+        name, size, count = self.args
+        return f"{name} has {size} elements, but {count} values are given"
 
 
 def each(sort: type[_E], values: tuple[_V, ...]) -> Map[_E, _V]:
-    """Name a constant per element.
+    """Map each element of a sort to a constant.
 
-    Written `K: Final = each(Process, (2, 1, 0))`.
-    Raises: `LengthError` unless there are as many values as elements.
+    Write `K: Final = each(Process, (2, 1, 0))`.
+
+    Raises: `LengthError` unless there is exactly one value per element.
     """
     elements = _elements(sort)
     if len(elements) != len(values):
@@ -123,7 +124,7 @@ def each(sort: type[_E], values: tuple[_V, ...]) -> Map[_E, _V]:
 
 
 class _Missing:
-    """The type of the mark for "no default"."""
+    """The type of the "no default" sentinel."""
 
 
 _MISSING = _Missing()
@@ -134,17 +135,19 @@ def the(elements: Iterable[_T]) -> _T: ...
 @overload
 def the(elements: Iterable[_T], *, default: _V) -> _T | _V: ...
 def the(elements: Iterable[_T], *, default: _V | _Missing = _MISSING) -> _T | _V:
-    """Give the only one of `elements`: `the(p for p in Process if p in self.leaders)`.
+    """Return the only element of a collection.
 
-    Raises: `ValueError` when there are several, or none and no default.
+    Write `the(p for p in Process if p in self.leaders)`.
+
+    Raises: `ValueError` if there are several, or if there is none and no `default`.
     """
-    found = list(dict.fromkeys(elements))
-    if len(found) > 1:
-        message = f"the(...) found {len(found)} elements where there must be one"
+    distinct = list(dict.fromkeys(elements))
+    if len(distinct) > 1:
+        message = f"the(...) found {len(distinct)} elements where there must be one"
         raise ValueError(message)
-    if found:
-        return found[0]
+    if distinct:
+        return distinct[0]
     if isinstance(default, _Missing):
         message = "the(...) found no element, and there is no default"
-        raise ValueError(message)  # noqa: TRY004  # the value is missing, no type is wrong
+        raise ValueError(message)  # noqa: TRY004  # a missing value, not a wrong type
     return default

@@ -1,1 +1,1 @@
-"""What `mc init` writes: `once.py` and its manifest, with the class under the name asked for."""
+"""The template for `mc init`: `once.py` and its manifest, copied with the class renamed."""

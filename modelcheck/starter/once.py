@@ -1,6 +1,6 @@
-"""Clients ask a server, over a network that may deliver a request more than once.
+"""Clients send requests to a server over a network that may duplicate them.
 
-Change this into your protocol.  `mc check` visits every state that can be reached.
+Edit this into your own protocol. `mc check` checks the claims in every reachable state.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from modelcheck.lang import (
 
 
 class Client(Symmetric, size=2):
-    """Whoever asks; `-p Client=3` checks three of them."""
+    """The clients; `-p Client=3` checks three of them."""
 
 
 class Once(Spec):
@@ -39,13 +39,13 @@ class Once(Spec):
 
     @action
     def ask(self, c: Client) -> None:
-        """A client sends its request, which stays in the network: it may arrive again."""
+        """A client sends its request, which stays in the network and may be redelivered."""
         require(c not in self.network)
         self.network.add(c)
 
     @action
     def serve(self, c: Client) -> None:
-        """The server gets a request that it has not served."""
+        """The server handles a request that it has not served yet."""
         require(c in self.network and self.served[c] == 0)
         self.served[c] += 1
 
@@ -56,18 +56,18 @@ class Once(Spec):
 
     @final
     def all_served(self) -> bool:
-        """Nothing is left to do here: that is not a deadlock."""
+        """Stopping here is normal termination, not a deadlock."""
         return all(self.served[c] > 0 for c in Client)
 
     @cover
     def one_before_the_other(self, c: Client, d: Client) -> bool:
-        """A client is served before another one has asked."""
+        """A client is served before another one has sent its request."""
         return self.served[c] == 1 and d not in self.network
 
 
 @variant(breaks="at_most_once")
 class WithoutMemory(Once):
-    """The server does not remember what it has served: this shows that the claim can fail."""
+    """The server forgets what it has served, which shows that the claim can fail."""
 
     @action
     def serve(self, c: Client) -> None:
