@@ -1,1 +1,1 @@
-"""Findings of the front end: a class with a stable code for each."""
+"""The front end's diagnostics: one class per permanent error code."""

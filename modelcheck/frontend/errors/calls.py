@@ -22,7 +22,7 @@ class RecursiveHelper(Diagnostic):
 
 
 class UnknownMethod(Diagnostic):
-    """A method that the value's type does not have in the language."""
+    """A call to a method that the language does not support on this type."""
 
     code: ClassVar[str] = "MC139"
     says: ClassVar[str] = "{type} has no method `{name}` in the language"
@@ -34,7 +34,7 @@ class UnknownMethod(Diagnostic):
 
 
 class UnsupportedBuiltin(Diagnostic):
-    """A body calls a builtin of Python that the language does not have."""
+    """A call to an unsupported Python builtin."""
 
     code: ClassVar[str] = "MC140"
     says: ClassVar[str] = "the builtin `{name}` is outside of the language"
@@ -45,7 +45,7 @@ class UnsupportedBuiltin(Diagnostic):
 
 
 class UnsupportedCall(Diagnostic):
-    """A body calls something that is not a helper."""
+    """A call to something other than a helper or an intrinsic."""
 
     code: ClassVar[str] = "MC141"
     says: ClassVar[str] = "`{name}` cannot be called here"
@@ -59,7 +59,7 @@ class UnsupportedCall(Diagnostic):
 
 
 class StarredArgument(Diagnostic):
-    """A call spreads a collection, or an assignment gathers one."""
+    """Argument unpacking or a starred assignment target."""
 
     code: ClassVar[str] = "MC142"
     says: ClassVar[str] = "`*` and `**` are outside of the language here"
@@ -67,7 +67,7 @@ class StarredArgument(Diagnostic):
 
 
 class MutationInExpression(Diagnostic):
-    """An expression changes the collection that it reads."""
+    """A collection is mutated inside an expression."""
 
     code: ClassVar[str] = "MC151"
     says: ClassVar[str] = "`{name}` changes `{what}` in the middle of an expression"
@@ -79,7 +79,7 @@ class MutationInExpression(Diagnostic):
 
 
 class InvalidOldArgument(Diagnostic):
-    """`old` is asked for something other than `self`."""
+    """`old` is called with something other than `self`."""
 
     code: ClassVar[str] = "MC152"
     says: ClassVar[str] = "`old` takes `self` and nothing else"
@@ -100,7 +100,7 @@ class UnsupportedSuper(Diagnostic):
 
 
 class ImpureCallInExpression(Diagnostic):
-    """A helper that changes the state, or may disable the step, is called inside an expression."""
+    """A helper that writes state or has a guard is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
     says: ClassVar[str] = "`{name}` {does}, and is called inside an expression"
@@ -113,7 +113,7 @@ class ImpureCallInExpression(Diagnostic):
 
 
 class InvalidBuiltinArguments(Diagnostic):
-    """A word or builtin is called with the wrong arguments."""
+    """An intrinsic or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
     says: ClassVar[str] = "`{word}` does not take these arguments"
@@ -134,7 +134,7 @@ class NotAFunction(Diagnostic):
 
 
 class OldOutsideStep(Diagnostic):
-    """`old` stands where no step is looked at."""
+    """`old` is used where there is no previous state."""
 
     code: ClassVar[str] = "MC175"
     says: ClassVar[str] = "`old` speaks of the state before a step: {where} looks at one state"

@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class SharedObjectChanged(Diagnostic):
-    """An object is changed through one of two names that both stay in use."""
+    """An object is mutated while another live name aliases it."""
 
     code: ClassVar[str] = "MC180"
     says: ClassVar[str] = (
@@ -23,7 +23,7 @@ class SharedObjectChanged(Diagnostic):
 
 
 class StaleAlias(Diagnostic):
-    """A name is read after the object that it shares was changed through another one."""
+    """A name is read after its object was mutated through an alias."""
 
     code: ClassVar[str] = "MC181"
     says: ClassVar[str] = (
@@ -39,7 +39,7 @@ class StaleAlias(Diagnostic):
 
 
 class ChangedWhileIterated(Diagnostic):
-    """A loop's body changes what the loop runs over."""
+    """A loop's body mutates the collection that it iterates over."""
 
     code: ClassVar[str] = "MC182"
     says: ClassVar[str] = "`{name}` is changed while the loop of line {line} runs over it"
@@ -52,7 +52,7 @@ class ChangedWhileIterated(Diagnostic):
 
 
 class SharedEntries(Diagnostic):
-    """Several entries of one container are one object, which is changed in place."""
+    """Several entries of a container alias one mutable object."""
 
     code: ClassVar[str] = "MC183"
     says: ClassVar[str] = (
@@ -64,7 +64,7 @@ class SharedEntries(Diagnostic):
 
 
 class SharedFields(Diagnostic):
-    """Two fields hold one object at the end of a step, and it is changed in place elsewhere."""
+    """Two fields alias one object at the end of a step, and it is mutated elsewhere."""
 
     code: ClassVar[str] = "MC184"
     says: ClassVar[str] = (
@@ -79,7 +79,7 @@ class SharedFields(Diagnostic):
 
 
 class SymmetricElement(Diagnostic):
-    """A body names an element of a symmetric sort."""
+    """A method names a specific element of a symmetric sort."""
 
     code: ClassVar[str] = "MC185"
     says: ClassVar[str] = (
@@ -95,7 +95,7 @@ class SymmetricElement(Diagnostic):
 
 
 class OrderDependentList(Diagnostic):
-    """A list is made from something without an order."""
+    """A list is built from an unordered collection."""
 
     code: ClassVar[str] = "MC186"
     says: ClassVar[str] = "the order of this list would come from {what}, which has none"
@@ -106,7 +106,7 @@ class OrderDependentList(Diagnostic):
 
 
 class SymmetricLoopWrite(Diagnostic):
-    """A round of a loop without an order writes what other rounds write too."""
+    """Several iterations of an unordered loop write the same place."""
 
     code: ClassVar[str] = "MC187"
     says: ClassVar[str] = (
@@ -123,7 +123,7 @@ class SymmetricLoopWrite(Diagnostic):
 
 
 class SymmetricLoopRead(Diagnostic):
-    """A round of a loop without an order reads what other rounds wrote."""
+    """An iteration of an unordered loop reads what another iteration wrote."""
 
     code: ClassVar[str] = "MC188"
     says: ClassVar[str] = (
@@ -137,7 +137,7 @@ class SymmetricLoopRead(Diagnostic):
 
 
 class UnorderedLoopEarlyExit(Diagnostic):
-    """A loop without an order is left before its last round."""
+    """An unordered loop is exited early."""
 
     code: ClassVar[str] = "MC189"
     says: ClassVar[str] = (
@@ -150,7 +150,7 @@ class UnorderedLoopEarlyExit(Diagnostic):
 
 
 class CollidingKeys(Diagnostic):
-    """A dict comprehension over something unordered may make one key twice."""
+    """A dict comprehension over an unordered collection may produce a key twice."""
 
     code: ClassVar[str] = "MC190"
     says: ClassVar[str] = (
@@ -164,7 +164,7 @@ class CollidingKeys(Diagnostic):
 
 
 class ChoiceInUnordered(Diagnostic):
-    """A comprehension over something unordered makes a choice per element."""
+    """A comprehension over an unordered collection makes a nondeterministic choice."""
 
     code: ClassVar[str] = "MC191"
     says: ClassVar[str] = (
@@ -178,7 +178,7 @@ class ChoiceInUnordered(Diagnostic):
 
 
 class GhostRead(Diagnostic):
-    """A ghost field decides about something that is not a ghost."""
+    """A ghost field influences non-ghost state or control flow."""
 
     code: ClassVar[str] = "MC192"
     says: ClassVar[str] = "`self.{name}` is a ghost, which only claims may read, and {use}"
@@ -191,7 +191,7 @@ class GhostRead(Diagnostic):
 
 
 class ZeroCountObserved(Diagnostic):
-    """A bag is asked for its elements after a count in it may have fallen to zero."""
+    """A bag's keys are observed after one of its counts may have dropped to zero."""
 
     code: ClassVar[str] = "MC193"
     says: ClassVar[str] = (
@@ -204,7 +204,7 @@ class ZeroCountObserved(Diagnostic):
 
 
 class FieldsUnset(Diagnostic):
-    """@init may end without a value for a field."""
+    """`@init` may leave a field unassigned."""
 
     code: ClassVar[str] = "MC194"
     says: ClassVar[str] = "`{init}` may end before it has set {fields}"
@@ -215,7 +215,7 @@ class FieldsUnset(Diagnostic):
 
 
 class FieldReadBeforeSet(Diagnostic):
-    """@init reads a field that may have no value yet."""
+    """`@init` reads a field that may be unassigned."""
 
     code: ClassVar[str] = "MC195"
     says: ClassVar[str] = "`self.{name}` may have no value here"
@@ -225,7 +225,7 @@ class FieldReadBeforeSet(Diagnostic):
 
 
 class ClaimChangesState(Diagnostic):
-    """A claim changes the state."""
+    """A claim writes to the state."""
 
     code: ClassVar[str] = "MC196"
     says: ClassVar[str] = "`{claim}` is a claim, and changes `self.{name}`"
@@ -248,7 +248,7 @@ class ActionChangesNothing(Diagnostic):
 
 
 class ActionIntrinsicInClaim(Diagnostic):
-    """A claim has a guard, a choice or a failure."""
+    """A claim uses `require`, `oneof` or `fail`."""
 
     code: ClassVar[str] = "MC198"
     says: ClassVar[str] = "`{word}` belongs to steps, and `{claim}` is a claim"

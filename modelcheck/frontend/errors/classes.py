@@ -21,7 +21,7 @@ class UnboundedParameter(Diagnostic):
 
 
 class UnknownDecorator(Diagnostic):
-    """A method has a decorator that the language does not have."""
+    """A method has an unsupported decorator."""
 
     code: ClassVar[str] = "MC163"
     says: ClassVar[str] = "the decorator `{name}` is outside of the language"
@@ -32,11 +32,11 @@ class UnknownDecorator(Diagnostic):
 
 
 class UndecoratedOverride(Diagnostic):
-    """A method overrides a marked one without a mark of its own."""
+    """An undecorated method overrides a decorated one."""
 
     code: ClassVar[str] = "MC164"
-    says: ClassVar[str] = "`{name}` overrides {what} of `{base}`, but is not marked"
-    advises: ClassVar[str] = "decorate it anew, as `@{role}`, so that what it is can be seen here"
+    says: ClassVar[str] = "`{name}` overrides {what} of `{base}`, but has no decorator"
+    advises: ClassVar[str] = "repeat the decorator, `@{role}`, so that its role is visible here"
 
     name: str
     what: str
@@ -45,7 +45,7 @@ class UndecoratedOverride(Diagnostic):
 
 
 class ReservedMethod(Diagnostic):
-    """A spec defines a method that Python calls by itself, or a property."""
+    """A spec defines a special method or a property."""
 
     code: ClassVar[str] = "MC165"
     says: ClassVar[str] = "`{name}` is {problem}"
@@ -67,7 +67,7 @@ class NoInit(Diagnostic):
 
 
 class SeveralInits(Diagnostic):
-    """A spec has several methods that make initial states."""
+    """A spec has several `@init` methods."""
 
     code: ClassVar[str] = "MC167"
     says: ClassVar[str] = "`{spec}` has several methods marked @init: {names}"
@@ -78,7 +78,7 @@ class SeveralInits(Diagnostic):
 
 
 class NoActions(Diagnostic):
-    """A spec has no step."""
+    """A spec has no action."""
 
     code: ClassVar[str] = "MC168"
     says: ClassVar[str] = "`{spec}` has no @action: nothing can happen"
@@ -88,7 +88,7 @@ class NoActions(Diagnostic):
 
 
 class ClassAttribute(Diagnostic):
-    """A class of a spec has something that is neither field nor method."""
+    """A spec class has a member that is neither a field nor a method."""
 
     code: ClassVar[str] = "MC169"
     says: ClassVar[str] = "`{name}` is neither a field without a value nor a method"
@@ -101,7 +101,7 @@ class ClassAttribute(Diagnostic):
 
 
 class WrongSignature(Diagnostic):
-    """A method's parameters are not of the form that the language needs."""
+    """A method has an unsupported signature."""
 
     code: ClassVar[str] = "MC170"
     says: ClassVar[str] = "{problem}"
@@ -148,7 +148,7 @@ class SourceNotFound(Diagnostic):
 
 
 class DuplicateName(Diagnostic):
-    """A class gives one name to two things, or a field another type than its base does."""
+    """A name is defined twice, or a field is redeclared with another type than in its base."""
 
     code: ClassVar[str] = "MC178"
     says: ClassVar[str] = "`{name}` is {what} already, in line {line}"
@@ -164,7 +164,9 @@ class NonSpecBase(Diagnostic):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"
-    says: ClassVar[str] = "`{base}` is a base of `{spec}`, but no spec: nothing of it is checked"
+    says: ClassVar[str] = (
+        "`{base}` is a base of `{spec}`, but is not a spec, so its members are not checked"
+    )
     advises: ClassVar[str] = "let it derive from `Spec`, or leave it out"
 
     base: str
@@ -172,22 +174,22 @@ class NonSpecBase(Diagnostic):
 
 
 class UncalledMethod(Diagnostic):
-    """A plain method is called by nothing, so it neither happens nor is it checked."""
+    """An undecorated method is never called, so it has no effect on the check."""
 
     code: ClassVar[str] = "MC280"
-    says: ClassVar[str] = "`{name}` is called by nothing, and has no mark"
-    advises: ClassVar[str] = "mark it ({marks}), call it, or delete it"
+    says: ClassVar[str] = "`{name}` is never called, and has no decorator"
+    advises: ClassVar[str] = "decorate it ({marks}), call it, or delete it"
 
     name: str
     marks: str
 
 
 class NestedSpec(Diagnostic):
-    """A spec is made in a function, or inside of another class."""
+    """A spec is defined inside a function or another class."""
 
     code: ClassVar[str] = "MC369"
     says: ClassVar[str] = (
-        "the spec `{path}` is not defined by the file itself: no check can name it"
+        "the spec `{path}` is not defined at module level, so it cannot be checked"
     )
     advises: ClassVar[str] = "define `{name}` outside of functions and other classes"
 
@@ -196,10 +198,10 @@ class NestedSpec(Diagnostic):
 
 
 class DecoratorOutsideClass(Diagnostic):
-    """A function of the module is marked as a method of a spec would be."""
+    """A module-level function has a decorator meant for a spec's methods."""
 
     code: ClassVar[str] = "MC370"
-    says: ClassVar[str] = "`{name}` is marked, but stands in no class: nothing looks at it"
+    says: ClassVar[str] = "`{name}` is decorated, but is outside any class, so it is ignored"
     advises: ClassVar[str] = "indent it into the spec that it belongs to, or delete it"
 
     name: str

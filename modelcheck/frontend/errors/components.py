@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class ComponentNotInstantiated(Diagnostic):
-    """A field is a component, and nothing makes it, or not where it has to be made."""
+    """A component field is not instantiated, or is instantiated in the wrong place."""
 
     code: ClassVar[str] = "MC290"
     says: ClassVar[str] = "the component `{name}` is not made: {problem}"
@@ -20,7 +20,7 @@ class ComponentNotInstantiated(Diagnostic):
 
 
 class InvalidComponentArgument(Diagnostic):
-    """A component is given what it cannot take: a method of another type, a value that changes."""
+    """A component's argument is invalid: a method of the wrong type, or a non-constant value."""
 
     code: ClassVar[str] = "MC291"
     says: ClassVar[str] = "`{name}` of `{component}` {problem}"
@@ -43,7 +43,7 @@ class ComponentAsValue(Diagnostic):
 
 
 class UnsupportedComponent(Diagnostic):
-    """A class of a component has what components do not have."""
+    """A component class uses a feature that components do not support."""
 
     code: ClassVar[str] = "MC293"
     says: ClassVar[str] = "{problem}"
@@ -54,7 +54,7 @@ class UnsupportedComponent(Diagnostic):
 
 
 class EncapsulationViolation(Diagnostic):
-    """A body changes what belongs to a component, or makes one where none can be made."""
+    """A method writes a component's fields, or instantiates a component in the wrong place."""
 
     code: ClassVar[str] = "MC294"
     says: ClassVar[str] = "`{name}` belongs to a component, and cannot be {verb} here"
@@ -66,7 +66,7 @@ class EncapsulationViolation(Diagnostic):
 
 
 class PreconditionAlwaysFails(Diagnostic):
-    """A request to a component fails in every state: the component excludes it."""
+    """A call to a component violates its precondition in every state."""
 
     code: ClassVar[str] = "MC295"
     says: ClassVar[str] = "`{call}` always fails: {why}"

@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class LambdaExpression(Diagnostic):
-    """A body makes a function."""
+    """A `lambda` outside a temporal formula."""
 
     code: ClassVar[str] = "MC127"
     says: ClassVar[str] = "`lambda` is outside of the language: functions are not values"
@@ -16,7 +16,7 @@ class LambdaExpression(Diagnostic):
 
 
 class WalrusExpression(Diagnostic):
-    """A body assigns inside an expression."""
+    """An assignment expression (`:=`)."""
 
     code: ClassVar[str] = "MC133"
     says: ClassVar[str] = "`:=` is outside of the language"
@@ -24,7 +24,7 @@ class WalrusExpression(Diagnostic):
 
 
 class StringValue(Diagnostic):
-    """A body uses text."""
+    """A string is used as a value."""
 
     code: ClassVar[str] = "MC134"
     says: ClassVar[str] = "text is not a value of the language"
@@ -32,7 +32,7 @@ class StringValue(Diagnostic):
 
 
 class UnsupportedLiteral(Diagnostic):
-    """A body has a literal that no type of the language has."""
+    """A literal of an unsupported type."""
 
     code: ClassVar[str] = "MC135"
     says: ClassVar[str] = "`{text}` is not a value of the language"
@@ -44,7 +44,7 @@ class UnsupportedLiteral(Diagnostic):
 
 
 class UnsupportedOperator(Diagnostic):
-    """A body uses an operator that the language does not have."""
+    """An unsupported operator."""
 
     code: ClassVar[str] = "MC136"
     says: ClassVar[str] = "the operator `{operator}` is outside of the language"
@@ -55,7 +55,7 @@ class UnsupportedOperator(Diagnostic):
 
 
 class IdentityTest(Diagnostic):
-    """A body compares identities."""
+    """`is` on a value other than `None` or an enum member."""
 
     code: ClassVar[str] = "MC137"
     says: ClassVar[str] = "`is` compares identities, and values have none"
@@ -63,7 +63,7 @@ class IdentityTest(Diagnostic):
 
 
 class UnknownName(Diagnostic):
-    """A body uses a name that is neither local nor known to the module."""
+    """An undefined name."""
 
     code: ClassVar[str] = "MC138"
     says: ClassVar[str] = "`{name}` is not defined here"
@@ -74,7 +74,7 @@ class UnknownName(Diagnostic):
 
 
 class UnknownField(Diagnostic):
-    """A body names a field that the spec does not declare."""
+    """A reference to an undeclared field."""
 
     code: ClassVar[str] = "MC146"
     says: ClassVar[str] = "`{name}` is not a field of `{spec}`"
@@ -96,7 +96,7 @@ class SelfAsValue(Diagnostic):
 
 
 class NonFinalGlobal(Diagnostic):
-    """A body reads a module variable that is not a constant."""
+    """A method reads a global that is not `Final`."""
 
     code: ClassVar[str] = "MC157"
     says: ClassVar[str] = "`{name}` is a variable of the module, not a constant"
@@ -106,7 +106,7 @@ class NonFinalGlobal(Diagnostic):
 
 
 class UnsupportedConstant(Diagnostic):
-    """A module constant has a type that the language does not have."""
+    """A module constant has an unsupported type."""
 
     code: ClassVar[str] = "MC158"
     says: ClassVar[str] = "the constant `{name}` is a {type}, which is not a type of the language"

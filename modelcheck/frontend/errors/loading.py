@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class UnreadableFile(Diagnostic):
-    """The path that the call names gives no text of a Python file."""
+    """A path on the command line is not a readable Python file."""
 
     code: ClassVar[str] = "MC101"
     says: ClassVar[str] = "`{path}` {problem}"
@@ -24,7 +24,7 @@ class FolderWithoutSpecs(Diagnostic):
 
     code: ClassVar[str] = "MC102"
     says: ClassVar[str] = "no file in `{path}` has a class that derives from `Spec`"
-    advises: ClassVar[str] = "name a folder with specs; hidden folders are passed over"
+    advises: ClassVar[str] = "pass a folder that contains specs; hidden folders are skipped"
 
     path: str
 
@@ -43,14 +43,14 @@ class UnknownClass(Diagnostic):
 
 
 class InvalidSyntax(Diagnostic):
-    """The text is not Python."""
+    """The file is not valid Python."""
 
     code: ClassVar[str] = "MC104"
     says: ClassVar[str] = "this is not Python: {why}"
     advises: ClassVar[str] = "{advice}"
 
     why: str
-    advice: str = "mend the text here, or just before"
+    advice: str = "fix the syntax here, or just before"
 
 
 class NoSpec(Diagnostic):
@@ -66,11 +66,11 @@ class NoSpec(Diagnostic):
 
 
 class SeveralSpecs(Diagnostic):
-    """A file has several specs that are not variants, and the call names none."""
+    """A file has several specs that are not variants, and the command selects none."""
 
     code: ClassVar[str] = "MC106"
     says: ClassVar[str] = "`{path}` has several specs: {names}"
-    advises: ClassVar[str] = "{advice}, or mark the twins with @variant"
+    advises: ClassVar[str] = "{advice}, or decorate the variants with @variant"
 
     path: str
     names: str
@@ -78,10 +78,10 @@ class SeveralSpecs(Diagnostic):
 
 
 class UnknownApiName(Diagnostic):
-    """A name is taken from the language that it does not have."""
+    """A name is imported from `modelcheck` that does not exist there."""
 
     code: ClassVar[str] = "MC108"
-    says: ClassVar[str] = "`{word}` is not a word of the language"
+    says: ClassVar[str] = "`{word}` is not part of the `modelcheck` API"
     advises: ClassVar[str] = "{advice}"
 
     word: str
@@ -100,7 +100,7 @@ class FailedImport(Diagnostic):
 
 
 class FailedExecution(Diagnostic):
-    """The module raises an exception while it is read."""
+    """The module raises an exception on import."""
 
     code: ClassVar[str] = "MC110"
     says: ClassVar[str] = "reading this file {what}"
@@ -124,7 +124,7 @@ class UnknownParameter(Diagnostic):
 
 
 class ParameterTypeMismatch(Diagnostic):
-    """`-p` gives a parameter a value of another type."""
+    """`-p` sets a parameter to a value of the wrong type."""
 
     code: ClassVar[str] = "MC112"
     says: ClassVar[str] = "{text} is not a value for `{name}`, which is {expected}"
@@ -137,11 +137,11 @@ class ParameterTypeMismatch(Diagnostic):
 
 
 class InvalidSortSize(Diagnostic):
-    """A sort would have no element, or more than can be made."""
+    """A sort is empty or too large."""
 
     code: ClassVar[str] = "MC113"
     says: ClassVar[str] = "`{name}` cannot have {size} elements"
-    advises: ClassVar[str] = "give it a size from 1 to {limit}: its elements are really made"
+    advises: ClassVar[str] = "give it a size from 1 to {limit}: every element is instantiated"
 
     name: str
     size: str
@@ -149,7 +149,7 @@ class InvalidSortSize(Diagnostic):
 
 
 class WrongLength(Diagnostic):
-    """A constant per element has more or fewer values than there are elements."""
+    """An `each(...)` constant does not have exactly one value per element."""
 
     code: ClassVar[str] = "MC114"
     says: ClassVar[str] = "`{name}` has {count} for the {size} of `{sort}`"
@@ -174,7 +174,7 @@ class ImportedParameter(Diagnostic):
 
 
 class CyclicParameters(Diagnostic):
-    """Parameters are set to each other."""
+    """Parameters are defined in terms of each other."""
 
     code: ClassVar[str] = "MC116"
     says: ClassVar[str] = "these parameters are set to each other: {path}"
@@ -209,7 +209,7 @@ class ComputedConstant(Diagnostic):
 
 
 class ImportTimeout(Diagnostic):
-    """The module does not come to its end in time."""
+    """Importing the module takes too long."""
 
     code: ClassVar[str] = "MC119"
     says: ClassVar[str] = "reading this file takes longer than {limit} seconds"
@@ -222,7 +222,7 @@ class ImportTimeout(Diagnostic):
 
 
 class SortWithoutSize(Diagnostic):
-    """A sort does not say how many elements it has."""
+    """A sort has no `size`."""
 
     code: ClassVar[str] = "MC281"
     says: ClassVar[str] = "`{name}` has no size: it would have no element"
@@ -233,7 +233,7 @@ class SortWithoutSize(Diagnostic):
 
 
 class InvalidDecoratorArguments(Diagnostic):
-    """A decorator of the language is given what it does not take, or lacks what it needs."""
+    """A decorator of the language has invalid or missing arguments."""
 
     code: ClassVar[str] = "MC282"
     says: ClassVar[str] = "{problem}"
@@ -244,7 +244,7 @@ class InvalidDecoratorArguments(Diagnostic):
 
 
 class ReplacesBuiltin(Diagnostic):
-    """A module puts something else in the place of a function of Python's."""
+    """A module monkey-patches a Python builtin."""
 
     code: ClassVar[str] = "MC284"
     says: ClassVar[str] = "reading this file replaces Python's own `{name}`, for all code there is"
@@ -254,7 +254,7 @@ class ReplacesBuiltin(Diagnostic):
 
 
 class ExecutedOnce(Diagnostic):
-    """A module has to be executed again, and cannot be."""
+    """A module raises when it is re-executed with other parameters."""
 
     code: ClassVar[str] = "MC285"
     says: ClassVar[str] = "`{module}` cannot be executed a second time: it raises {error}"
@@ -290,4 +290,3 @@ LOADING: Final[tuple[type[Diagnostic], ...]] = (
     ReplacesBuiltin,
     ExecutedOnce,
 )
-"""Every finding of this file; the catalogue of codes takes them from here."""

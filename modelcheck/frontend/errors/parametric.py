@@ -32,7 +32,7 @@ class NoInteger(Diagnostic):
 
 
 class UnknownSize(Diagnostic):
-    """A sort has as many elements as a parameter that is to be any integer."""
+    """A sort's size depends on a symbolic parameter."""
 
     code: ClassVar[str] = "MC342"
     says: ClassVar[str] = "`{sort}` has `{size}` elements, which would be any number"
@@ -46,7 +46,7 @@ class UnknownSize(Diagnostic):
 
 
 class UnsupportedDependency(Diagnostic):
-    """Something is computed from an unknown in a way that is not understood."""
+    """A value is computed from a symbolic parameter in an unsupported way."""
 
     code: ClassVar[str] = "MC343"
     says: ClassVar[str] = "{what} depends on {names}, in a way that is not followed: `{text}`"
@@ -61,7 +61,7 @@ class UnsupportedDependency(Diagnostic):
 
 
 class NotCounters(Diagnostic):
-    """A field of the state is not a counter, so there is no proof for every size."""
+    """A field is not a counter, so the spec cannot be proved for every size."""
 
     code: ClassVar[str] = "MC344"
     says: ClassVar[str] = "the field `{name}` does not count: {why}"
@@ -75,7 +75,7 @@ class NotCounters(Diagnostic):
 
 
 class SymbolicDomainSize(Diagnostic):
-    """A parameter of an action or claim has as many values as an unknown says."""
+    """The domain of an action's or claim's parameter depends on a symbolic parameter."""
 
     code: ClassVar[str] = "MC345"
     says: ClassVar[str] = "the parameter `{name}` of `{method}` has bounds that depend on {names}"
@@ -88,7 +88,7 @@ class SymbolicDomainSize(Diagnostic):
 
 
 class ConstantNameCollision(Diagnostic):
-    """A body of another file reads a constant of its own that is called as an unknown is."""
+    """Another file has a different constant with the name of a symbolic parameter."""
 
     code: ClassVar[str] = "MC346"
     says: ClassVar[str] = "this `{name}` is another constant than that of `{path}`"
@@ -99,7 +99,7 @@ class ConstantNameCollision(Diagnostic):
 
 
 class SizeDependentSpec(Diagnostic):
-    """The spec is another one where a sort has more elements, and not only for these."""
+    """The spec's structure depends on the size of a sort that is to be left symbolic."""
 
     code: ClassVar[str] = "MC347"
     says: ClassVar[str] = "{what} depends on how many elements {sorts} has, as `{text}`"
@@ -123,4 +123,3 @@ PARAMETRIC: Final[tuple[type[Diagnostic], ...]] = (
     ConstantNameCollision,
     SizeDependentSpec,
 )
-"""Every finding of this file; the catalogue of codes takes them from here."""

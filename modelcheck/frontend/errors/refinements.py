@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class InvalidRefinementTarget(Diagnostic):
-    """`@refines` names something whose steps this spec's cannot be."""
+    """The argument of `@refines` is not a spec that can be refined."""
 
     code: ClassVar[str] = "MC270"
     says: ClassVar[str] = "`{name}` cannot be refined: it is {what}"
@@ -20,7 +20,7 @@ class InvalidRefinementTarget(Diagnostic):
 
 
 class AbstractFieldsUnset(Diagnostic):
-    """A mapping leaves fields of the abstract state without a value."""
+    """A mapping may leave fields of the abstract state unassigned."""
 
     code: ClassVar[str] = "MC272"
     says: ClassVar[str] = "`{name}` may leave {fields} without a value"
@@ -32,7 +32,7 @@ class AbstractFieldsUnset(Diagnostic):
 
 
 class AbstractStateRead(Diagnostic):
-    """A mapping reads the abstract state, or sets a part of a field."""
+    """A mapping reads the abstract state, or assigns only part of a field."""
 
     code: ClassVar[str] = "MC273"
     says: ClassVar[str] = "`{name}` is only there to have its fields set, each as a whole"
@@ -44,7 +44,7 @@ class AbstractStateRead(Diagnostic):
 
 
 class MissingParameter(Diagnostic):
-    """The abstract spec has a parameter that the spec has not."""
+    """The abstract spec has a parameter that the concrete spec lacks."""
 
     code: ClassVar[str] = "MC274"
     says: ClassVar[str] = "`{abstract}` has the parameter `{name}`, and this spec has not"
@@ -58,7 +58,7 @@ class MissingParameter(Diagnostic):
 
 
 class ParameterMismatch(Diagnostic):
-    """A parameter of the abstract spec has another value than the spec's of that name."""
+    """A parameter has different values in the abstract and the concrete spec."""
 
     code: ClassVar[str] = "MC275"
     says: ClassVar[str] = "`{name}` is {here} in this spec and {there} in `{abstract}`"

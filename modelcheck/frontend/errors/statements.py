@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class WhileLoop(Diagnostic):
-    """Nothing shows that a `while` ends."""
+    """A `while` loop cannot be shown to terminate."""
 
     code: ClassVar[str] = "MC120"
     says: ClassVar[str] = "nothing shows that this `while` ends, and every step must end"
@@ -18,7 +18,7 @@ class WhileLoop(Diagnostic):
 
 
 class LoopOverUnordered(Diagnostic):
-    """A `for` statement runs over something without an order."""
+    """A `for` statement iterates over an unordered collection."""
 
     code: ClassVar[str] = "MC121"
     says: ClassVar[str] = "`for` runs over {what}, which has no order"
@@ -41,7 +41,7 @@ class LoopElse(Diagnostic):
 
 
 class TryStatement(Diagnostic):
-    """A body catches exceptions."""
+    """A `try` statement."""
 
     code: ClassVar[str] = "MC124"
     says: ClassVar[str] = (
@@ -51,7 +51,7 @@ class TryStatement(Diagnostic):
 
 
 class WithStatement(Diagnostic):
-    """A body uses `with`."""
+    """A `with` statement."""
 
     code: ClassVar[str] = "MC125"
     says: ClassVar[str] = "`with` is outside of the language: a step has nothing to open or close"
@@ -59,7 +59,7 @@ class WithStatement(Diagnostic):
 
 
 class NestedDefinition(Diagnostic):
-    """A function or class is defined inside a body."""
+    """A function or class is defined inside a method."""
 
     code: ClassVar[str] = "MC126"
     says: ClassVar[str] = "`{name}` is defined inside a body"
@@ -71,7 +71,7 @@ class NestedDefinition(Diagnostic):
 
 
 class GlobalStatement(Diagnostic):
-    """A body reaches for module variables."""
+    """A `global` or `nonlocal` statement."""
 
     code: ClassVar[str] = "MC128"
     says: ClassVar[str] = (
@@ -83,7 +83,7 @@ class GlobalStatement(Diagnostic):
 
 
 class ImportInBody(Diagnostic):
-    """A body imports a module."""
+    """An `import` inside a method."""
 
     code: ClassVar[str] = "MC129"
     says: ClassVar[str] = "`import` inside a body is outside of the language"
@@ -91,7 +91,7 @@ class ImportInBody(Diagnostic):
 
 
 class RaiseStatement(Diagnostic):
-    """A body raises an exception."""
+    """A `raise` statement."""
 
     code: ClassVar[str] = "MC130"
     says: ClassVar[str] = "`raise` is outside of the language"
@@ -101,7 +101,7 @@ class RaiseStatement(Diagnostic):
 
 
 class AssertStatement(Diagnostic):
-    """A claim asserts what may be false."""
+    """An `assert` statement in a claim."""
 
     code: ClassVar[str] = "MC131"
     says: ClassVar[str] = "`assert` ends a run with an error, and `{claim}` is a claim"
@@ -111,7 +111,7 @@ class AssertStatement(Diagnostic):
 
 
 class AsynchronousCode(Diagnostic):
-    """A body waits or yields."""
+    """A method uses `await`, `yield` or another asynchronous construct."""
 
     code: ClassVar[str] = "MC132"
     says: ClassVar[str] = "`{word}` is outside of the language: a step is atomic"
@@ -121,7 +121,7 @@ class AsynchronousCode(Diagnostic):
 
 
 class ExpressionWithoutEffect(Diagnostic):
-    """A statement computes a value and drops it."""
+    """An expression statement has no effect."""
 
     code: ClassVar[str] = "MC143"
     says: ClassVar[str] = "this expression has no effect"
@@ -139,12 +139,12 @@ class ChainedAssignment(Diagnostic):
 
 
 class UnpackMismatch(Diagnostic):
-    """A value is taken apart into the wrong number of names."""
+    """A value is unpacked into the wrong number of names."""
 
     code: ClassVar[str] = "MC145"
-    says: ClassVar[str] = "{count} names cannot take apart {what}"
+    says: ClassVar[str] = "{count} names cannot unpack {what}"
     advises: ClassVar[str] = (
-        "name each part once; take apart records, pairs of `items()`, or as many values as names"
+        "name each part once; unpack records, pairs of `items()`, or as many values as names"
     )
 
     count: str
@@ -152,7 +152,7 @@ class UnpackMismatch(Diagnostic):
 
 
 class ParameterReassigned(Diagnostic):
-    """A body assigns to one of its parameters."""
+    """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
     says: ClassVar[str] = "`{name}` is a parameter: it cannot be assigned to"
@@ -162,7 +162,7 @@ class ParameterReassigned(Diagnostic):
 
 
 class InvalidAssignmentTarget(Diagnostic):
-    """A statement assigns to, or deletes, what is not a place."""
+    """The target of an assignment or `del` is not an lvalue."""
 
     code: ClassVar[str] = "MC148"
     says: ClassVar[str] = "this cannot be {verb}"
@@ -196,7 +196,7 @@ class MissingReturn(Diagnostic):
 
 
 class UnsupportedPattern(Diagnostic):
-    """A `match` uses a pattern that the language does not have."""
+    """An unsupported `match` pattern."""
 
     code: ClassVar[str] = "MC154"
     says: ClassVar[str] = "{problem}"
@@ -207,7 +207,7 @@ class UnsupportedPattern(Diagnostic):
 
 
 class FailWithoutMessage(Diagnostic):
-    """`fail` has no text."""
+    """`fail` is called without a string literal."""
 
     code: ClassVar[str] = "MC162"
     says: ClassVar[str] = "`fail` takes the reason as text"
@@ -215,7 +215,7 @@ class FailWithoutMessage(Diagnostic):
 
 
 class UnreachableStatement(Diagnostic):
-    """A statement stands where no run of the body comes."""
+    """A statement is unreachable."""
 
     code: ClassVar[str] = "MC177"
     says: ClassVar[str] = "this is never reached: {why}"
@@ -225,7 +225,7 @@ class UnreachableStatement(Diagnostic):
 
 
 class ShadowedConstant(Diagnostic):
-    """A local has the name of a constant, sort or enum of the module."""
+    """A local shadows a module-level constant, sort or enum."""
 
     code: ClassVar[str] = "MC283"
     says: ClassVar[str] = "`{name}` is {what} of the module, and `{body}` has a local of that name"

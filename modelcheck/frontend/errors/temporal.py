@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class BooleanOperatorOnFormula(Diagnostic):
-    """`and`, `or`, `not` join formulas, which are neither true nor false by themselves."""
+    """`and`, `or` or `not` is applied to a temporal formula."""
 
     code: ClassVar[str] = "MC240"
     says: ClassVar[str] = "`{operator}` has no meaning between formulas"
@@ -19,10 +19,12 @@ class BooleanOperatorOnFormula(Diagnostic):
 
 
 class StateReadOutsidePredicate(Diagnostic):
-    """A formula is made by reading the state, though no moment is looked at yet."""
+    """A temporal method reads the state outside a state predicate."""
 
     code: ClassVar[str] = "MC241"
-    says: ClassVar[str] = "`{text}` reads the state outside of a condition, so at no moment"
+    says: ClassVar[str] = (
+        "`{text}` reads the state outside a condition, where there is no current state"
+    )
     advises: ClassVar[str] = "read it in a condition: `lambda: {example}`"
 
     text: str
@@ -30,7 +32,7 @@ class StateReadOutsidePredicate(Diagnostic):
 
 
 class LateBoundLoopVariable(Diagnostic):
-    """A condition reads the variable of a comprehension, which has its last value by then."""
+    """A state predicate captures a comprehension variable, which Python binds late."""
 
     code: ClassVar[str] = "MC242"
     says: ClassVar[str] = "the condition reads `{name}`, which Python gives its last value by then"
@@ -42,7 +44,7 @@ class LateBoundLoopVariable(Diagnostic):
 
 
 class NotAnAction(Diagnostic):
-    """`happened` or `possible` is asked of something that makes no step by itself."""
+    """The argument of `happened` or `possible` is not an action."""
 
     code: ClassVar[str] = "MC243"
     says: ClassVar[str] = "`{word}` takes an action, and `{name}` is not one"
@@ -54,10 +56,10 @@ class NotAnAction(Diagnostic):
 
 
 class MisplacedActionPredicate(Diagnostic):
-    """`happened` or `possible` stands where no step, or no claim, is looked at."""
+    """`happened` or `possible` is used outside a claim, or where there is no step."""
 
     code: ClassVar[str] = "MC244"
-    says: ClassVar[str] = "`{word}` cannot be asked in {where}"
+    says: ClassVar[str] = "`{word}` cannot be used in {where}"
     advises: ClassVar[str] = "{instead}"
 
     word: str
@@ -66,7 +68,7 @@ class MisplacedActionPredicate(Diagnostic):
 
 
 class NotAFormula(Diagnostic):
-    """Something else stands where a formula or a condition belongs."""
+    """A formula or state predicate is expected, but something else is found."""
 
     code: ClassVar[str] = "MC245"
     says: ClassVar[str] = "`{text}` {problem}"
@@ -78,10 +80,10 @@ class NotAFormula(Diagnostic):
 
 
 class FormulaAsValue(Diagnostic):
-    """A formula stands in a condition, or in another body that gives values."""
+    """A temporal formula is used where a value is expected."""
 
     code: ClassVar[str] = "MC246"
-    says: ClassVar[str] = "`{text}` is a formula, which has no value at any one moment"
+    says: ClassVar[str] = "`{text}` is a temporal formula, which has no value in a single state"
     advises: ClassVar[str] = (
         "formulas belong to what a @temporal method returns, outside of conditions: "
         "join them with `all_of`, `any_of` or `implies`"

@@ -8,7 +8,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 
 class UnboundedInt(Diagnostic):
-    """A field, or something in it, is an `int` without bounds."""
+    """A field's type contains an `int` without bounds."""
 
     code: ClassVar[str] = "MC201"
     says: ClassVar[str] = "`int` has no {what} here"
@@ -21,7 +21,7 @@ class UnboundedInt(Diagnostic):
 
 
 class UnboundedList(Diagnostic):
-    """A field, or something in it, is a `list` without a largest length."""
+    """A field's type contains a `list` without a maximum length."""
 
     code: ClassVar[str] = "MC202"
     says: ClassVar[str] = "`{type}` has no largest length"
@@ -33,7 +33,7 @@ class UnboundedList(Diagnostic):
 
 
 class UnsupportedType(Diagnostic):
-    """An annotation names a type that the language does not have."""
+    """An annotation names an unsupported type."""
 
     code: ClassVar[str] = "MC203"
     says: ClassVar[str] = "`{type}` is not a type of the language"
@@ -44,7 +44,7 @@ class UnsupportedType(Diagnostic):
 
 
 class NestedMutableType(Diagnostic):
-    """A mutable type stands where CPython needs, or values need, an immutable one."""
+    """A mutable type is used where an immutable one is required."""
 
     code: ClassVar[str] = "MC204"
     says: ClassVar[str] = "`{type}` can be changed in place, so it cannot be {where}"
@@ -84,7 +84,7 @@ class OverlappingUnion(Diagnostic):
 
 
 class BadBounds(Diagnostic):
-    """Bounds that no value fits, or that are not integers."""
+    """Bounds are empty or are not integers."""
 
     code: ClassVar[str] = "MC207"
     says: ClassVar[str] = "{problem}"
@@ -107,7 +107,7 @@ class BrokenAnnotation(Diagnostic):
 
 
 class StateTooLarge(Diagnostic):
-    """A state of this spec cannot fit."""
+    """The encoded state exceeds the size limit."""
 
     code: ClassVar[str] = "MC209"
     says: ClassVar[str] = "a state of `{spec}` takes {size}: `{field}` alone takes {share}"
@@ -121,7 +121,7 @@ class StateTooLarge(Diagnostic):
 
 
 class Mismatch(Diagnostic):
-    """A value of one type stands where another is expected."""
+    """An expression does not have the expected type."""
 
     code: ClassVar[str] = "MC210"
     says: ClassVar[str] = "expected {expected}, found {found}"
@@ -133,7 +133,7 @@ class Mismatch(Diagnostic):
 
 
 class NotOrdered(Diagnostic):
-    """Values without an order are compared, or sorted."""
+    """Values of an unordered type are compared or sorted."""
 
     code: ClassVar[str] = "MC211"
     says: ClassVar[str] = "values of type {type} have no order"
@@ -156,7 +156,7 @@ class NonOverlappingComparison(Diagnostic):
 
 
 class NotIterable(Diagnostic):
-    """Something that has no elements is iterated over, or tested for members."""
+    """Iteration or a membership test on a type that is not a collection."""
 
     code: ClassVar[str] = "MC213"
     says: ClassVar[str] = "{type} has no elements"
@@ -168,7 +168,7 @@ class NotIterable(Diagnostic):
 
 
 class NotACondition(Diagnostic):
-    """Something other than a `bool` stands where a condition is needed."""
+    """A condition is not a `bool`."""
 
     code: ClassVar[str] = "MC214"
     says: ClassVar[str] = "a condition must be `bool`, and this is {type}"
@@ -191,7 +191,7 @@ class UnknownAttribute(Diagnostic):
 
 
 class NotNarrowed(Diagnostic):
-    """A value that may be of several types is used as one of them."""
+    """A value of a union type is used without narrowing."""
 
     code: ClassVar[str] = "MC216"
     says: ClassVar[str] = "this is {type}, and only some of these have {what}"
@@ -204,7 +204,7 @@ class NotNarrowed(Diagnostic):
 
 
 class NotIndexable(Diagnostic):
-    """`[...]` is used on something that has none."""
+    """A subscript on a type that cannot be indexed."""
 
     code: ClassVar[str] = "MC217"
     says: ClassVar[str] = "{type} cannot be indexed"
@@ -215,7 +215,7 @@ class NotIndexable(Diagnostic):
 
 
 class NeedsAnnotation(Diagnostic):
-    """Nothing says what the elements of an empty collection are."""
+    """The element type of an empty collection cannot be inferred."""
 
     code: ClassVar[str] = "MC218"
     says: ClassVar[str] = "nothing says what the elements of this {what} are"
@@ -237,7 +237,7 @@ class WrongArguments(Diagnostic):
 
 
 class LocalChangesType(Diagnostic):
-    """A local name is given values of different types."""
+    """A local is assigned values of different types."""
 
     code: ClassVar[str] = "MC220"
     says: ClassVar[str] = "`{name}` has the type {before}, and is given {after}"
@@ -260,7 +260,7 @@ class BoolAsInt(Diagnostic):
 
 
 class PossiblyUndefined(Diagnostic):
-    """A local name is read that has no value on some path."""
+    """A local is read before it is assigned on some path."""
 
     code: ClassVar[str] = "MC222"
     says: ClassVar[str] = "`{name}` may have no value here"
@@ -305,7 +305,7 @@ class RecursiveType(Diagnostic):
 
 
 class ElementByNumber(Diagnostic):
-    """A body makes, or takes the number of, an element of a sort or enum."""
+    """An element of a sort or enum is converted to or from an integer."""
 
     code: ClassVar[str] = "MC226"
     says: ClassVar[str] = "{what} of `{sort}` have no numbers in the language"
@@ -317,7 +317,7 @@ class ElementByNumber(Diagnostic):
 
 
 class OperandTypes(Diagnostic):
-    """An operator stands between values that do not have it."""
+    """An operator does not support its operand types."""
 
     code: ClassVar[str] = "MC227"
     says: ClassVar[str] = "`{operator}` does not join {left} and {right}"
@@ -330,7 +330,7 @@ class OperandTypes(Diagnostic):
 
 
 class VoidResultUsed(Diagnostic):
-    """The value of a call is used that gives none."""
+    """The result of a call that returns nothing is used."""
 
     code: ClassVar[str] = "MC228"
     says: ClassVar[str] = "`{name}` gives no value"

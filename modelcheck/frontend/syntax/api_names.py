@@ -20,7 +20,7 @@ REPLACEMENTS: Final = {
         "and Q was not, P or Q is true after it"
     ),
 }
-"""What to write instead of words that other checkers have."""
+"""Hints for operators that other checkers have and this language lacks."""
 
 _ELSEWHERE: Final = {
     **dict.fromkeys(("Ge", "Gt", "Interval", "Le", "Lt", "MaxLen"), "annotated_types"),
@@ -29,20 +29,20 @@ _ELSEWHERE: Final = {
     "Enum": "enum",
     "dataclass": "dataclasses",
 }
-"""Where names are that specs have beside the words."""
+"""The home modules of names that specs commonly import along with the language API."""
 
 _PACKAGES: Final = ("modelcheck", "modelcheck.lang")
 
 
 @dataclass(frozen=True)
 class ApiImports:
-    """The names under which a file knows the language's words, and the language itself."""
+    """A file's local names for the language API (`names`) and for its package (`modules`)."""
 
     names: Mapping[str, str]
     modules: frozenset[str]
 
     def resolve(self, expression: ast.expr) -> str | None:
-        """Give the word of the language that `expression` names, if it does."""
+        """Return the API name that `expression` refers to, if any."""
         match expression:
             case ast.Name(id=name):
                 return self.names.get(name)
@@ -53,7 +53,7 @@ class ApiImports:
 
 
 def find_api_imports(tree: ast.Module) -> ApiImports:
-    """Give the names that the imports of `tree` bind to words of the language."""
+    """Collect the names that the imports in `tree` bind to the language API."""
     names: dict[str, str] = {}
     modules: set[str] = set()
     for node in _statements(tree):
@@ -65,7 +65,7 @@ def find_api_imports(tree: ast.Module) -> ApiImports:
             case ast.ImportFrom(module=module, names=aliases, level=0) if module in _PACKAGES:
                 for alias in aliases:
                     if alias.name == "*":
-                        names |= {word: word for word in lang.__all__}
+                        names |= {api_name: api_name for api_name in lang.__all__}
                     elif alias.name == "lang":
                         modules.add(alias.asname or alias.name)
                     else:
@@ -76,7 +76,7 @@ def find_api_imports(tree: ast.Module) -> ApiImports:
 
 
 def _statements(tree: ast.Module) -> Iterator[ast.AST]:
-    """Give all statements, outer ones first, and not the expressions: these are many more."""
+    """Yield all statements breadth-first, skipping the far more numerous expressions."""
     level: list[ast.AST] = [tree]
     while level:
         yield from level
@@ -89,35 +89,35 @@ def _statements(tree: ast.Module) -> Iterator[ast.AST]:
 
 
 def check_api_names(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
-    """Find the words in `tree` that the language does not have (MC108)."""
+    """Report the names that `tree` takes from the language API but that do not exist (MC108)."""
     return [
-        UnknownApiName(word, _hint(word), span=span)
-        for word, span in _uses(tree, source, find_api_imports(tree))
-        if word not in lang.__all__ and word not in FOR_PROGRAMS
+        UnknownApiName(api_name, _hint(api_name), span=span)
+        for api_name, span in _uses(tree, source, find_api_imports(tree))
+        if api_name not in lang.__all__ and api_name not in FOR_PROGRAMS
     ]
 
 
-def _uses(tree: ast.Module, source: SourceFile, words: ApiImports) -> Iterator[tuple[str, Span]]:
+def _uses(tree: ast.Module, source: SourceFile, api: ApiImports) -> Iterator[tuple[str, Span]]:
     for node in walk(tree):
         match node:
             case ast.ImportFrom(module=module, names=aliases, level=0) if module in _PACKAGES:
                 for alias in aliases:
                     if alias.name not in ("*", "lang"):
                         yield alias.name, source.span(alias)
-            case ast.Attribute(value=value, attr=name) if _dotted(value) in words.modules:
+            case ast.Attribute(value=value, attr=name) if _dotted(value) in api.modules:
                 if name != "lang" and not name.startswith("__"):
                     yield name, source.span(node)
             case _:
                 pass
 
 
-def _hint(word: str) -> str:
-    if word in _ELSEWHERE:
-        return f"write `from {_ELSEWHERE[word]} import {word}`"
+def _hint(api_name: str) -> str:
+    if api_name in _ELSEWHERE:
+        return f"write `from {_ELSEWHERE[api_name]} import {api_name}`"
     return (
-        REPLACEMENTS.get(word)
-        or did_you_mean(word, list(lang.__all__))
-        or f"its words are {', '.join(lang.__all__)}"
+        REPLACEMENTS.get(api_name)
+        or did_you_mean(api_name, list(lang.__all__))
+        or f"the available names are {', '.join(lang.__all__)}"
     )
 
 
@@ -126,7 +126,7 @@ def _dotted(expression: ast.expr) -> str | None:
         case ast.Name(id=name):
             return name
         case ast.Attribute(value=value, attr=attribute):
-            before = _dotted(value)
-            return before and f"{before}.{attribute}"
+            prefix = _dotted(value)
+            return prefix and f"{prefix}.{attribute}"
         case _:
             return None

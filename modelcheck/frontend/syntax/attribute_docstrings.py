@@ -9,7 +9,7 @@ from itertools import pairwise
 
 
 def attribute_docstrings(body: list[ast.stmt]) -> Iterator[tuple[str, str]]:
-    """Give the names that are annotated, with the text that stands below them."""
+    """Yield (name, docstring) for each annotated name that is followed by a string literal."""
     for statement, after in pairwise(body):
         match statement, after:
             case (

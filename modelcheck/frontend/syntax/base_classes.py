@@ -1,7 +1,7 @@
 """Resolve base classes statically, across imports, to find subclasses of `Spec`.
 
-The base in `class Lock(words.Base)` is followed through assignments and imports, by name or by
-`*`, into the author's other files and into installed packages, to `Spec` or to something else.
+A base such as `common.Base` is followed through assignments and imports, including `*` imports,
+into the user's other files and into installed packages.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
 class Classification(Enum):
-    """What the text tells of a class, or of all classes of a file."""
+    """Whether a class, or any class in a file, is a spec, as far as static analysis shows."""
 
     SPEC = "derives from `Spec`"
     OTHER = "does not"
@@ -30,7 +30,7 @@ class Classification(Enum):
 
 @dataclass(frozen=True)
 class UnresolvedBase:
-    """A class derives from something of a module that is not found."""
+    """A base class comes from a module that cannot be found."""
 
     module: str
 
@@ -38,55 +38,55 @@ class UnresolvedBase:
 Kind: TypeAlias = Classification | UnresolvedBase
 
 _Origin: TypeAlias = Kind | tuple[Path, ast.AST]
-"""What an expression comes down to: a kind, or a definition in a file."""
+"""What an expression resolves to: a classification, or a definition in a file."""
 
 _Visited: TypeAlias = frozenset[tuple[Path, str]]
-"""The names and places that are being followed: what leads back to itself leads to no `Spec`."""
+"""The names and positions being resolved. A cyclic definition is not a spec."""
 
 _INIT_DECORATOR: Final = "init"
-"""Every spec has a method with this mark, and nothing but specs has."""
+"""Every spec, and no other class, has a method with this decorator."""
 
 
 @dataclass(frozen=True)
 class BaseClassResolver:
-    """Follows the bases of classes; each file is read once."""
+    """Classifies classes by resolving their bases. Each file is parsed once."""
 
     _texts: dict[Path, ModuleSymbols | None] = field(
         default_factory=dict[Path, ModuleSymbols | None], repr=False
     )
 
     def of_file(self, path: Path) -> Kind:
-        """Tell whether the file at `path` defines a spec.
+        """Classify the file at `path` by whether it defines a spec.
 
-        Raises: `SpecError` and `ConfigError` where it is not Python, or cannot be read.
+        Raises: `SpecError` or `ConfigError` if it is unreadable or not valid Python.
         """
         path = path.resolve()
-        text = self._texts[path] = read_symbols(path)
-        made = [
+        symbols = self._texts[path] = read_symbols(path)
+        calls = [
             (path, each.value)
-            for each in scope_statements(text.tree.body)
+            for each in scope_statements(symbols.tree.body)
             if isinstance(each, ast.Assign | ast.AnnAssign) and isinstance(each.value, ast.Call)
         ]
-        kinds = [self._written(each, path) for each in _defined(text.tree.body)]
+        kinds = [self._written(each, path) for each in _defined(symbols.tree.body)]
         kinds += [
-            kind for each in made if (kind := self._kind(each, frozenset())) is Classification.SPEC
+            kind for each in calls if (kind := self._kind(each, frozenset())) is Classification.SPEC
         ]
         return _join(kinds)
 
     def _written(self, node: ast.ClassDef, path: Path) -> Kind:
-        """Tell what a class is; one that is written as specs are is taken for one."""
+        """Classify a class; if its bases are undetermined, an `@init` method makes it a spec."""
         kind = self._kind((path, node), frozenset())
         return kind if kind is Classification.OTHER or not _has_init(node) else Classification.SPEC
 
-    def _kind(self, origin: _Origin, trail: _Visited) -> Kind:
+    def _kind(self, origin: _Origin, visited: _Visited) -> Kind:
         match origin:
-            case (path, ast.ClassDef(bases=bases) as node) if (path, _place(node)) not in trail:
-                trail |= {(path, _place(node))}
-                return _join(self._kind_of(each, path, trail) for each in bases)
-            case (path, ast.Call(func=function) as node) if (path, _place(node)) not in trail:
-                trail |= {(path, _place(node))}
-                made = self._origins(function, path, trail)
-                return _join(self._result(each, trail) for each in made)
+            case (path, ast.ClassDef(bases=bases) as node) if (path, _place(node)) not in visited:
+                visited |= {(path, _place(node))}
+                return _join(self._kind_of(each, path, visited) for each in bases)
+            case (path, ast.Call(func=function) as node) if (path, _place(node)) not in visited:
+                visited |= {(path, _place(node))}
+                callees = self._origins(function, path, visited)
+                return _join(self._result(each, visited) for each in callees)
             case (_, ast.Call() | ast.ClassDef() | ast.FunctionDef() | ast.Constant()):
                 return Classification.OTHER
             case tuple():
@@ -94,15 +94,15 @@ class BaseClassResolver:
             case kind:
                 return kind
 
-    def _kind_of(self, expression: ast.expr, path: Path, trail: _Visited) -> Kind:
-        return _join(self._kind(each, trail) for each in self._origins(expression, path, trail))
+    def _kind_of(self, expression: ast.expr, path: Path, visited: _Visited) -> Kind:
+        return _join(self._kind(each, visited) for each in self._origins(expression, path, visited))
 
-    def _result(self, function: _Origin, trail: _Visited) -> Kind:
-        """Tell what a call gives: a function that contains a spec is taken to make one."""
+    def _result(self, function: _Origin, visited: _Visited) -> Kind:
+        """Classify a call's result, assuming that a function defining a spec returns it."""
         match function:
             case (path, ast.FunctionDef() as definition):
                 inner = [each for each in ast.walk(definition) if isinstance(each, ast.ClassDef)]
-                kinds = [self._kind((path, each), trail) for each in inner]
+                kinds = [self._kind((path, each), visited) for each in inner]
                 return (
                     Classification.SPEC if Classification.SPEC in kinds else Classification.UNKNOWN
                 )
@@ -113,62 +113,64 @@ class BaseClassResolver:
             case kind:
                 return kind
 
-    def _origins(self, expression: ast.expr, path: Path, trail: _Visited) -> Iterator[_Origin]:
-        """Yield what an expression may come down to."""
+    def _origins(self, expression: ast.expr, path: Path, visited: _Visited) -> Iterator[_Origin]:
+        """Yield everything that `expression` may resolve to."""
         match expression:
             case ast.Name(id=name):
-                known = Classification.OTHER if hasattr(builtins, name) else Classification.UNKNOWN
-                yield from self._named(name, path, trail) or [known]
+                fallback = (
+                    Classification.OTHER if hasattr(builtins, name) else Classification.UNKNOWN
+                )
+                yield from self._named(name, path, visited) or [fallback]
             case ast.Attribute(value=value, attr=name):
-                modules = self._modules(value, path, trail)
+                modules = self._modules(value, path, visited)
                 for label, module in modules:
-                    yield from self._member(module, label, name, trail)
+                    yield from self._member(module, label, name, visited)
                 if not modules:
                     yield path, expression
             case ast.Subscript(value=value) | ast.NamedExpr(value=value) | ast.Starred(value=value):
-                yield from self._origins(value, path, trail)
+                yield from self._origins(value, path, visited)
             case ast.IfExp(body=first, orelse=second):
-                yield from self._origins(first, path, trail)
-                yield from self._origins(second, path, trail)
+                yield from self._origins(first, path, visited)
+                yield from self._origins(second, path, visited)
             case ast.BoolOp(values=values):
                 for each in values:
-                    yield from self._origins(each, path, trail)
+                    yield from self._origins(each, path, visited)
             case _:
                 yield path, expression
 
-    def _named(self, name: str, path: Path, trail: _Visited) -> list[_Origin]:
-        """Give what `name` may be in the module at `path`; nothing where it has no such name."""
-        if (path, name) in trail:
+    def _named(self, name: str, path: Path, visited: _Visited) -> list[_Origin]:
+        """Return the possible definitions of `name` in the module at `path`."""
+        if (path, name) in visited:
             return [Classification.OTHER]
-        text = self._text(path)
-        if text is None:
+        symbols = self._text(path)
+        if symbols is None:
             return [Classification.UNKNOWN]
-        trail |= {(path, name)}
-        found: list[_Origin] = []
-        for bound in text.names.get(name, ()):
-            match bound:
+        visited |= {(path, name)}
+        origins: list[_Origin] = []
+        for binding in symbols.names.get(name, ()):
+            match binding:
                 case ImportRef(member=str(member)):
-                    place = bound.place(text.folder)
-                    found += self._member(place, bound.label, member, trail)
+                    location = binding.place(symbols.folder)
+                    origins += self._member(location, binding.label, member, visited)
                 case ImportRef():
-                    found.append(Classification.OTHER)
+                    origins.append(Classification.OTHER)
                 case ast.expr():
-                    found += self._origins(bound, path, trail)
+                    origins += self._origins(binding, path, visited)
                 case _:
-                    found.append((path, bound))
-        for each in () if found else text.starred:
-            match each.place(text.folder):
+                    origins.append((path, binding))
+        for each in () if origins else symbols.starred:
+            match each.place(symbols.folder):
                 case ModuleLocation(file=Path() as file):
-                    found += self._named(name, file, trail)
+                    origins += self._named(name, file, visited)
                 case OpaqueModule.NOWHERE if not hasattr(builtins, name):
-                    found.append(UnresolvedBase(each.label))
+                    origins.append(UnresolvedBase(each.label))
                 case OpaqueModule.LANGUAGE if name == "Spec":
-                    found.append(Classification.SPEC)
+                    origins.append(Classification.SPEC)
                 case _:
                     pass
-        return found
+        return origins
 
-    def _member(self, module: Module, label: str, name: str, trail: _Visited) -> list[_Origin]:
+    def _member(self, module: Module, label: str, name: str, visited: _Visited) -> list[_Origin]:
         match module:
             case OpaqueModule.LANGUAGE:
                 return [Classification.SPEC if name == "Spec" else Classification.OTHER]
@@ -177,51 +179,51 @@ class BaseClassResolver:
             case OpaqueModule.NOWHERE:
                 return [UnresolvedBase(label)]
             case ModuleLocation(file=file):
-                found: list[_Origin] = []
+                origins: list[_Origin] = []
                 if file is not None:
-                    found = self._named(name, file, trail)
-                if found or submodule(module, name) is not OpaqueModule.NOWHERE:
-                    return found or [Classification.OTHER]
+                    origins = self._named(name, file, visited)
+                if origins or submodule(module, name) is not OpaqueModule.NOWHERE:
+                    return origins or [Classification.OTHER]
                 return [
                     UnresolvedBase(f"{label}.{name}") if file is None else Classification.UNKNOWN
                 ]
 
     def _modules(
-        self, expression: ast.expr, path: Path, trail: _Visited
+        self, expression: ast.expr, path: Path, visited: _Visited
     ) -> list[tuple[str, Module]]:
-        """Give the modules that an expression may name, each as its import reads."""
+        """Return the modules that `expression` may refer to, each with its name as imported."""
         match expression:
-            case ast.Name(id=name) if (path, f"{name}.") not in trail:
-                text = self._text(path)
-                if text is None:
+            case ast.Name(id=name) if (path, f"{name}.") not in visited:
+                symbols = self._text(path)
+                if symbols is None:
                     return []
-                trail |= {(path, f"{name}.")}
-                found: list[tuple[str, Module]] = []
-                for bound in text.names.get(name, ()):
-                    if isinstance(bound, ImportRef):
-                        place = bound.place(text.folder)
-                        found += self._inner(place, bound.label, bound.member, trail)
-                    elif isinstance(bound, ast.expr):
-                        found += self._modules(bound, path, trail)
-                for each in () if found else text.starred:
-                    place = each.place(text.folder)
-                    if isinstance(place, ModuleLocation) and place.file is not None:
-                        found += self._modules(expression, place.file, trail)
-                return found
+                visited |= {(path, f"{name}.")}
+                modules: list[tuple[str, Module]] = []
+                for binding in symbols.names.get(name, ()):
+                    if isinstance(binding, ImportRef):
+                        location = binding.place(symbols.folder)
+                        modules += self._inner(location, binding.label, binding.member, visited)
+                    elif isinstance(binding, ast.expr):
+                        modules += self._modules(binding, path, visited)
+                for each in () if modules else symbols.starred:
+                    location = each.place(symbols.folder)
+                    if isinstance(location, ModuleLocation) and location.file is not None:
+                        modules += self._modules(expression, location.file, visited)
+                return modules
             case ast.Attribute(value=value, attr=name):
-                outer = self._modules(value, path, trail)
+                outer = self._modules(value, path, visited)
                 return [
                     each
                     for label, module in outer
-                    for each in self._inner(module, label, name, trail)
+                    for each in self._inner(module, label, name, visited)
                 ]
             case _:
                 return []
 
     def _inner(
-        self, module: Module, label: str, name: str | None, trail: _Visited
+        self, module: Module, label: str, name: str | None, visited: _Visited
     ) -> list[tuple[str, Module]]:
-        """Give the module that `name` is in `module`, a part of it or one that it imports."""
+        """Resolve `module.name` to a submodule, or to a module that `module` imports."""
         if name is None:
             return [(label, module)]
         inner = submodule(module, name)
@@ -230,7 +232,7 @@ class BaseClassResolver:
             and isinstance(module, ModuleLocation)
             and module.file is not None
         ):
-            return self._modules(ast.Name(name), module.file, trail)
+            return self._modules(ast.Name(name), module.file, visited)
         return [(f"{label}.{name}", inner)]
 
     def _text(self, path: Path) -> ModuleSymbols | None:
@@ -243,7 +245,7 @@ class BaseClassResolver:
 
 
 def _defined(body: list[ast.stmt]) -> Iterator[ast.ClassDef]:
-    """Yield the classes of a module, and those inside of them."""
+    """Yield the classes defined in `body`, including nested ones."""
     for each in scope_statements(body):
         if isinstance(each, ast.ClassDef):
             yield each
@@ -255,24 +257,26 @@ def _place(node: ast.expr | ast.stmt) -> str:
 
 
 def _has_init(node: ast.ClassDef) -> bool:
-    marks = [
-        mark
+    decorators = [
+        decorator
         for each in node.body
         if isinstance(each, ast.FunctionDef)
-        for mark in each.decorator_list
+        for decorator in each.decorator_list
     ]
     return any(
         getattr(each, "id", None) == _INIT_DECORATOR
         or getattr(each, "attr", None) == _INIT_DECORATOR
-        for each in marks
+        for each in decorators
     )
 
 
 def _join(kinds: Iterable[Kind]) -> Kind:
-    """Give what is so if each of `kinds` may be: a spec, else what is not known."""
-    found = list(kinds)
-    if Classification.SPEC in found:
+    """Join alternatives: a spec wins, then `UNKNOWN`, then an unresolved base."""
+    alternatives = list(kinds)
+    if Classification.SPEC in alternatives:
         return Classification.SPEC
-    if Classification.UNKNOWN in found:
+    if Classification.UNKNOWN in alternatives:
         return Classification.UNKNOWN
-    return next((each for each in found if isinstance(each, UnresolvedBase)), Classification.OTHER)
+    return next(
+        (each for each in alternatives if isinstance(each, UnresolvedBase)), Classification.OTHER
+    )

@@ -22,9 +22,9 @@ _ORDERED: Final = ("range", "sorted")
 
 
 def canonicalise_iteration(tree: _N) -> _N:
-    """Change `tree` so that no order of a set or dict shows; lines and columns stay.
+    """Rewrite `tree` in place to iterate in canonical order, preserving source positions.
 
-    Requires: the code will find `INJECTED_GLOBALS` among its globals.
+    Requires: the code runs with `INJECTED_GLOBALS` among its globals.
     """
     for node in walk(tree):
         match node:
@@ -38,7 +38,7 @@ def canonicalise_iteration(tree: _N) -> _N:
 
 
 INJECTED_GLOBALS: Final = {_NAME: in_order}
-"""What the changed code needs."""
+"""The globals that the rewritten code needs."""
 
 
 def _wrapped(iterable: ast.expr) -> ast.expr:

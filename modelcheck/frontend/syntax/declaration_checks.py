@@ -33,87 +33,85 @@ _LITERAL: Final = {
     ("action", "hears"): str,
     ("constraint", "within"): bool,
 }
-"""What is said by a literal, for all to see, and of which type."""
-_NO_KIND: Final = "`@fair` does not say how runs are fair"
+"""The keyword arguments that must be literals, with their types."""
+_NO_KIND: Final = "`@fair` is missing the kind of fairness"
 _EXAMPLES: Final[Mapping[str, str]] = {
     "action": (
         'write `@action`, `@action(fair="weak")`, `@action(by="p")`, `@action(fault=True)` '
         'or `@action(hears="a traitor")`'
     ),
-    "invariant": "write `@invariant`, or `@invariant(lemma=True)` for a help of proofs",
-    "constraint": "write `@constraint`, or `@constraint(within=True)` for a part of the question",
+    "invariant": "write `@invariant`, or `@invariant(lemma=True)` for a lemma of proofs",
+    "constraint": "write `@constraint`, or `@constraint(within=True)` to accept it as a bound",
     "fair": 'write `@fair("weak")` or `@fair("strong")`',
     "refines": "write `@refines(Counters)`, with the name of a spec that this one refines",
-    "variant": 'write `@variant(breaks="claim")`, with the name of what the twin breaks',
+    "variant": 'write `@variant(breaks="claim")`, naming the claim that the variant violates',
 }
 
 
 def check_declarations(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
-    """Find sorts without a size (MC281), and marks with arguments that they do not take (MC282).
+    """Report sorts without a size (MC281) and invalid decorator arguments (MC282).
 
-    Without these findings the file's execution would raise, or a sort would have no element.
+    This runs before the file is executed, which would raise or create an empty sort.
     """
-    words = find_api_imports(tree)
-    findings: list[Diagnostic] = []
+    api = find_api_imports(tree)
+    diagnostics: list[Diagnostic] = []
     for node in walk(tree):
         if isinstance(node, ast.ClassDef):
-            findings += _missing_size(node, words, source)
+            diagnostics += _missing_size(node, api, source)
         if isinstance(node, ast.ClassDef | ast.FunctionDef):
             for decorator in node.decorator_list:
-                findings += _misuse(decorator, words, source)
-    return findings
+                diagnostics += _misuse(decorator, api, source)
+    return diagnostics
 
 
-def _missing_size(
-    node: ast.ClassDef, words: ApiImports, source: SourceFile
-) -> Iterator[Diagnostic]:
-    kinds = [word for base in node.bases if (word := words.resolve(base)) in _SORTS]
+def _missing_size(node: ast.ClassDef, api: ApiImports, source: SourceFile) -> Iterator[Diagnostic]:
+    kinds = [api_name for base in node.bases if (api_name := api.resolve(base)) in _SORTS]
     if kinds and not any(each.arg in {None, "size"} for each in node.keywords):
         yield SortWithoutSize(node.name, str(kinds[0]), span=source.name_span(node))
 
 
-def _misuse(decorator: ast.expr, words: ApiImports, source: SourceFile) -> Iterator[Diagnostic]:
+def _misuse(decorator: ast.expr, api: ApiImports, source: SourceFile) -> Iterator[Diagnostic]:
     span = source.span(decorator)
     match decorator:
         case ast.Call(func=function, args=args, keywords=keywords):
-            word = words.resolve(function)
-            if word == "refines":
+            api_name = api.resolve(function)
+            if api_name == "refines":
                 if len(args) != 1 or not isinstance(args[0], ast.Name) or not _is_fair(keywords):
                     problem = "`@refines` takes the name of one spec"
                     yield InvalidDecoratorArguments(problem, _EXAMPLES["refines"], span=span)
-            elif word == "fair":
+            elif api_name == "fair":
                 if keywords or len(args) != 1:
-                    problem = "`@fair` takes how runs are fair, and nothing else"
+                    problem = "`@fair` takes only the kind of fairness"
                     if not keywords and not args:
                         problem = _NO_KIND
                     yield InvalidDecoratorArguments(problem, _EXAMPLES["fair"], span=span)
-            elif word in _NO_ARGUMENT_DECORATORS:
+            elif api_name in _NO_ARGUMENT_DECORATORS:
                 yield InvalidDecoratorArguments(
-                    f"`@{word}` takes no arguments", f"write `@{word}`", span=span
+                    f"`@{api_name}` takes no arguments", f"write `@{api_name}`", span=span
                 )
-            elif word is not None and word in _ALLOWED_KEYWORDS:
-                given = {each.arg for each in keywords}
-                strange = [each for each in keywords if not _accepts_keyword(each, word)]
-                if args or strange:
-                    problem = f"`@{word}` does not take `{ast.unparse((*args, *strange)[0])}`"
-                    yield InvalidDecoratorArguments(problem, _EXAMPLES[word], span=span)
-                elif word == "variant" and not given & {None, "breaks"}:
-                    problem = "`@variant` does not say what the twin breaks"
-                    yield InvalidDecoratorArguments(problem, _EXAMPLES[word], span=span)
-        case _ if words.resolve(decorator) == "refines":
+            elif api_name is not None and api_name in _ALLOWED_KEYWORDS:
+                passed = {each.arg for each in keywords}
+                invalid = [each for each in keywords if not _accepts_keyword(each, api_name)]
+                if args or invalid:
+                    problem = f"`@{api_name}` does not take `{ast.unparse((*args, *invalid)[0])}`"
+                    yield InvalidDecoratorArguments(problem, _EXAMPLES[api_name], span=span)
+                elif api_name == "variant" and not passed & {None, "breaks"}:
+                    problem = "`@variant` is missing `breaks`"
+                    yield InvalidDecoratorArguments(problem, _EXAMPLES[api_name], span=span)
+        case _ if api.resolve(decorator) == "refines":
             problem = "`@refines` does not say which spec is refined"
             yield InvalidDecoratorArguments(problem, _EXAMPLES["refines"], span=span)
-        case _ if words.resolve(decorator) == "fair":
+        case _ if api.resolve(decorator) == "fair":
             yield InvalidDecoratorArguments(_NO_KIND, _EXAMPLES["fair"], span=span)
-        case _ if words.resolve(decorator) == "variant":
-            problem = "`@variant` does not say what the twin breaks"
+        case _ if api.resolve(decorator) == "variant":
+            problem = "`@variant` is missing `breaks`"
             yield InvalidDecoratorArguments(problem, _EXAMPLES["variant"], span=span)
         case _:
             pass
 
 
 def _is_fair(keywords: list[ast.keyword]) -> bool:
-    """Tell whether there is at most `fair`, said by a literal, for all to see."""
+    """Return whether `keywords` is empty or only `fair=` with a bool literal."""
     match keywords:
         case []:
             return True
@@ -123,10 +121,14 @@ def _is_fair(keywords: list[ast.keyword]) -> bool:
             return False
 
 
-def _accepts_keyword(keyword: ast.keyword, word: str) -> bool:
-    """Tell whether `word` takes the keyword, and a literal where that is asked for."""
-    wanted = _LITERAL.get((word, keyword.arg or ""))
-    if wanted is not None:
+def _accepts_keyword(keyword: ast.keyword, api_name: str) -> bool:
+    """Return whether the decorator accepts `keyword`, as a literal where that is required."""
+    literal_type = _LITERAL.get((api_name, keyword.arg or ""))
+    if literal_type is not None:
         value = keyword.value
-        return isinstance(value, ast.Constant) and type(value.value) is wanted and value.value != ""
-    return keyword.arg in {None, *_ALLOWED_KEYWORDS[word]}
+        return (
+            isinstance(value, ast.Constant)
+            and type(value.value) is literal_type
+            and value.value != ""
+        )
+    return keyword.arg in {None, *_ALLOWED_KEYWORDS[api_name]}

@@ -5,15 +5,14 @@ from __future__ import annotations
 import ast
 from typing import Any, TypeAlias, cast
 
-_TypeStatement: TypeAlias = Any  # Python 3.11 has no class for it
+_TypeStatement: TypeAlias = Any  # `ast.TypeAlias` needs Python 3.12
 
 
 def normalise_annotations(tree: ast.Module) -> ast.Module:
-    """Give `tree`, which is changed, with the texts in its annotations and types parsed.
+    """Parse the string annotations in `tree`, in place, and return it.
 
-    `type` statements, which Python has since 3.12, are annotated assignments then.
-
-    Requires: nobody else has `tree`.
+    The `type` statements of Python 3.12 become annotated assignments.
+    Requires: `tree` is not shared.
     """
     _AnnotationNormaliser().visit(tree)
     return tree
@@ -61,4 +60,4 @@ class _StringParser(ast.NodeTransformer):
 
 
 def _type(node: ast.expr) -> ast.expr:
-    return cast("ast.expr", _StringParser().visit(node))  # an expression for an expression
+    return cast("ast.expr", _StringParser().visit(node))  # maps expressions to expressions

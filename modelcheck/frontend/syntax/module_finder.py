@@ -13,7 +13,7 @@ from typing import Final, TypeAlias
 
 
 class OpaqueModule(Enum):
-    """Where a module is whose text need not be read."""
+    """A module whose source is not analysed."""
 
     LANGUAGE = "modelcheck itself"
     STANDARD = "the standard library, or compiled"
@@ -22,7 +22,7 @@ class OpaqueModule(Enum):
 
 @dataclass(frozen=True)
 class ModuleLocation:
-    """A module's file, `None` of a folder without `__init__.py`, and where its submodules are."""
+    """A module's file (`None` for a namespace package) and its submodule search path."""
 
     file: Path | None
     folders: tuple[Path, ...]
@@ -34,27 +34,27 @@ _LANGUAGE: Final = "modelcheck"
 
 
 def find_module(name: str, folder: Path) -> Module:
-    """Give the place of the module `name`, imported by a file in `folder`.
+    """Locate the module `name` as imported by a file in `folder`.
 
-    It is looked for in that folder, as `mc check` does, then among what is installed, then in the
-    folders around, from where the author may run the file.
+    The search order is `folder` (as in `mc check`), the installed packages, and then the parent
+    folders, from which the user may run the file.
     """
     first, *rest = name.split(".")
     if first == _LANGUAGE:
         return OpaqueModule.LANGUAGE
-    for found in _top_level_candidates(first, folder):
-        for each in rest:
-            found = submodule(found, each)  # noqa: PLW2901  # one step further down
-        if found is not OpaqueModule.NOWHERE:
-            return found
+    for module in _top_level_candidates(first, folder):
+        for part in rest:
+            module = submodule(module, part)  # noqa: PLW2901  # descend one level
+        if module is not OpaqueModule.NOWHERE:
+            return module
     return OpaqueModule.NOWHERE
 
 
 def _top_level_candidates(name: str, folder: Path) -> Iterator[Module]:
-    """Yield the places of a module without dots, the likely ones first."""
+    """Yield the possible locations of a top-level module, most likely first."""
     yield _search_path((folder,), name)
     installed = _installed(name)
-    # Packages leave folders such as `tests` behind, which are not what an author means.
+    # Packages leave stray folders such as `tests` in site-packages; try those last.
     is_folder = isinstance(installed, ModuleLocation) and installed.file is None
     if not is_folder:
         yield installed
@@ -64,22 +64,22 @@ def _top_level_candidates(name: str, folder: Path) -> Iterator[Module]:
 
 
 def find_relative_module(name: str, level: int, folder: Path) -> Module:
-    """Give the place of a module that a file in `folder` imports with `level` dots before it."""
+    """Locate a relative import with `level` leading dots, from a file in `folder`."""
     above = [folder, *folder.parents][level - 1 :][:1]
-    found: Module = _package(above[0]) if above else OpaqueModule.NOWHERE
-    for each in name.split(".") if name else ():
-        found = submodule(found, each)
-    return found
+    module: Module = _package(above[0]) if above else OpaqueModule.NOWHERE
+    for part in name.split(".") if name else ():
+        module = submodule(module, part)
+    return module
 
 
 def submodule(module: Module, name: str) -> Module:
-    """Give the place of a module in a package."""
+    """Locate the submodule `name` of a package."""
     return _search_path(module.folders, name) if isinstance(module, ModuleLocation) else module
 
 
 def _search_path(folders: Sequence[Path], name: str) -> Module:
-    """Give the first module `name` in `folders`; a folder without `__init__.py` comes last."""
-    plain: list[Path] = []
+    """Return the first module `name` in `folders`, falling back to a namespace package."""
+    namespace_folders: list[Path] = []
     for folder in folders:
         inner = folder / name
         if (inner / "__init__.py").is_file():
@@ -89,8 +89,12 @@ def _search_path(folders: Sequence[Path], name: str) -> Module:
         if any((folder / f"{name}{suffix}").is_file() for suffix in all_suffixes()):
             return OpaqueModule.STANDARD
         if inner.is_dir():
-            plain.append(inner)
-    return ModuleLocation(None, tuple(plain)) if plain else OpaqueModule.NOWHERE
+            namespace_folders.append(inner)
+    return (
+        ModuleLocation(None, tuple(namespace_folders))
+        if namespace_folders
+        else OpaqueModule.NOWHERE
+    )
 
 
 def _package(folder: Path) -> ModuleLocation:
@@ -99,16 +103,16 @@ def _package(folder: Path) -> ModuleLocation:
 
 
 def _installed(name: str) -> Module:
-    """Look a module up as an import does, which runs nothing where its name has no dot."""
+    """Locate an installed top-level module. For undotted names `find_spec` runs no code."""
     if name in sys.stdlib_module_names:
         return OpaqueModule.STANDARD
     try:
-        found = find_spec(name)
+        module_spec = find_spec(name)
     except (ImportError, ValueError):
         return OpaqueModule.NOWHERE
-    if found is None:
+    if module_spec is None:
         return OpaqueModule.NOWHERE
-    folders = tuple(map(Path, found.submodule_search_locations or ()))
-    if found.origin is not None and found.origin.endswith(".py"):
-        return ModuleLocation(Path(found.origin).resolve(), folders)
+    folders = tuple(map(Path, module_spec.submodule_search_locations or ()))
+    if module_spec.origin is not None and module_spec.origin.endswith(".py"):
+        return ModuleLocation(Path(module_spec.origin).resolve(), folders)
     return ModuleLocation(None, folders) if folders else OpaqueModule.STANDARD

@@ -1,6 +1,6 @@
 """Extract a static outline of a file: its specs, claims and variants.
 
-Nothing is executed.  What a class has from another file is not seen.
+Nothing is executed, so members inherited from another file are not included.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile, Span
 
 CLAIM_DECORATORS: Final = frozenset({"invariant", "refines", "step_invariant", "temporal"})
-"""The marks of what a run may break."""
+"""The decorators of claims that can have a counterexample."""
 
 
 @dataclass(frozen=True)
 class Outline:
-    """A spec, with the line that it begins in; its claims and twins, each with its own."""
+    """A spec with its claims and variants, each with its line number."""
 
     name: str
     line: int
@@ -32,33 +32,32 @@ class Outline:
 
 
 def outlines(tree: ast.Module) -> list[Outline]:
-    """Give the specs that a module defines, but for twins, which stand with theirs."""
-    found = {each.name: each for each in specs(module_classes(tree))}
-    above = {name: _local_ancestors(each, found) for name, each in found.items()}
-    twins = [each for each in found.values() if "variant" in decorator_names(each)]
+    """Return an outline of each spec in a module, with variants listed under their specs."""
+    classes = {each.name: each for each in specs(module_classes(tree))}
+    ancestors = {name: _local_ancestors(each, classes) for name, each in classes.items()}
+    variants = [each for each in classes.values() if "variant" in decorator_names(each)]
     return [
         Outline(
             name,
             node.lineno,
-            tuple({each.name: each.lineno for each in _claims(above[name], found)}.items()),
-            tuple((each.name, each.lineno) for each in twins if name in above[each.name]),
+            tuple({each.name: each.lineno for each in _claims(ancestors[name], classes)}.items()),
+            tuple((each.name, each.lineno) for each in variants if name in ancestors[each.name]),
         )
-        for name, node in found.items()
-        if node not in twins
+        for name, node in classes.items()
+        if node not in variants
     ]
 
 
-def specs(among: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
-    """Yield the classes that derive from `Spec` or another spec, and twins."""
-    known = {"Spec"}
-    for each in among:
-        if {*map(_last_name, each.bases)} & known or "variant" in decorator_names(each):
-            known.add(each.name)
+def specs(classes: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
+    """Yield the variants and the classes that derive from `Spec` or from an earlier spec."""
+    spec_names = {"Spec"}
+    for each in classes:
+        if {*map(_last_name, each.bases)} & spec_names or "variant" in decorator_names(each):
+            spec_names.add(each.name)
             yield each
 
 
 def decorator_names(node: ast.stmt) -> set[str]:
-    """Give the names of the decorators of a class or method."""
     decorators: Iterable[ast.expr] = getattr(node, "decorator_list", ())
     return {
         _last_name(each.func if isinstance(each, ast.Call) else each) or "" for each in decorators
@@ -69,43 +68,43 @@ def _last_name(expression: ast.expr) -> str | None:
     return getattr(expression, "attr", getattr(expression, "id", None))
 
 
-def _local_ancestors(node: ast.ClassDef, known: dict[str, ast.ClassDef]) -> dict[str, None]:
-    """Give the specs of the file that a class derives from, or is a variant of; itself first."""
-    found = {node.name: None}
-    of = (
+def _local_ancestors(node: ast.ClassDef, classes: dict[str, ast.ClassDef]) -> dict[str, None]:
+    """Return the class and the specs in its file that it derives from or is a variant of."""
+    ancestors = {node.name: None}
+    originals = (
         each.value
-        for mark in node.decorator_list
-        if isinstance(mark, ast.Call)
-        for each in mark.keywords
+        for decorator in node.decorator_list
+        if isinstance(decorator, ast.Call)
+        for each in decorator.keywords
         if each.arg == "of"
     )
-    for base in (*node.bases, *of):
+    for base in (*node.bases, *originals):
         name = _last_name(base)
-        if name in known and name != node.name:
-            found |= _local_ancestors(known[name], known)
-    return found
+        if name in classes and name != node.name:
+            ancestors |= _local_ancestors(classes[name], classes)
+    return ancestors
 
 
-def _claims(lineage: Iterable[str], known: dict[str, ast.ClassDef]) -> Iterator[ast.FunctionDef]:
-    """Yield the claims of a spec, those of its bases first."""
+def _claims(lineage: Iterable[str], classes: dict[str, ast.ClassDef]) -> Iterator[ast.FunctionDef]:
+    """Yield the claims of a spec, inherited ones first."""
     for name in reversed([*lineage]):
-        for each in known[name].body:
+        for each in classes[name].body:
             if isinstance(each, ast.FunctionDef) and decorator_names(each) & CLAIM_DECORATORS:
                 yield each
 
 
 def spec_locations(source: SourceFile) -> dict[str, dict[str, Span]]:
-    """Give by the name of each spec and twin where it stands, with all methods that it has.
+    """Map each spec and variant to the spans of its own name and of its methods.
 
-    Raises: `SpecError` where the source is not Python.
+    Raises: `SpecError` if the source is not valid Python.
     """
-    found = {each.name: each for each in specs(module_classes(parse(source)))}
+    classes = {each.name: each for each in specs(module_classes(parse(source)))}
     return {
         name: {
             each.name: source.name_span(each)
-            for above in reversed([*_local_ancestors(node, found)])
-            for each in (*found[above].body, node)
+            for ancestor in reversed([*_local_ancestors(node, classes)])
+            for each in (*classes[ancestor].body, node)
             if isinstance(each, ast.FunctionDef | ast.ClassDef)
         }
-        for name, node in found.items()
+        for name, node in classes.items()
     }

@@ -1,8 +1,8 @@
 """Find parameter declarations in the AST and substitute their values.
 
-`F: Final[int] = 1`, `MODE: Final = Mode.FAST`, `K: Final = each(P, (2, 1))` and
-`class P(Symmetric, size=3)` declare the parameters `F`, `MODE`, `K` and `P`.  What is computed,
-as `QUORUM: Final = N // 2 + 1`, follows them and cannot be set.
+`F: Final[int] = 1`, `MODE: Final = Mode.FAST`, `K: Final = each(P, (2, 1))` and `class P(Symmetric,
+size=3)` declare the parameters `F`, `MODE`, `K` and `P`. A computed constant such as `QUORUM: Final
+= N // 2 + 1` depends on them and cannot be set.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from modelcheck.source.span import SourceFile, Span
 
 @dataclass(frozen=True)
 class EnumLiteral:
-    """A member of an enum, before the enum exists."""
+    """An enum member, by name, since the module has not been executed yet."""
 
     enum: str
     name: str
@@ -26,7 +26,7 @@ class EnumLiteral:
 
 @dataclass(frozen=True)
 class RecordLiteral:
-    """A record in a tuple, before its class exists."""
+    """A record inside a tuple literal, by class name."""
 
     record: str
     parts: tuple[LiteralValue, ...]
@@ -35,16 +35,16 @@ class RecordLiteral:
 LiteralValue: TypeAlias = "int | bool | EnumLiteral | RecordLiteral | tuple[LiteralValue, ...]"
 
 Known: TypeAlias = Mapping[str, tuple[str, ...] | None]
-"""The enums of a file with their members, and its other classes."""
+"""Maps each class in a file to its members if it is an enum, else to `None`."""
 
 Kind: TypeAlias = Literal["sort", "constant", "each"]
 
 
 @dataclass(frozen=True)
 class ParameterDeclaration:
-    """A parameter as the file declares it: `node` is the literal that a value replaces.
+    """A parameter declaration. `node` is the literal that an override replaces.
 
-    `sort` names the sort of an `each`; `line` is where it is called.
+    For `each(...)`, `sort` is its sort and `line` the line of the call.
     """
 
     name: str
@@ -67,10 +67,10 @@ class Computed:
 
 @dataclass(frozen=True)
 class Declarations:
-    """What `-p` can name in a file, and what a person may take for such a thing.
+    """The parameters of a file, and the names that a user might mistake for parameters.
 
-    `enums` has the members of the file's enums, and `None` for its other classes, `imported` the
-    module of every imported name, `plain` the literals that are assigned without `Final`.
+    `imported` maps each imported name to its module. `plain` lists all names assigned at the top
+    level, with or without `Final`.
     """
 
     parameters: Mapping[str, ParameterDeclaration]
@@ -82,7 +82,7 @@ class Declarations:
 
 @dataclass(frozen=True)
 class ParameterValue:
-    """A parameter, its value now and its default; the span is that of the literal."""
+    """A parameter's current and default value. `span` is that of its literal."""
 
     name: str
     value: object
@@ -92,8 +92,8 @@ class ParameterValue:
 
 
 def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
-    """Give the declarations at the top level of `tree`, in the order of the source."""
-    words = find_api_imports(tree)
+    """Return the top-level declarations of `tree`, in source order."""
+    api = find_api_imports(tree)
     enums = {
         node.name: _members(node) if any(map(_is_enum, node.bases)) else None
         for node in tree.body
@@ -102,11 +102,11 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
     parameters: dict[str, ParameterDeclaration] = {}
     computed: dict[str, Computed] = {}
     for node in tree.body:
-        found = _declaration(node, words, enums, source)
-        if isinstance(found, ParameterDeclaration):
-            parameters[found.name] = found
-        elif isinstance(found, Computed):
-            computed[found.name] = found
+        declaration = _declaration(node, api, enums, source)
+        if isinstance(declaration, ParameterDeclaration):
+            parameters[declaration.name] = declaration
+        elif isinstance(declaration, Computed):
+            computed[declaration.name] = declaration
     return Declarations(
         parameters,
         {name: each for name, each in computed.items() if name not in parameters},
@@ -119,31 +119,28 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
 def substitute_parameters(
     tree: ast.Module, source: SourceFile, values: Mapping[str, LiteralValue]
 ) -> ast.Module:
-    """Put `values` in the place of the literals of `tree`, which is changed; places stay.
+    """Replace parameter literals in `tree` with `values`, in place, preserving positions.
 
-    Requires: `tree` was parsed from `source`, and is nobody else's.
+    Requires: `tree` was parsed from `source` and is not shared.
     """
     declared = find_parameters(tree, source).parameters
-    put = _Substituter({id(declared[name].node): value for name, value in values.items()})
+    substituter = _Substituter({id(declared[name].node): value for name, value in values.items()})
     for statement in tree.body:
-        put.visit(statement)
+        substituter.visit(statement)
     return tree
 
 
 def substitute_matching(
     tree: ast.Module, source: SourceFile, values: Mapping[str, LiteralValue]
 ) -> ast.Module:
-    """Put those of `values` in place that `tree` has a parameter for, of that name and kind.
-
-    Requires: as `substitute_parameters` does.
-    """
+    """Like `substitute_parameters`, but skip values without a parameter of the same type."""
     declared = find_parameters(tree, source).parameters
-    fitting = {
+    matching = {
         name: value
         for name, value in values.items()
         if name in declared and _kind(declared[name].default) == _kind(value)
     }
-    return substitute_parameters(tree, source, fitting)
+    return substitute_parameters(tree, source, matching)
 
 
 def _kind(value: LiteralValue) -> type | str:
@@ -151,7 +148,7 @@ def _kind(value: LiteralValue) -> type | str:
 
 
 class _Substituter(ast.NodeTransformer):
-    """Replaces expressions by literals, by the expressions' identity."""
+    """Replaces expression nodes, identified by `id`, with literals."""
 
     def __init__(self, values: Mapping[int, LiteralValue]) -> None:
         self.values = values
@@ -178,15 +175,15 @@ def _expression(value: LiteralValue) -> ast.expr:
 
 
 def _declaration(
-    node: ast.stmt, words: ApiImports, enums: Known, source: SourceFile
+    node: ast.stmt, api: ApiImports, enums: Known, source: SourceFile
 ) -> ParameterDeclaration | Computed | None:
     match node:
         case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation, value=ast.expr() as it):
-            return _constant(name, it, words, enums, source) if _is_final(annotation) else None
+            return _constant(name, it, api, enums, source) if _is_final(annotation) else None
         case ast.ClassDef(name=name, bases=bases, keywords=keywords):
             sizes = [each.value for each in keywords if each.arg == "size"]
             if not sizes or all(
-                words.resolve(base) not in ("Symmetric", "Ordered") for base in bases
+                api.resolve(base) not in ("Symmetric", "Ordered") for base in bases
             ):
                 return None
             size = _literal(sizes[0], {})
@@ -200,7 +197,7 @@ def _declaration(
 def _constant(
     name: str,
     value: ast.expr,
-    words: ApiImports,
+    api: ApiImports,
     enums: Known,
     source: SourceFile,
 ) -> ParameterDeclaration | Computed:
@@ -209,7 +206,7 @@ def _constant(
         return ParameterDeclaration(name, literal, "constant", value, source.span(value))
     match value:
         case ast.Call(lineno=line, func=func, args=[ast.Name(id=sort), ast.expr() as values]) if (
-            words.resolve(func) == "each"
+            api.resolve(func) == "each"
         ):
             literal = _literal(values, {})
             if isinstance(literal, tuple) and all(type(each) is int for each in literal):
@@ -230,34 +227,34 @@ def _literal(node: ast.expr, enums: Known) -> LiteralValue | None:
         case ast.Attribute(value=ast.Name(id=enum), attr=name) if name in (enums.get(enum) or ()):
             return EnumLiteral(enum, name)
         case ast.Tuple(elts=parts):
-            found = _parts(parts, enums) or ()
-            return found if len({shape_of(each) for each in found}) == 1 else None
+            elements = _parts(parts, enums) or ()
+            return elements if len({shape_of(each) for each in elements}) == 1 else None
         case _:
             return None
 
 
 def _inner(node: ast.expr, enums: Known) -> LiteralValue | None:
-    """Give a literal that is in a tuple: there, tuples and records have parts of any kinds."""
+    """Parse an element of a tuple literal, where records and mixed tuples are allowed."""
     match node:
         case ast.Tuple(elts=[_, *_] as parts):
             return _parts(parts, enums)
         case ast.Call(func=ast.Name(id=name), args=[_, *_] as parts, keywords=[]) if (
             enums.get(name, ()) is None
         ):
-            found = _parts(parts, enums)
-            return None if found is None else RecordLiteral(name, found)
+            elements = _parts(parts, enums)
+            return None if elements is None else RecordLiteral(name, elements)
         case _:
             return _literal(node, enums)
 
 
 def _parts(nodes: list[ast.expr], enums: Known) -> tuple[LiteralValue, ...] | None:
     values = [_inner(each, enums) for each in nodes]
-    found = tuple(each for each in values if each is not None)
-    return found if len(found) == len(values) else None
+    literals = tuple(each for each in values if each is not None)
+    return literals if len(literals) == len(values) else None
 
 
 def shape_of(value: LiteralValue) -> object:
-    """Give what values have in common that may stand in one tuple."""
+    """Return the structural type of `value`, which all elements of a tuple must share."""
     match value:
         case tuple():
             return tuple(map(shape_of, value))

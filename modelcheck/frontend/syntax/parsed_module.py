@@ -21,13 +21,13 @@ from modelcheck.source.span import SourceFile, Span
 
 
 def abstract_spec_modules(tree: ast.Module, declarations: Declarations) -> tuple[str, ...]:
-    """Give the names of the modules from which `tree` imports what its `@refines` name."""
-    found = (declarations.imported.get(name) for name in _refines_targets(tree))
-    return tuple(dict.fromkeys(each for each in found if each is not None))
+    """Return the modules from which `tree` imports the targets of `@refines`."""
+    modules = (declarations.imported.get(name) for name in _refines_targets(tree))
+    return tuple(dict.fromkeys(each for each in modules if each is not None))
 
 
 def _refines_targets(tree: ast.Module) -> Iterator[str]:
-    words = find_api_imports(tree)
+    api = find_api_imports(tree)
     methods = (
         method
         for node in module_classes(tree)
@@ -38,19 +38,19 @@ def _refines_targets(tree: ast.Module) -> Iterator[str]:
         for decorator in method.decorator_list:
             match decorator:
                 case ast.Call(func=function, args=[ast.Name(id=name)]):
-                    if words.resolve(function) == "refines":
+                    if api.resolve(function) == "refines":
                         yield name
                 case _:
                     pass
 
 
 _CACHE_SIZE: Final = 16
-"""Of how many texts there is still known what they say: a spec and its modules are a few."""
+"""Enough for a spec and the modules that it imports."""
 
 
 @dataclass(frozen=True)
 class ParsedModule:
-    """What the text of a spec's file says; `refined` names the modules with specs it refines."""
+    """A parsed spec file. `refined` lists the modules of the specs that it refines."""
 
     tree: ast.Module
     declarations: Declarations
@@ -59,23 +59,23 @@ class ParsedModule:
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def parse_module(source: SourceFile) -> ParsedModule:
-    """Read the text of a spec's file.
+    """Parse and validate a spec file.
 
-    Raises: `SpecError` for text that is not a spec (MC104, MC105, MC108, MC281, MC282).
+    Raises: `SpecError` if it is invalid (MC104, MC105, MC108, MC281, MC282).
     """
     tree = cached_ast(source)
     if not tree.body:
         span = Span(source.path, 0, 0, 0, 0)
         raise SpecError(NoSpec(source.path, "is empty", span=span))
-    if findings := check_api_names(tree, source) + check_declarations(tree, source):
-        raise SpecError(*findings)
+    if diagnostics := check_api_names(tree, source) + check_declarations(tree, source):
+        raise SpecError(*diagnostics)
     declarations = find_parameters(tree, source)
     return ParsedModule(tree, declarations, abstract_spec_modules(tree, declarations))
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def cached_ast(source: SourceFile) -> ast.Module:
-    """Give the syntax tree of a text, which others have as well: it is not to be changed.
+    """Return the shared AST of `source`, which must not be modified.
 
     Raises: as `parse` does.
     """
@@ -84,13 +84,13 @@ def cached_ast(source: SourceFile) -> ast.Module:
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def declaration_errors(source: SourceFile) -> tuple[Diagnostic, ...]:
-    """Find what `check_declarations` does, in a module that a spec imports."""
+    """Return the cached result of `check_declarations` for a module that a spec imports."""
     return tuple(check_declarations(cached_ast(source), source))
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def cached_code(source: SourceFile, filename: str) -> CodeType:
-    """Give the code of a text as it is executed; `filename` is what debuggers will read.
+    """Compile `source` with canonical iteration order; debuggers will show `filename`.
 
     Raises: as `compile_tree` does.
     """

@@ -21,30 +21,29 @@ _TOO_DEEP = "it is nested too deeply"
 _NESTING_HINT = "write it in several statements"
 
 
-def read_source(path: Path, shown: str) -> SourceFile:
-    """Read a Python file: UTF-8, or what its first lines declare (PEP 263); `shown` names it.
+def read_source(path: Path, display_path: str) -> SourceFile:
+    """Read a Python file as UTF-8, or in the encoding that it declares (PEP 263).
 
-    Raises: `ConfigError` (MC101) when there is no such file, `SpecError` (MC104) when its
-    bytes are not text.
+    Raises: `ConfigError` (MC101) if it cannot be read, `SpecError` (MC104) if it cannot be decoded.
     """
-    data = _read_bytes(path, shown)
+    data = _read_bytes(path, display_path)
     try:
-        lines = io.BytesIO(
-            data.replace(b"\0", b" ")
-        )  # `parse` says where there is a null character
+        lines = io.BytesIO(data.replace(b"\0", b" "))  # `parse` reports null characters
         encoding, _ = tokenize.detect_encoding(lines.readline)
-        return SourceFile(shown, data.decode(encoding))
+        return SourceFile(display_path, data.decode(encoding))
     except (SyntaxError, LookupError, UnicodeError) as error:
-        why = _undecodable(error, data)
+        reason = _undecodable(error, data)
         raise SpecError(
-            InvalidSyntax(why, "save the file as UTF-8 text", span=Span(shown, 0, 0, 0, 0))
+            InvalidSyntax(
+                reason, "save the file as UTF-8 text", span=Span(display_path, 0, 0, 0, 0)
+            )
         ) from None
 
 
 def parse(source: SourceFile) -> ast.Module:
-    """Give the syntax tree of `source`.
+    """Parse `source`.
 
-    Raises: `SpecError` (MC104) with the place when it is not Python.
+    Raises: `SpecError` (MC104) on a syntax error.
     """
     before, null, _ = source.text.partition("\0")
     if null:
@@ -63,9 +62,10 @@ def parse(source: SourceFile) -> ast.Module:
 
 
 def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeType:
-    """Give the code of `tree`, made from `source`; `filename` is what debuggers will read.
+    """Compile `tree`, which was parsed from `source`; debuggers will show `filename`.
 
-    Raises: `SpecError` (MC104) for what only the compiler refuses, as `return` in a class.
+    Raises: `SpecError` (MC104) for errors that only the compiler detects, such as `return` in a
+    class body.
     """
     try:
         with warnings.catch_warnings():
@@ -84,7 +84,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
 def syntax_diagnostic(
     error: SyntaxError, source: SourceFile, *, in_bytes: bool = False
 ) -> InvalidSyntax:
-    """Give the finding for a syntax error in `source`; `in_bytes` if the compiler found it."""
+    """Convert a `SyntaxError` to a diagnostic. Set `in_bytes` if the compiler raised it."""
     if error.lineno is None:
         return InvalidSyntax(error.msg, span=Span(source.path, 0, 0, 0, 0))
     line = source.line(error.lineno)
@@ -99,43 +99,51 @@ def syntax_diagnostic(
         end = start + 1
     span = Span(source.path, error.lineno, start, error.lineno, end)
     if error.msg.startswith("name capture"):
-        advice = "name the value with its class, as `Phase.IDLE`: a bare name takes every value"
-        return InvalidSyntax(error.msg, advice, span=span)
+        hint = "name the value with its class, as `Phase.IDLE`: a bare name takes every value"
+        return InvalidSyntax(error.msg, hint, span=span)
     return InvalidSyntax(error.msg, span=span)
 
 
 def _column(line: str, offset: int, text: str) -> int:
-    """Give the column of the byte `offset` of `line`; see NOTE(syntax-offsets) for `text`."""
+    """Convert a byte offset in `line` to a column; see NOTE(syntax-offsets) for `text`."""
     if offset < 1:
         return 0
     return char_column(line, len(text[: offset - 1].encode()) if text else offset - 1)
 
 
-def _read_bytes(path: Path, shown: str) -> bytes:
+def _read_bytes(path: Path, display_path: str) -> bytes:
     try:
         if path.is_dir():
-            next(path.iterdir(), None)  # one that cannot be read says so
+            next(path.iterdir(), None)  # raises if the folder is unreadable
             raise ConfigError(
-                UnreadableFile(shown, "is a folder", "name one of its files, `path.py`")
+                UnreadableFile(display_path, "is a folder", "name one of its files, `path.py`")
             )
         if path.suffix != ".py" and path.exists():
             raise ConfigError(
-                UnreadableFile(shown, "is not a Python file", "name a file that ends in `.py`")
+                UnreadableFile(
+                    display_path, "is not a Python file", "name a file that ends in `.py`"
+                )
             )
         if path.exists() and not path.is_file():
-            raise ConfigError(UnreadableFile(shown, "is not a regular file", "name a file of text"))
+            raise ConfigError(
+                UnreadableFile(display_path, "is not a regular file", "pass a regular text file")
+            )
         return path.read_bytes()
     except FileNotFoundError:
         if path.is_symlink():
             problem = f"is a link to `{path.readlink()}`, which does not exist"
             raise ConfigError(
-                UnreadableFile(shown, problem, "mend the link, or delete it")
+                UnreadableFile(display_path, problem, "fix the link, or delete it")
             ) from None
-        raise ConfigError(UnreadableFile(shown, "does not exist", _suggest_path(path))) from None
-    except (OSError, ValueError) as error:
-        why = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
         raise ConfigError(
-            UnreadableFile(shown, f"cannot be read: {why.lower()}", "name a file you may read")
+            UnreadableFile(display_path, "does not exist", _suggest_path(path))
+        ) from None
+    except (OSError, ValueError) as error:
+        reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
+        raise ConfigError(
+            UnreadableFile(
+                display_path, f"cannot be read: {reason.lower()}", "pass a readable file"
+            )
         ) from None
 
 
@@ -144,7 +152,9 @@ def _suggest_path(path: Path) -> str:
         names = sorted(each.name for each in path.parent.iterdir() if each.suffix == ".py")
     except OSError:
         return f"there is no folder `{path.parent}` either"
-    return did_you_mean(path.name, names) or "check the path; it is looked up from where you are"
+    return (
+        did_you_mean(path.name, names) or "check the path; it is relative to the working directory"
+    )
 
 
 def _undecodable(error: Exception, data: bytes) -> str:

@@ -1,6 +1,7 @@
 """Report classes, functions and fields that are redefined before use.
 
-A merge leaves two of one claim, twin or helper behind, and the earlier one is never looked at.
+A bad merge can leave two definitions of a claim, variant or helper, and Python silently drops the
+first.
 """
 
 from __future__ import annotations
@@ -18,45 +19,45 @@ _HINTS = "Python keeps the last one: delete one of them, or give it another name
 
 
 def find_redefinitions(
-    tree: ast.Module, source: SourceFile, parts: frozenset[str]
+    tree: ast.Module, source: SourceFile, spec_names: frozenset[str]
 ) -> Iterator[Diagnostic]:
-    """Find what is defined again before anything has used it (MC178).
+    """Report each name that is redefined before it is used (MC178).
 
-    `parts` names the specs and components, which are always found, also in two branches of an
-    `if`.  Their own fields and methods are not looked at: those who read them do so.
+    Duplicates of the specs and components in `spec_names` are always reported, even in different
+    branches of an `if`. Their members are checked elsewhere.
     """
-    words = find_api_imports(tree)
-    known: dict[str, ast.ClassDef] = {}
+    api = find_api_imports(tree)
+    definitions: dict[str, ast.ClassDef] = {}
     for each in module_classes(tree):
-        if each.name not in parts:
-            yield from _redefinitions(each.body, words, source)
-        elif known.setdefault(each.name, each) is not each:
-            yield _duplicate_name_error(each, known[each.name], source)
+        if each.name not in spec_names:
+            yield from _redefinitions(each.body, api, source)
+        elif definitions.setdefault(each.name, each) is not each:
+            yield _duplicate_name_error(each, definitions[each.name], source)
     for block in scope_blocks(tree.body):
-        others = [each for each in block if getattr(each, "name", None) not in parts]
-        yield from _redefinitions(others, words, source)
+        others = [each for each in block if getattr(each, "name", None) not in spec_names]
+        yield from _redefinitions(others, api, source)
 
 
 def _redefinitions(
-    body: Sequence[ast.stmt], words: ApiImports, source: SourceFile
+    body: Sequence[ast.stmt], api: ApiImports, source: SourceFile
 ) -> Iterator[Diagnostic]:
-    known: dict[str, ast.stmt] = {}
+    definitions: dict[str, ast.stmt] = {}
     for statement in body:
         for name in _used(statement):
-            known.pop(name, None)
-        name = _defined(statement, words)
-        if name is not None and known.setdefault(name, statement) is not statement:
-            yield _duplicate_name_error(statement, known[name], source)
+            definitions.pop(name, None)
+        name = _defined(statement, api)
+        if name is not None and definitions.setdefault(name, statement) is not statement:
+            yield _duplicate_name_error(statement, definitions[name], source)
 
 
-def _defined(statement: ast.stmt, words: ApiImports) -> str | None:
-    """Give the name that a statement defines, if nothing else can have got hold of the thing."""
+def _defined(statement: ast.stmt, api: ApiImports) -> str | None:
+    """Return the name that `statement` defines, unless the object may have escaped."""
     match statement:
         case ast.ClassDef(name=name):
             return name
-        case ast.FunctionDef(name=name, decorator_list=marks):
-            # Another's decorator, as `@overload` or `@name.setter`, may have kept it.
-            return name if all(words.resolve(each) is not None for each in marks) else None
+        case ast.FunctionDef(name=name, decorator_list=decorators):
+            # A foreign decorator, such as `@overload` or `@name.setter`, may retain the function.
+            return name if all(api.resolve(each) is not None for each in decorators) else None
         case ast.AnnAssign(target=ast.Name(id=name)):
             return name
         case _:
@@ -64,12 +65,12 @@ def _defined(statement: ast.stmt, words: ApiImports) -> str | None:
 
 
 def _used(statement: ast.stmt) -> Iterator[str]:
-    """Yield the names that a statement reads when it is run: bodies and annotations come later."""
+    """Yield the names that `statement` reads immediately, not in bodies or annotations."""
     match statement:
-        case ast.FunctionDef(decorator_list=marks, args=arguments):
-            parts = [*marks, *arguments.defaults, *filter(None, arguments.kw_defaults)]
-        case ast.ClassDef(decorator_list=marks, bases=bases, keywords=keywords, body=body):
-            parts = [*marks, *bases, *(each.value for each in keywords)]
+        case ast.FunctionDef(decorator_list=decorators, args=arguments):
+            parts = [*decorators, *arguments.defaults, *filter(None, arguments.kw_defaults)]
+        case ast.ClassDef(decorator_list=decorators, bases=bases, keywords=keywords, body=body):
+            parts = [*decorators, *bases, *(each.value for each in keywords)]
             for each in body:
                 yield from _used(each)
         case ast.AnnAssign(value=value):
@@ -82,15 +83,17 @@ def _used(statement: ast.stmt) -> Iterator[str]:
                 yield each.id
 
 
-def _duplicate_name_error(again: ast.stmt, first: ast.stmt, source: SourceFile) -> DuplicateName:
+def _duplicate_name_error(
+    duplicate: ast.stmt, first: ast.stmt, source: SourceFile
+) -> DuplicateName:
     what = "a class" if isinstance(first, ast.ClassDef) else "a function"
-    match again:
+    match duplicate:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
-            span = source.name_span(again)
+            span = source.name_span(duplicate)
         case ast.AnnAssign(target=target):
             name, span = ast.unparse(target), source.span(target)
         case _:
-            name, span = ast.unparse(again), source.span(again)
+            name, span = ast.unparse(duplicate), source.span(duplicate)
     if isinstance(first, ast.AnnAssign):
         what = "defined"
     return DuplicateName(name, what, first.lineno, _HINTS, span=span)

@@ -26,7 +26,7 @@ _NAME: Final = re.compile(r"[\w.]+")
 
 @dataclass(frozen=True)
 class ImportRef:
-    """`import module`, or `from module import member`; `level` counts the dots before it."""
+    """`import module` or `from module import member`; `level` counts the leading dots."""
 
     module: str
     level: int = 0
@@ -34,11 +34,11 @@ class ImportRef:
 
     @property
     def label(self) -> str:
-        """The module as its import reads."""
+        """The module's name as written in the import."""
         return f"{'.' * self.level}{self.module}"
 
     def place(self, folder: Path) -> Module:
-        """Give where the module stands that a file in `folder` imports."""
+        """Locate the module, as imported by a file in `folder`."""
         if self.level:
             return find_relative_module(self.module, self.level, folder)
         return find_module(self.module, folder)
@@ -49,7 +49,7 @@ Binding: TypeAlias = ImportRef | ast.expr | ast.stmt
 
 @dataclass(frozen=True)
 class ModuleSymbols:
-    """A module's text: what each of its names may be, and the modules of which it takes all."""
+    """A module's AST, the possible bindings of each top-level name, and its `*` imports."""
 
     folder: Path
     tree: ast.Module
@@ -58,24 +58,24 @@ class ModuleSymbols:
 
 
 def read_symbols(path: Path) -> ModuleSymbols:
-    """Read the module at `path`, a real one.
+    """Build the symbol table of the module at `path`, which must be resolved.
 
-    Raises: `SpecError` and `ConfigError` where it is not Python, or cannot be read.
+    Raises: `SpecError` or `ConfigError` if it is unreadable or not valid Python.
     """
     tree = parse(read_source(path, str(path)))
     names: dict[str, tuple[Binding, ...]] = {}
     starred: list[ImportRef] = []
     for statement in scope_statements(tree.body):
-        for name, bound in _bound(statement):
-            if name == "*" and isinstance(bound, ImportRef):
-                starred.append(bound)
+        for name, binding in _bound(statement):
+            if name == "*" and isinstance(binding, ImportRef):
+                starred.append(binding)
             else:
-                names[name] = (*names.get(name, ()), bound)
+                names[name] = (*names.get(name, ()), binding)
     return ModuleSymbols(path.parent, tree, names, tuple(starred))
 
 
 def _bound(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
-    """Yield the names that a statement gives a meaning to, with what that may be."""
+    """Yield each name that `statement` binds, with its binding."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
             yield name, statement
@@ -106,13 +106,14 @@ def _stored(target: ast.expr) -> Iterator[str]:
 
 
 def imports_language(path: Path, text: str, seen: set[Path]) -> bool:
-    """Tell whether a file imports the language, be it by way of the author's other files.
+    """Return whether a file imports the language, directly or through the user's modules.
 
-    It may be no Python: lines that look like imports are taken for some.  `seen` is added to.
+    Imports are matched by regular expression, so `text` need not be valid Python. Visited files are
+    added to `seen`.
     """
     seen.add(path)
-    for found in _IMPORT.finditer(text):
-        for each in _imported(found[1], found[2]):
+    for line in _IMPORT.finditer(text):
+        for each in _imported(line[1], line[2]):
             match each.place(path.parent):
                 case OpaqueModule.LANGUAGE:
                     return True
@@ -126,9 +127,9 @@ def imports_language(path: Path, text: str, seen: set[Path]) -> bool:
     return False
 
 
-def _imported(word: str, rest: str) -> Iterator[ImportRef]:
+def _imported(keyword: str, rest: str) -> Iterator[ImportRef]:
     first, *others = _NAME.findall(rest) or [""]
-    if word == "import":
+    if keyword == "import":
         yield from (ImportRef(each) for each in (first, *others) if each.strip("."))
         return
     module = first.lstrip(".")

@@ -11,43 +11,40 @@ _LEAF_FIELDS: Final = frozenset(
     {"arg", "asname", "attr", "conversion", "ctx", "id", "is_async", "kind", "level", "module"}
     | {"rest", "simple", "type_comment", "type_ignores"}
 )
-"""Fields of nodes that have no nodes; `ctx` says whether a name is read or set."""
+"""AST fields that hold no child nodes, and `ctx`, whose nodes are skipped."""
 
 
 def walk(tree: ast.AST) -> list[ast.AST]:
-    """Give the tree and all nodes inside, in the order of `ast.walk` and in a third of its time.
-
-    Left out are those that say whether a name is read or set: `ctx` has them.
-    """
-    found = [tree]
-    for node in found:  # which gets longer meanwhile
-        found += child_nodes(node)
-    return found
+    """Return all nodes in the order of `ast.walk`, three times as fast, without `ctx` nodes."""
+    nodes = [tree]
+    for node in nodes:  # the list is the BFS queue
+        nodes += child_nodes(node)
+    return nodes
 
 
 def child_nodes(node: ast.AST) -> list[ast.AST]:
-    """Give the nodes that stand directly in `node`, but for those that `walk` leaves out."""
-    found: list[ast.AST] = []
+    """Return the direct children of `node`, without `ctx` nodes."""
+    children: list[ast.AST] = []
     for name in _child_fields(type(node)):
         value = getattr(node, name, None)
         if isinstance(value, ast.AST):
-            found.append(value)
+            children.append(value)
         elif isinstance(value, list):
-            items = cast("list[object]", value)  # of whatever type: `isinstance` cannot tell
-            found += [each for each in items if isinstance(each, ast.AST)]
-    return found
+            items = cast("list[object]", value)  # `isinstance` leaves the item type unknown
+            children += [each for each in items if isinstance(each, ast.AST)]
+    return children
 
 
 @cache
 def _child_fields(kind: type[ast.AST]) -> tuple[str, ...]:
-    """Name the fields of a kind of node that may have others."""
+    """Return the fields of a node type that may hold child nodes."""
     if kind is ast.Constant:
         return ()
     return tuple(name for name in kind._fields if name not in _LEAF_FIELDS)
 
 
 def scope_blocks(body: list[ast.stmt]) -> Iterator[list[ast.stmt]]:
-    """Yield `body` and the blocks in it, but not those of classes and functions."""
+    """Yield `body` and its nested blocks, without entering classes or functions."""
     yield body
     for statement in body:
         for block in _blocks(statement):
@@ -55,7 +52,7 @@ def scope_blocks(body: list[ast.stmt]) -> Iterator[list[ast.stmt]]:
 
 
 def scope_statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
-    """Yield the statements of `body` and of its blocks, but not of classes and functions."""
+    """Yield the statements of `body` recursively, without entering classes or functions."""
     for statement in body:
         yield statement
         for block in _blocks(statement):
@@ -63,7 +60,7 @@ def scope_statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
 
 
 def module_classes(tree: ast.Module) -> Iterator[ast.ClassDef]:
-    """Yield the classes that a module defines, in the order of the source."""
+    """Yield the module-level classes, in source order."""
     return (each for each in scope_statements(tree.body) if isinstance(each, ast.ClassDef))
 
 

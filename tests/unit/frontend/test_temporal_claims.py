@@ -358,7 +358,7 @@ def somebody_talks(self) -> bool:
     return self.can_gossip()
 """
     (finding,) = refused(tmp_path, body)
-    assert finding.message == "`possible` cannot be asked in a helper that `wait` calls"
+    assert finding.message == "`possible` cannot be used in a helper that `wait` calls"
     assert finding.span.line == SPEC.count("\n") + 3
 
 
@@ -386,4 +386,4 @@ def enough(self) -> bool:
     return len(Client) > 1 and possible(self.gossip)
 """
     (finding,) = refused(tmp_path, body)
-    assert finding.message == "`possible` cannot be asked in an @assume, which is about no state"
+    assert finding.message == "`possible` cannot be used in an @assume, which is about no state"
