@@ -1,1 +1,1 @@
-"""What each command does: a function of a frozen request, whose result reports are made from."""
+"""Command implementations: each maps a frozen request to a result, and prints nothing."""

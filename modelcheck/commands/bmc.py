@@ -54,43 +54,48 @@ from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.values.algebra import EncodingError
 
 DEFAULT_MAX_DEPTH: Final = 20
-"""Up to how many steps runs are looked at, where nothing else is said."""
 
 
 ProgressCallback = Callable[[int, float], None]
-"""Told how long the runs are that are being looked at, and the seconds since the start."""
+"""Called with the trace length being checked and the elapsed seconds."""
 
 
 def check_bounded(
-    request: CheckRequest, told: ProgressCallback | None = None
+    request: CheckRequest, on_progress: ProgressCallback | None = None
 ) -> Iterator[SpecResult]:
-    """Look at the runs of what the request names, the short ones first.
+    """Run bounded model checking on each requested spec, shortest traces first.
 
-    Raises: `ConfigError` when the request makes no sense before any spec is opened.
+    Raises: `ConfigError` if the request itself is invalid.
     """
-    yield from check_with(request, lambda spec, options: run_bmc(spec, options, told))
+    yield from check_with(request, lambda spec, options: run_bmc(spec, options, on_progress))
 
 
-def run_bmc(spec: PreparedSpec, options: Options, told: ProgressCallback | None = None) -> Result:
-    """Look at the runs of a spec, up to the depth of the options, or `DEFAULT_MAX_DEPTH`.
+def run_bmc(
+    spec: PreparedSpec, options: Options, on_progress: ProgressCallback | None = None
+) -> Result:
+    """Check the traces of `spec` up to the depth limit, or `DEFAULT_MAX_DEPTH`.
 
-    Every run that is shown was taken by the class.
-    Raises: `ConfigError` (MC356) where no formula is made of something in the spec;
-    `InternalError` where the class does not take a run.
+    Every reported trace has been replayed by the Python engine.
+    Raises: `ConfigError` (MC356) if the spec cannot be encoded; `InternalError` if a trace does not
+    replay.
     """
-    most = options.limits.memory_bytes
-    with _encoding_error(spec), latch_interrupts() as interrupts, memory_watchdog(most) as is_full:
-        pace = _Budget(options.limits, told, interrupts, is_full)
-        found, steps = _explored(spec, options, pace)
-        runs = _check_liveness(spec, options, pace, found, steps)
-    return _result(spec, options, found, runs)
+    memory_limit = options.limits.memory_bytes
+    with (
+        _encoding_error(spec),
+        latch_interrupts() as interrupts,
+        memory_watchdog(memory_limit) as is_full,
+    ):
+        budget = _Budget(options.limits, on_progress, interrupts, is_full)
+        safety, steps = _explored(spec, options, budget)
+        liveness = _check_liveness(spec, options, budget, safety, steps)
+    return _result(spec, options, safety, liveness)
 
 
 @translate_z3_errors()
 def smt_text(spec: PreparedSpec) -> str:
-    """Give what z3 is asked about, an action being one formula for all of its bindings.
+    """Return the SMT-LIB encoding of `spec`, with one formula per action.
 
-    Raises: `ConfigError` (MC356) where no formula is made of something in the spec.
+    Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
     with _encoding_error(spec):
         return show_system(encode_system(normalise(spec.loaded.module), BitVectorEncoding()))
@@ -98,7 +103,7 @@ def smt_text(spec: PreparedSpec) -> str:
 
 @contextmanager
 def _encoding_error(spec: PreparedSpec) -> Generator[None]:
-    """Say of which spec it is so, where no formula can be made."""
+    """Convert an encoding failure into a `ConfigError` that names the spec."""
     try:
         yield
     except (EncodingError, TooWideError) as error:
@@ -107,7 +112,7 @@ def _encoding_error(spec: PreparedSpec) -> Generator[None]:
 
 @dataclass(eq=False)
 class _Budget:
-    """How long and large a search may be, and whom it tells."""
+    """Enforces the time and memory limits, and reports progress."""
 
     limits: Limits
     told: ProgressCallback | None
@@ -117,21 +122,21 @@ class _Budget:
 
     def __post_init__(self) -> None:
         self._start = time.monotonic()
-        # Memory is watched already, and dear to look at as often as this is called.
+        # The watchdog covers memory, which is too expensive to poll on every tick.
         self._watch = LimitMonitor(replace(self.limits, memory_bytes=None), self._tell)
         self.clock = replace(
             Deadline.of(self.limits.seconds, self.interrupts.are_noted), is_full=self.is_full
         )
 
     def tick(self) -> None:
-        """End the work where time or memory is used up; now and then tell how far it is."""
+        """Report progress periodically, and raise `CancelledError` at a limit."""
         self.clock.tick()
         reason = self._watch.reached(lambda seconds: Progress(0, 0, 0, self.length, seconds))
         if reason is not None:
             raise CancelledError(reason)
 
     def observe(self, length: int) -> None:
-        """Begin with the runs of a length."""
+        """Record that the search has reached traces of `length` steps."""
         self.length = length
         if self.told is not None:
             self.told(length, time.monotonic() - self._start)
@@ -143,20 +148,20 @@ class _Budget:
 
 
 def _explored(
-    spec: PreparedSpec, options: Options, pace: _Budget
+    spec: PreparedSpec, options: Options, budget: _Budget
 ) -> tuple[BmcResult, SpecialisedTransitions | None]:
-    """Give what states and steps say, and the formulas of these, if they were made."""
-    most = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    bounds = BmcOptions(most, options.properties, options.keep_going)
+    """Run the safety search; also return the encoded transitions, if encoding finished."""
+    max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
+    bounds = BmcOptions(max_depth, options.properties, options.keep_going)
     try:
-        # Raised as z3 frees a term, the exception for Ctrl-C is lost: the pace tells of it.
-        with translate_z3_errors(pace.is_full), pace.interrupts.held():
+        # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
+        with translate_z3_errors(budget.is_full), budget.interrupts.held():
             normal = normalise(spec.loaded.module)
             steps = encode_for_reachable_states(
-                normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, pace.tick
+                normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
             )
             system = steps.system(normal)
-            return explore(system, bounds, pace.clock, pace.observe, pace.tick), steps
+            return explore(system, bounds, budget.clock, budget.observe, budget.tick), steps
     except CancelledError as error:
         return _nothing(error.reason), None
     except MemoryError:
@@ -168,25 +173,25 @@ def _explored(
 def _check_liveness(
     spec: PreparedSpec,
     options: Options,
-    pace: _Budget,
-    found: BmcResult,
+    budget: _Budget,
+    safety: BmcResult,
     steps: SpecialisedTransitions | None,
 ) -> LivenessResult:
-    """Look for whole runs, unless the search before ended for good."""
+    """Search for lassos, unless the safety search was cut short."""
     if (
         steps is None
-        or found.is_empty
-        or found.stopped not in {None, Reason.DEPTH, Reason.CONSTRAINT}
+        or safety.is_empty
+        or safety.stopped not in {None, Reason.DEPTH, Reason.CONSTRAINT}
     ):
-        reason = Reason.EVALUATION if found.is_empty else found.stopped or Reason.STOPPED
+        reason = Reason.EVALUATION if safety.is_empty else safety.stopped or Reason.STOPPED
         return LivenessResult(inconclusive_liveness(spec.loaded.module, options.properties, reason))
-    most = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    with translate_z3_errors(pace.is_full), pace.interrupts.held():
-        return check_liveness_bounded(spec, steps, options, most, pace.clock, pace.observe)
+    max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
+    with translate_z3_errors(budget.is_full), budget.interrupts.held():
+        return check_liveness_bounded(spec, steps, options, max_depth, budget.clock, budget.observe)
 
 
 def _nothing(reason: Reason) -> BmcResult:
-    """Give what was found out where the time was up before the formulas were made."""
+    """Return the result of a search that was stopped before it established anything."""
     return BmcResult(
         depth=0,
         complete=False,
@@ -199,52 +204,53 @@ def _nothing(reason: Reason) -> BmcResult:
     )
 
 
-def _result(spec: PreparedSpec, options: Options, found: BmcResult, runs: LivenessResult) -> Result:
+def _result(
+    spec: PreparedSpec, options: Options, safety: BmcResult, liveness: LivenessResult
+) -> Result:
     program, module, names = spec.program, spec.loaded.module, options.properties
-    findings: HitLog[Trace] = HitLog()
-    for broken in found.broken:
-        hit = Hit(broken.name, broken.kind, broken.binding, raiser=broken.raiser)
-        findings.add(hit, broken.trace.depth, broken.trace)
-    for reached in found.reached:
+    hits: HitLog[Trace] = HitLog()
+    for violation in safety.broken:
+        hit = Hit(violation.name, violation.kind, violation.binding, raiser=violation.raiser)
+        hits.add(hit, violation.trace.depth, violation.trace)
+    for reached in safety.reached:
         hit = Hit(reached.name, ClaimKind.COVER, reached.binding)
-        findings.add(hit, reached.trace.depth, reached.trace)
+        hits.add(hit, reached.trace.depth, reached.trace)
 
-    def show(finding: LocatedHit[Trace]) -> tuple[Trace, Hit]:
-        return complete_by_replay(spec_model(program), finding.where, finding.hit)
+    def replay_hit(located: LocatedHit[Trace]) -> tuple[Trace, Hit]:
+        return complete_by_replay(spec_model(program), located.where, located.hit)
 
-    # Of no state at all, nothing holds: what `evaluation` then shows is why.
-    otherwise = Reason.EVALUATION if found.is_empty else found.stopped
-    properties = findings.properties(
-        module_signature(module).claims, names, otherwise, show, Method.BOUNDED
+    # Without an initial state nothing holds; the `evaluation` claim shows why.
+    otherwise = Reason.EVALUATION if safety.is_empty else safety.stopped
+    properties = hits.properties(
+        module_signature(module).claims, names, otherwise, replay_hit, Method.BOUNDED
     )
     explored = Result(
         method=Method.BOUNDED,
-        figures=Statistics(0, 0, found.depth),
-        complete=found.complete,
-        stopped=found.stopped,
+        figures=Statistics(0, 0, safety.depth),
+        complete=safety.complete,
+        stopped=safety.stopped,
         properties=tuple(map(_of_states_only, properties)),
-        covers=findings.covers(module_signature(module).claims, names, show),
+        covers=hits.covers(module_signature(module).claims, names, replay_hit),
         actions=(),
         assumptions=check_assumptions(program),
         engine="z3",
-        note=_note(spec, found),
+        note=_note(spec, safety),
     )
-    return merge_results(explored, runs)
+    return merge_results(explored, liveness)
 
 
-def _of_states_only(found: PropertyResult) -> PropertyResult:
-    """Give what is known of a claim: of what it is to refine another spec, nothing."""
-    if found.kind is not ClaimKind.REFINEMENT:
-        return found
-    return replace(found, verdict=Inconclusive(Reason.BEYOND))
+def _of_states_only(result: PropertyResult) -> PropertyResult:
+    """Make a refinement inconclusive, since BMC does not check refinements."""
+    if result.kind is not ClaimKind.REFINEMENT:
+        return result
+    return replace(result, verdict=Inconclusive(Reason.BEYOND))
 
 
-def _note(spec: PreparedSpec, found: BmcResult) -> str | None:
-    """Say what a person should know besides."""
-    is_unknown = found.stopped is Reason.UNKNOWN
-    said = [f"z3 says of {spec.spec}: {found.says}"] if is_unknown else []
-    said += [
-        f"no formula is made of {each}, so it was not looked for in {spec.spec}"
-        for each in found.unasked
+def _note(spec: PreparedSpec, result: BmcResult) -> str | None:
+    """Return a note on why z3 gave up and on what could not be encoded, if anything."""
+    is_unknown = result.stopped is Reason.UNKNOWN
+    notes = [f"z3 gave up on {spec.spec}: {result.says}"] if is_unknown else []
+    notes += [
+        f"{each} cannot be encoded, so it was not checked in {spec.spec}" for each in result.unasked
     ]
-    return "; ".join(said) or None
+    return "; ".join(notes) or None

@@ -1,7 +1,7 @@
 """Bounded liveness checking: find lassos with z3, adding fairness constraints lazily.
 
-Fairness is asked for as it is needed.  Where a set of steps objects to a run, the next ones are
-fair to it.  A bad prefix is reported for a claim that has no lasso within the bound.
+When a candidate lasso violates a fairness constraint, that constraint is added and the query
+repeated. A bad prefix is reported for a claim that has no lasso within the bound.
 """
 
 from __future__ import annotations
@@ -42,42 +42,44 @@ def check_liveness_bounded(
     clock: Deadline,
     observe: Callable[[int], None],
 ) -> LivenessResult:
-    """Give what runs of up to `depth` steps say of the claims about whole runs.
+    """Check the temporal claims on traces of up to `depth` steps.
 
-    `steps` are those of the spec.  `observe` is told each length before runs of it are looked at.
+    `steps` is the spec's encoded transition relation. `observe` is called with each length before
+    it is searched.
     """
     module, names = spec.loaded.module, options.properties
-    asked = [each.name for each in module.temporal if names is None or each.name in names]
-    if not asked:
+    selected = [each.name for each in module.temporal if names is None or each.name in names]
+    if not selected:
         return LivenessResult(())
-    found: dict[str, Verdict] = {}
+    verdicts: dict[str, Verdict] = {}
     prefixes: dict[str, Violated] = {}
     untested: tuple[Untested, ...] = ()
     try:
         lassos = LassoSearch(steps, module, names, clock)
-        otherwise = _search_lassos(spec, options, lassos, depth, observe, found, prefixes)
-        if isinstance(otherwise, Holds) or otherwise == Inconclusive(Reason.CONSTRAINT):
-            left = {*asked} - {*found, *prefixes}
-            claims = [each for each in module.temporal if each.name in left]
+        default_verdict = _search_lassos(spec, options, lassos, depth, observe, verdicts, prefixes)
+        if isinstance(default_verdict, Holds) or default_verdict == Inconclusive(Reason.CONSTRAINT):
+            remaining = {*selected} - {*verdicts, *prefixes}
+            claims = [each for each in module.temporal if each.name in remaining]
             untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.is_cut)
     except (EncodingError, TooWideError):
-        otherwise = Inconclusive(Reason.BEYOND)
+        default_verdict = Inconclusive(Reason.BEYOND)
     except CancelledError as error:
-        otherwise = Inconclusive(error.reason)
+        default_verdict = Inconclusive(error.reason)
     except MemoryError:
-        otherwise = Inconclusive(Reason.MEMORY)
+        default_verdict = Inconclusive(Reason.MEMORY)
     except KeyboardInterrupt:
-        otherwise = Inconclusive(Reason.INTERRUPTED)
-    raising = [
+        default_verdict = Inconclusive(Reason.INTERRUPTED)
+    errors = [
         PropertyResult(name, ClaimKind.EVALUATION, verdict)
-        for name, verdict in found.items()
-        if name not in asked
+        for name, verdict in verdicts.items()
+        if name not in selected
     ]
-    known = prefixes | found
-    judged = (
-        PropertyResult(each, ClaimKind.TEMPORAL, known.get(each, otherwise)) for each in asked
+    decided = prefixes | verdicts
+    results = (
+        PropertyResult(each, ClaimKind.TEMPORAL, decided.get(each, default_verdict))
+        for each in selected
     )
-    return LivenessResult((*judged, *raising), untested)
+    return LivenessResult((*results, *errors), untested)
 
 
 def _search_lassos(
@@ -86,41 +88,41 @@ def _search_lassos(
     lassos: LassoSearch,
     depth: int,
     observe: Callable[[int], None],
-    found: dict[str, Verdict],
+    verdicts: dict[str, Verdict],
     prefixes: dict[str, Violated],
 ) -> Verdict:
-    """Add verdicts to `found`, and bad prefixes to `prefixes`; give that on all other claims."""
-    questions: tuple[LtlQuery, ...] = lassos.questions
+    """Fill in `verdicts` and `prefixes`, and return the verdict of all remaining claims."""
+    queries: tuple[LtlQuery, ...] = lassos.questions
     for length in range(depth + 1):
         observe(length)
-        goes_on = _add_bad_prefixes(spec, lassos, questions, prefixes) or lassos.stay_within()
-        if isinstance(goes_on, Unknown):
-            return Inconclusive(goes_on.reason)
-        if not goes_on:
+        can_extend = _add_bad_prefixes(spec, lassos, queries, prefixes) or lassos.stay_within()
+        if isinstance(can_extend, Unknown):
+            return Inconclusive(can_extend.reason)
+        if not can_extend:
             cutoff = Reason.CONSTRAINT if lassos.is_cut else None
             return Completeness(Method.BOUNDED, cutoff).verdict()
-        while questions:
-            candidate = lassos.find(questions) or lassos.find_raising(questions)
+        while queries:
+            candidate = lassos.find(queries) or lassos.find_raising(queries)
             if candidate is None:
                 break
             if isinstance(candidate, Unknown):
                 return Inconclusive(candidate.reason)
             try:
-                judged = validate_lasso(
+                outcome = validate_lasso(
                     spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
                 )
             except PropositionError as error:
                 verdict = Violated(candidate.trace, (), error.message, error.name)
-                found.setdefault(ClaimKind.EVALUATION.value, verdict)
-                judged = Inconclusive(Reason.EVALUATION)
-            if isinstance(judged, tuple):
-                lassos.add_fairness(judged)
+                verdicts.setdefault(ClaimKind.EVALUATION.value, verdict)
+                outcome = Inconclusive(Reason.EVALUATION)
+            if isinstance(outcome, tuple):
+                lassos.add_fairness(outcome)
                 continue
-            found[candidate.name] = judged
-            questions = tuple(each for each in questions if each.name != candidate.name)
-            if isinstance(judged, Violated) and not options.keep_going:
+            verdicts[candidate.name] = outcome
+            queries = tuple(each for each in queries if each.name != candidate.name)
+            if isinstance(outcome, Violated) and not options.keep_going:
                 return Inconclusive(Reason.STOPPED)
-        if not questions:
+        if not queries:
             break
         if length < depth:
             lassos.extend()
@@ -130,13 +132,13 @@ def _search_lassos(
 def _add_bad_prefixes(
     spec: PreparedSpec,
     lassos: LassoSearch,
-    questions: tuple[LtlQuery, ...],
+    queries: tuple[LtlQuery, ...],
     prefixes: dict[str, Violated],
 ) -> Unknown | None:
     """Add a bad prefix of the current length for each claim that has none yet."""
     while True:
-        found = lassos.find_bad_prefix([each for each in questions if each.name not in prefixes])
-        if found is None or isinstance(found, Unknown):
-            return found
-        name = found.name
-        prefixes[name] = confirmed_prefix(spec.program, name, found.binding, found.trace)
+        prefix = lassos.find_bad_prefix([each for each in queries if each.name not in prefixes])
+        if prefix is None or isinstance(prefix, Unknown):
+            return prefix
+        name = prefix.name
+        prefixes[name] = confirmed_prefix(spec.program, name, prefix.binding, prefix.trace)

@@ -1,4 +1,4 @@
-"""Answer the questions of the vacuity check with z3, for `mc bmc`."""
+"""Vacuity checking of liveness claims with z3, for `mc bmc`."""
 
 from __future__ import annotations
 
@@ -40,21 +40,21 @@ def vacuous_claims(
     Requires: the behaviours within the constraints have a bounded length.
     Raises: `CancelledError` at a limit.
     """
-    machine, found = TransitionSystem(spec.program), list[Untested]()
+    machine, vacuous = TransitionSystem(spec.program), list[Untested]()
     with use_context(machine.run):
         fairness = FairnessEvaluator(machine, machine.ways)
         behaviours = _BoundedBehaviours(machine, fairness, steps, clock)
         check = VacuityCheck(machine, fairness, behaviours, is_cut=is_cut)
         for claim in claims:
-            # A question that cannot be encoded leaves the verdict as it is.
+            # A query that cannot be encoded leaves the verdict unchanged.
             with suppress(EncodingError, TooWideError):
-                if (why := check.explain(claim, fairness.kinds)) is not None:
-                    found.append(Untested(claim.name, why))
-    return tuple(found)
+                if (reason := check.explain(claim, fairness.kinds)) is not None:
+                    vacuous.append(Untested(claim.name, reason))
+    return tuple(vacuous)
 
 
 class _BoundedBehaviours:
-    """Implements `Behaviours` by unrolling until no trace is longer."""
+    """Implements `Behaviours` by unrolling until no longer trace exists."""
 
     def __init__(
         self,
@@ -72,11 +72,11 @@ class _BoundedBehaviours:
         self, claim: Temporal, premise: int | None
     ) -> Sequence[InternedState] | None:
         lassos = self._lassos(witness_claim(claim, premise), self._fairness)
-        while (found := _decided(lassos.find_bad_prefix(lassos.questions))) is None:
+        while (prefix := _decided(lassos.find_bad_prefix(lassos.questions))) is None:
             if not _decided(lassos.stay_within()):
                 return None
             lassos.extend()
-        return states_of(self._machine, found.trace)
+        return states_of(self._machine, prefix.trace)
 
     def violating_cycle(
         self, claim: Temporal | Refinement, fairness: FairnessEvaluator
@@ -85,8 +85,8 @@ class _BoundedBehaviours:
             return None
         lassos = self._lassos(claim, fairness)
         while _decided(lassos.stay_within()):
-            while (found := _decided(lassos.find(lassos.questions))) is not None:
-                last = states_of(self._machine, found.trace)[-1:]  # every behaviour ends
+            while (lasso := _decided(lassos.find(lassos.questions))) is not None:
+                last = states_of(self._machine, lasso.trace)[-1:]  # every behaviour ends
                 violated = violated_sets(fairness, last, 0)
                 if not violated:
                     return last

@@ -34,20 +34,20 @@ if TYPE_CHECKING:
 
 
 class ClaimStatus(Enum):
-    """What a class says of the claim that a run of another one was saved for."""
+    """The status of the saved trace's claim or cover in the class that replays it."""
 
-    BROKEN = "is still broken by it"
-    HOLDS = "is not broken by it"
+    BROKEN = "is still violated by it"
+    HOLDS = "is not violated by it"
     REACHED = "is reached by it as well"
     MISSED = "is not reached by it"
-    UNKNOWN = "is not asked"
+    UNKNOWN = "is not defined"
 
 
 @dataclass(frozen=True)
 class CrossReplay:
-    """A run of the class `of`, and what another one makes of it.
+    """A trace saved from the class `saved_class`, replayed against another spec.
 
-    `standing` is that of the claim `name`; there is none where a step is refused.
+    `claim_status` is that of the claim `name`, or `None` if a step is not allowed.
     """
 
     ready: PreparedSpec
@@ -60,96 +60,95 @@ class CrossReplay:
 
 
 def cross_replay(
-    made: PreparedSpec, saved: SavedTrace, parameters: tuple[ParameterValue, ...]
+    spec: PreparedSpec, saved: SavedTrace, parameters: tuple[ParameterValue, ...]
 ) -> CrossReplay:
-    """Take the run of another class; `parameters` are those of the file of this one.
+    """Replay a trace of another class against `spec`, whose file has these `parameters`.
 
-    Raises: `ConfigError` for a run of another protocol (MC333), or whose values do not fit (MC334).
+    Raises: `ConfigError` if the trace is of another protocol (MC333) or its values do not fit
+    (MC334).
     """
-    module = made.loaded.module
+    module = spec.loaded.module
     if not is_compatible(saved, module):
         raise ConfigError(ReportSpecMismatch(saved.path, saved.spec, module.name))
-    attempts = adapt_steps(saved, module)
-    attempted = attempt(made.program, attempts)
-    standing = None if attempted.refused else _claim_status(made, saved, attempted)
+    steps = adapt_steps(saved, module)
+    result = attempt(spec.program, steps)
+    status = None if result.refused else _claim_status(spec, saved, result)
     notes = tuple(_notes(parameters))
-    return CrossReplay(made, saved.spec, saved.name, attempts, attempted, standing, notes)
+    return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes)
 
 
 def _notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
-    """Say under which parameters the run is taken, where these are not the spec's own."""
-    others = [each for each in parameters if each.value != each.default]
-    if others:
-        now = " ".join(f"{each.name}={format_override(each.value)}" for each in others)
-        own = " ".join(f"{each.name}={format_override(each.default)}" for each in others)
-        yield f"the run is taken under {now}; the spec itself has {own}"
+    """Yield a note if the replay uses other parameter values than the spec's defaults."""
+    changed = [each for each in parameters if each.value != each.default]
+    if changed:
+        current = " ".join(f"{each.name}={format_override(each.value)}" for each in changed)
+        defaults = " ".join(f"{each.name}={format_override(each.default)}" for each in changed)
+        yield f"the trace is replayed with {current}; the spec's default is {defaults}"
 
 
-def _claim_status(
-    made: PreparedSpec, saved: SavedTrace, attempted: CrossReplayResult
-) -> ClaimStatus:
-    """Ask the claim of the run, wherever that leads in this class."""
-    module = made.loaded.module
+def _claim_status(spec: PreparedSpec, saved: SavedTrace, result: CrossReplayResult) -> ClaimStatus:
+    """Evaluate the saved claim or cover on the replayed trace."""
+    module = spec.loaded.module
     if saved.name not in module.evaluated_claims() and saved.name not in IMPLICIT_CLAIMS:
         return ClaimStatus.UNKNOWN
-    machine = TransitionSystem(made.program)
+    machine = TransitionSystem(spec.program)
     with use_context(machine.run):
-        of_runs = (*module.temporal, *(() if saved.loop is None else module.refinements))
-        claim = next((each for each in of_runs if each.name == saved.name), None)
+        liveness_claims = (*module.temporal, *(() if saved.loop is None else module.refinements))
+        claim = next((each for each in liveness_claims if each.name == saved.name), None)
         if claim is None:
             is_cover = any(each.name == saved.name for each in module.of_kind(ClaimKind.COVER))
-            found = SafetyMonitor(machine, saved.name).along(attempted.trace) is not None
+            is_hit = SafetyMonitor(machine, saved.name).along(result.trace) is not None
             if is_cover:
-                return ClaimStatus.REACHED if found else ClaimStatus.MISSED
-            return ClaimStatus.BROKEN if found else ClaimStatus.HOLDS
-        steps = attempted.trace.steps
+                return ClaimStatus.REACHED if is_hit else ClaimStatus.MISSED
+            return ClaimStatus.BROKEN if is_hit else ClaimStatus.HOLDS
+        steps = result.trace.steps
         if steps[-1].error is not None:
             return ClaimStatus.HOLDS
         states = [machine.instances.packed(each.state or ()) for each in steps]
         loop, binding = saved.loop, trace_subject(saved, module).binding
         fits = isinstance(claim, Refinement) or len(binding) == len(claim.parameters)
         if loop is None and fits:
-            is_broken = (
+            is_violated = (
                 LassoEvaluator(machine, claim, binding).bad_prefix_length(states) is not None
             )
-            return ClaimStatus.BROKEN if is_broken else ClaimStatus.HOLDS
+            return ClaimStatus.BROKEN if is_violated else ClaimStatus.HOLDS
         if loop is None or states[-1] != states[loop] or not fits:
             return ClaimStatus.HOLDS
-        run = states if loop == len(states) - 1 else states[:-1]
-        is_broken = LassoEvaluator(machine, claim, binding).broken(run, loop) is not None
-        return ClaimStatus.BROKEN if is_broken else ClaimStatus.HOLDS
+        lasso = states if loop == len(states) - 1 else states[:-1]
+        is_violated = LassoEvaluator(machine, claim, binding).broken(lasso, loop) is not None
+        return ClaimStatus.BROKEN if is_violated else ClaimStatus.HOLDS
 
 
-def summarize_cross_replay(found: CrossReplay, width: int) -> CrossReplaySummary:
-    """Give in words what a class made of the run, with lines of about this width."""
-    attempted, module = found.attempted, found.ready.loaded.module
-    trace, apart, refused = attempted.trace, attempted.apart, attempted.refused
+def summarize_cross_replay(replay: CrossReplay, width: int) -> CrossReplaySummary:
+    """Summarize `replay` for the report, wrapping lines to about `width` columns."""
+    result, module = replay.attempted, replay.ready.loaded.module
+    trace, divergence, refused = result.trace, result.apart, result.refused
     return CrossReplaySummary(
-        of=found.of,
+        of=replay.of,
         taken=trace,
-        refused=None if refused is None else _refused(found, refused, width),
-        apart=None if apart is None else (apart.step, apart.fields),
-        standing=_claim_status_text(found, module.name),
+        refused=None if refused is None else _refused(replay, refused, width),
+        apart=None if divergence is None else (divergence.step, divergence.fields),
+        standing=_claim_status_text(replay, module.name),
     )
 
 
-def _refused(found: CrossReplay, refused: Refused, width: int) -> tuple[str, list[str]]:
-    """Give a step that is not allowed, and why."""
-    loaded, tried = found.ready.loaded, found.attempts[refused.step]
-    step = Step(tried.action, tried.arguments, tried.choices, None)
-    said = format_step(loaded.module, step)
-    if isinstance(refused.why, ActionDisabled) and tried.action is not None:
-        state = found.attempted.trace.steps[-1].state
+def _refused(replay: CrossReplay, refused: Refused, width: int) -> tuple[str, list[str]]:
+    """Format a step that is not allowed, and the lines that explain why."""
+    loaded, projected = replay.ready.loaded, replay.attempts[refused.step]
+    step = Step(projected.action, projected.arguments, projected.choices, None)
+    step_text = format_step(loaded.module, step)
+    if isinstance(refused.why, ActionDisabled) and projected.action is not None:
+        state = replay.attempted.trace.steps[-1].state
         lines = explain_false_guard(loaded.module, loaded.sources, step, state or (), width)
-        return said, lines or [refused.why.message]
-    return said, [refused.why.message]
+        return step_text, lines or [refused.why.message]
+    return step_text, [refused.why.message]
 
 
-def _claim_status_text(found: CrossReplay, spec: str) -> str | None:
-    match found.standing:
+def _claim_status_text(replay: CrossReplay, spec: str) -> str | None:
+    match replay.standing:
         case None:
             return None
         case ClaimStatus.UNKNOWN:
-            return f"{spec} does not claim {found.name}"
+            return f"{spec} does not claim {replay.name}"
         case _:
-            return f"{found.name} {found.standing.value}"
+            return f"{replay.name} {replay.standing.value}"

@@ -60,19 +60,19 @@ RETIRED_CODES: tuple[str, ...] = ("MC107", "MC271", "MC276")
 
 
 def explanation_page(code: str) -> str:
-    """Give the page that explains `code`: a bad call or spec, what is printed, the mended one.
+    """Return the Markdown page for `code`: a failing example, its diagnostic and the fix.
 
-    Raises: `ConfigError` (MC308) when there is no such code.
+    Raises: `ConfigError` (MC308) if there is no such code.
     """
-    known = sorted(each.code for each in ALL_DIAGNOSTICS)
-    asked = code.upper()
-    if asked not in known and asked not in RETIRED_CODES:
-        raise ConfigError(UnknownCode(code, known[0], known[-1]))
-    return (_folder() / f"{asked}.md").read_text(encoding="utf-8")
+    codes = sorted(each.code for each in ALL_DIAGNOSTICS)
+    normalised = code.upper()
+    if normalised not in codes and normalised not in RETIRED_CODES:
+        raise ConfigError(UnknownCode(code, codes[0], codes[-1]))
+    return (_folder() / f"{normalised}.md").read_text(encoding="utf-8")
 
 
 def _folder() -> Traversable:
-    """Give the folder of the pages: inside the installed package, or beside its source."""
+    """Return the folder of error pages, in the installed package or the source checkout."""
     installed = files("modelcheck") / "pages"
     if installed.is_dir():
         return installed

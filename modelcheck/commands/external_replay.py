@@ -29,34 +29,37 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ExternalReplay:
-    """What a spec makes of a run that another checker tells."""
+    """The result of replaying another checker's trace against a spec."""
 
     ready: PreparedSpec
     told: RawTrace
     found: Accepted | NoMatchingStep | Undecided
     omitted: tuple[str, ...]
-    """The fields that some state of the trace does not give."""
+    """The fields that are missing from some state of the trace."""
 
 
 def replay_external_trace(
-    spec: str, given: RawParameters, path: Path, text: str
+    spec: str, parameters: RawParameters, path: Path, text: str
 ) -> ExternalReplay | None:
-    """Take the run in `text`, the content of `path`; `None` if it is in no form of another checker.
+    """Replay the trace in `text`, read from `path`; return `None` if it is not TLC or ITF.
 
-    Raises: `SpecError`; `ConfigError` when the run is broken (MC307), or does not fit (MC334).
+    Raises: `SpecError`; `ConfigError` if the trace is malformed (MC307) or does not fit the spec
+    (MC334).
     """
     with _malformed(path):
-        told = parse_trace(text)
-    if told is None:
+        trace = parse_trace(text)
+    if trace is None:
         return None
-    made = prepare_single_spec(spec, given)
-    module = made.loaded.module
+    prepared = prepare_single_spec(spec, parameters)
+    module = prepared.loaded.module
     with _malformed(path):
-        states = _states(told, module, path)
+        states = _states(trace, module, path)
     omitted = tuple(
         field.name for field in module.fields if any(field.name not in each for each in states)
     )
-    return ExternalReplay(made, told, infer_actions(made.program, states, told.loop), omitted)
+    return ExternalReplay(
+        prepared, trace, infer_actions(prepared.program, states, trace.loop), omitted
+    )
 
 
 @contextmanager
@@ -70,28 +73,28 @@ def _malformed(path: Path) -> Generator[None]:
         raise ConfigError(UnreadableTrace(str(path), "a value is nested too deeply")) from error
 
 
-def _states(told: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
+def _states(trace: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
     fields = {each.name: each.type for each in module.fields}
     names = {**{name: name for name in fields}, **fields_by_variable(module)}
     original = encoding_of(module).original_names()
-    found: list[dict[str, Value]] = []
-    for number, state in enumerate(told.states):
-        known: dict[str, Value] = {}
+    states: list[dict[str, Value]] = []
+    for number, state in enumerate(trace.states):
+        values: dict[str, Value] = {}
         for variable, raw in state.items():
             name = _field_name(variable, names)
             if name is None:
                 problem = f"{module.name} has no field {variable!r}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem))
-            if name in known:
+            if name in values:
                 problem = f"{variable!r} is the second variable for the field {name!r}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem))
             try:
-                known[name] = decode_value(renamed(raw, original), fields[name])
+                values[name] = decode_value(renamed(raw, original), fields[name])
             except TraceParseError as error:
                 problem = f"{variable}: {error}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem)) from error
-        found.append(known)
-    return found
+        states.append(values)
+    return states
 
 
 def _field_name(variable: str, names: Mapping[str, str]) -> str | None:

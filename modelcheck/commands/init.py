@@ -18,9 +18,9 @@ _CLASS: Final = re.compile(r"\bOnce\b")
 
 
 def starter_files(name: str) -> dict[Path, str]:
-    """Give the texts of a spec and of its manifest, by path; `name` may end in `.py`.
+    """Return the text of a starter spec and its manifest, by path. `name` may end in `.py`.
 
-    Raises: `ValueError`, with the way out, where that is not a name for a module.
+    Raises: `ValueError`, with a suggestion, if `name` is not a usable module name.
     """
     starter = files("modelcheck.starter")
     spec = starter.joinpath(f"{_FILE}.py").read_text(encoding="utf-8")
@@ -52,10 +52,10 @@ def _check_path(path: Path, imported: set[str]) -> None:
         problem = "cannot be imported by another spec"
     else:
         return
-    better = re.sub(r"\W+", "_", normalize("NFKC", module)).strip("_") or "protocol"
-    if not _is_name(better) or better.casefold() in imported:
-        better = f"my_{better}" if _is_name(f"my_{better}") else "protocol"
-    message = f"`{module}` {problem}; write `{path.parent / better}`"
+    suggestion = re.sub(r"\W+", "_", normalize("NFKC", module)).strip("_") or "protocol"
+    if not _is_name(suggestion) or suggestion.casefold() in imported:
+        suggestion = f"my_{suggestion}" if _is_name(f"my_{suggestion}") else "protocol"
+    message = f"`{module}` {problem}; write `{path.parent / suggestion}`"
     raise ValueError(message)
 
 

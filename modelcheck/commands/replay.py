@@ -59,10 +59,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LoadedTrace:
-    """A run of a spec, and what it shows: the property or cover `name`, for this `binding`.
+    """A trace of a spec that violates the claim, or reaches the cover, `name` for `binding`.
 
-    `raiser` is the claim that raises at its end, where one does; `loop` is the step after which it
-    repeats, if it has no end.  Of a run that was saved, `notes` says what is otherwise now.
+    `raiser` is the claim that raises in the last state, if any. `loop` is the step at which a
+    lasso's cycle starts. `notes` lists what has changed since the trace was saved.
     """
 
     ready: PreparedSpec
@@ -74,101 +74,107 @@ class LoadedTrace:
     loop: int | None = None
 
 
-def saved_run(spec: str, given: RawParameters, path: Path, name: str | None) -> LoadedTrace:
-    """Give the run that the saved report at `path` shows of `spec`, for the property `name`.
+def saved_run(spec: str, parameters: RawParameters, path: Path, name: str | None) -> LoadedTrace:
+    """Load the trace for the claim or cover `name` from the saved report at `path`.
 
-    The spec has the parameters of the report, except for those in `given`.
-    Raises: `SpecError`; `ConfigError` when the file shows no such run (MC307, MC330 to MC337).
+    The spec is loaded with the report's parameters, overridden by `parameters`.
+    Raises: `SpecError`; `ConfigError` if the report has no such trace (MC307, MC330 to MC337).
     """
-    saved, made, _ = opened_for(spec, given, path, name)
-    return _own(saved, made, given)
+    saved, prepared, _ = opened_for(spec, parameters, path, name)
+    return _own(saved, prepared, parameters)
 
 
 def reported(path: Path, name: str | None) -> str:
-    """Give the spec that the saved report at `path` is about, as it was named.
+    """Return the `path::Class` target recorded in the saved report at `path`.
 
-    Of several it is the first that is violated, with a run for the claim or cover `name`.
-    Raises: `ConfigError` when it has no run (MC307, MC330 to MC336).
+    If there are several, return the first violated one that has a trace for `name`.
+    Raises: `ConfigError` if the report has no trace (MC307, MC330 to MC336).
     """
     target = read_saved_trace(text_of(path), str(path), "", name, of_others=True).target
     try:
         Path(target).is_dir()
     except OSError as error:
-        why = f'its "spec" is not a usable path: {error.strerror}'
-        raise ConfigError(NotAReport(str(path), why)) from error
+        reason = f'its "spec" is not a usable path: {error.strerror}'
+        raise ConfigError(NotAReport(str(path), reason)) from error
     return target
 
 
 def load_or_cross_replay(
-    spec: str, given: RawParameters, path: Path, name: str | None
+    spec: str, parameters: RawParameters, path: Path, name: str | None
 ) -> LoadedTrace | CrossReplay:
-    """Give the run as `saved_run` does, or what `spec` makes of one of another class.
+    """Load a trace like `load_saved_trace`, or cross-replay it if it is of another class.
 
-    Raises: as `saved_run`; MC333 only where the other class is of another protocol.
+    Raises: as `load_saved_trace`, but MC333 only if that class is of another protocol.
     """
-    saved, made, file = opened_for(spec, given, path, name, of_others=True)
-    if saved.spec == made.loaded.module.name:
-        return _own(saved, made, given)
+    saved, prepared, file = opened_for(spec, parameters, path, name, of_others=True)
+    if saved.spec == prepared.loaded.module.name:
+        return _own(saved, prepared, parameters)
 
-    return cross_replay(made, saved, file.parameters)
+    return cross_replay(prepared, saved, file.parameters)
 
 
 def opened_for(
-    spec: str, given: RawParameters, path: Path, name: str | None, *, of_others: bool = False
+    spec: str, parameters: RawParameters, path: Path, name: str | None, *, of_others: bool = False
 ) -> tuple[SavedTrace, PreparedSpec, LoadedFile]:
-    """Read a saved run as `read_saved_trace` does, and open `spec` under its parameters.
+    """Read a saved trace, and load `spec` with the trace's parameters.
 
-    Of those of another class, these are the ones that the file of `spec` has as well.
+    If the trace is of another class, parameters that the spec's file lacks are ignored.
     """
     target = one_target(spec)
     text = text_of(path)
-    file, (found,) = load_target(target, given)
-    saved = read_saved_trace(text, str(path), found.name, name, of_others=of_others)
-    then = applicable_parameters(saved.parameters, found)
-    if saved.spec != found.name:
-        known = {each.name for each in file.parameters}
-        then = tuple(each for each in then if each[0] in known or "." in each[0])
-    merged = tuple({**dict(then), **dict(given)}.items())
-    if merged != given:
-        file, (found,) = load_target(target, merged, given)
-    return saved, prepare_spec(target, merged, file, found), file
+    file, (spec_class,) = load_target(target, parameters)
+    saved = read_saved_trace(text, str(path), spec_class.name, name, of_others=of_others)
+    saved_parameters = applicable_parameters(saved.parameters, spec_class)
+    if saved.spec != spec_class.name:
+        declared = {each.name for each in file.parameters}
+        saved_parameters = tuple(
+            each for each in saved_parameters if each[0] in declared or "." in each[0]
+        )
+    merged = tuple({**dict(saved_parameters), **dict(parameters)}.items())
+    if merged != parameters:
+        file, (spec_class,) = load_target(target, merged, parameters)
+    return saved, prepare_spec(target, merged, file, spec_class), file
 
 
-def _own(saved: SavedTrace, made: PreparedSpec, given: RawParameters) -> LoadedTrace:
-    module = made.loaded.module
-    changes = _changes(saved, given)
-    notes = tuple(_notes(saved, changes, made))
+def _own(saved: SavedTrace, prepared: PreparedSpec, parameters: RawParameters) -> LoadedTrace:
+    module = prepared.loaded.module
+    changes = _changes(saved, parameters)
+    notes = tuple(_notes(saved, changes, prepared))
     try:
-        shown, trace = trace_subject(saved, module), decode_trace(saved, module)
+        subject, trace = trace_subject(saved, module), decode_trace(saved, module)
     except ConfigError as error:
-        (misfit,) = error.diagnostics
-        if changes is None or not isinstance(misfit, InvalidTraceValue):
+        (diagnostic,) = error.diagnostics
+        if changes is None or not isinstance(diagnostic, InvalidTraceValue):
             raise
-        problem = f"in step {misfit.step}, {misfit.problem}"
+        problem = f"in step {diagnostic.step}, {diagnostic.problem}"
         raise ConfigError(ParameterMismatch(saved.path, *changes, problem)) from error
-    return LoadedTrace(made, saved.name, trace, shown.binding, shown.raiser, notes, saved.loop)
+    return LoadedTrace(
+        prepared, saved.name, trace, subject.binding, subject.raiser, notes, saved.loop
+    )
 
 
-def _changes(saved: SavedTrace, given: RawParameters) -> tuple[str, str] | None:
-    """Give the parameters that are otherwise now: as they were, and as they are."""
-    known = dict(saved.parameters)
-    others = [(name, text) for name, text in given if known.get(name, text) != text]
-    if not others:
+def _changes(saved: SavedTrace, parameters: RawParameters) -> tuple[str, str] | None:
+    """Return the saved and the current values of the overridden parameters, if any."""
+    saved_values = dict(saved.parameters)
+    changed = [(name, text) for name, text in parameters if saved_values.get(name, text) != text]
+    if not changed:
         return None
-    then = " ".join(f"{name}={known[name]}" for name, _ in others)
-    return then, " ".join(f"{name}={text}" for name, text in others)
+    before = " ".join(f"{name}={saved_values[name]}" for name, _ in changed)
+    return before, " ".join(f"{name}={text}" for name, text in changed)
 
 
-def _notes(saved: SavedTrace, changes: tuple[str, str] | None, made: PreparedSpec) -> Iterator[str]:
-    if saved.spec_hash is not None and saved.spec_hash != made.loaded.hash:
-        yield "the spec has changed since the run was saved"
-    for each in (changes, changed_constants(saved, made.loaded.module)):
+def _notes(
+    saved: SavedTrace, changes: tuple[str, str] | None, prepared: PreparedSpec
+) -> Iterator[str]:
+    if saved.spec_hash is not None and saved.spec_hash != prepared.loaded.hash:
+        yield "the spec has changed since the trace was saved"
+    for each in (changes, changed_constants(saved, prepared.loaded.module)):
         if each is not None:
-            yield f"the run was saved under {each[0]}, and is taken under {each[1]}"
+            yield f"the trace was saved with {each[0]}, but is replayed with {each[1]}"
 
 
 def text_of(path: Path) -> str:
-    """Give the content of a file with a run.  Raises: `ConfigError` (MC307)."""
+    """Read a trace file.  Raises: `ConfigError` (MC307)."""
     try:
         return read_text(path)
     except OSError as error:
@@ -179,87 +185,91 @@ def text_of(path: Path) -> str:
 
 def find_trace(
     spec: str,
-    given: RawParameters,
+    parameters: RawParameters,
     name: str | None,
-    means: EngineOptions = DEFAULT_ENGINE_OPTIONS,
+    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS,
     limits: Limits = NO_LIMITS,
     model: str | None = None,
 ) -> LoadedTrace:
-    """Give the run that a check of `spec` by these means shows for the claim or cover `name`.
+    """Check `spec` and return the trace for the claim or cover `name`.
 
-    Without a name it is that of the first claim that is violated.  A `model` of the manifest
-    gives the parameters that are not in `given`.
-    Raises: `SpecError`; `ConfigError` when there is no such run (MC301, MC309), or no such model.
+    Without `name`, return that of the first violated claim. The manifest's `model` supplies the
+    values that are not in `parameters`.
+    Raises: `SpecError`; `ConfigError` if there is no such trace (MC301, MC309) or model.
     """
     target = one_target(spec)
-    merged = with_model(target, given, model)
-    file, (found,) = load_target(target, merged, given)
-    made = prepare_spec(target, applicable_parameters(merged, found, given), file, found)
-    lemmas = lemmas_shown_first(found)
+    merged = with_model(target, parameters, model)
+    file, (spec_class,) = load_target(target, merged, parameters)
+    prepared = prepare_spec(
+        target, applicable_parameters(merged, spec_class, parameters), file, spec_class
+    )
+    lemmas = lemmas_shown_first(spec_class)
     if name is None and lemmas is not None:
-        made = made.with_lemmas(lemmas)
-    check_names(made, () if name is None else (name,))
-    # Which claim raises is not known: for `evaluation` all are asked.
-    wanted = None if name is None else frozenset({name})
+        prepared = prepared.with_lemmas(lemmas)
+    check_names(prepared, () if name is None else (name,))
+    # Any claim may raise, so `evaluation` selects them all.
+    selected = None if name is None else frozenset({name})
     if name == ClaimKind.EVALUATION.value:
-        wanted = None
-    options = Options(limits, properties=wanted)
-    result = explore(made, options, means)
+        selected = None
+    options = Options(limits, properties=selected)
+    result = explore(prepared, options, engine_options)
     if name is not None and result.stopped is Reason.STOPPED and name not in _runs(result):
-        result = explore(made, replace(options, keep_going=True), means)
-    runs = _runs(result)
+        result = explore(prepared, replace(options, keep_going=True), engine_options)
+    traces = _runs(result)
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
     chosen = name if name is not None else next(iter(violated), None)
-    if chosen is None or chosen not in runs:
-        asked = "a violation" if chosen is None else f"`{chosen}`"
-        raise ConfigError(NothingToDebug(made.spec, asked, _why_not(result)))
-    shown = runs[chosen]
-    loop = None if shown.loop is None else shown.loop.start
-    return LoadedTrace(made, chosen, shown.trace, shown.binding, shown.raiser, loop=loop)
+    if chosen is None or chosen not in traces:
+        description = "a violation" if chosen is None else f"`{chosen}`"
+        raise ConfigError(NothingToDebug(prepared.spec, description, _why_not(result)))
+    violation = traces[chosen]
+    loop = None if violation.loop is None else violation.loop.start
+    return LoadedTrace(
+        prepared, chosen, violation.trace, violation.binding, violation.raiser, loop=loop
+    )
 
 
 def _runs(result: Result) -> dict[str, Violated]:
-    """Give the runs by what they show; a cover's as if it were a violation."""
-    runs = {
+    """Map claim and cover names to their traces, wrapping a cover's witness in `Violated`."""
+    traces = {
         each.name: Violated(each.witness, each.binding)
         for each in result.covers
         if each.witness is not None
     }
     for each in result.properties:
         if isinstance(each.verdict, Violated):
-            runs[each.name] = each.verdict
-    return runs
+            traces[each.name] = each.verdict
+    return traces
 
 
 def _why_not(result: Result) -> str:
     if result.stopped is None:
-        return "every reachable state was seen"
+        return "the search was exhaustive"
     return f"the search ended early, reason {result.stopped.value}"
 
 
-def replay_trace(run: LoadedTrace) -> Accepted | Refused:
-    """Take the run by running the author's class, up to the first step that is not allowed.
+def replay_trace(loaded: LoadedTrace) -> Accepted | Refused:
+    """Replay a trace in the Python engine, up to the first step that is not allowed.
 
-    The last step of one that repeats must lead back to where that begins.
+    The last step of a lasso must return to the start of its cycle.
     """
-    found = replay(spec_model(run.ready.program), run.trace)
-    if isinstance(found, Refused) or run.loop is None:
-        return found
-    *_, last = found.trace.steps
-    back = found.trace.steps[run.loop].state or ()
-    names = (each.name for each in run.ready.loaded.module.fields)
-    changed = state_diff(names, back, last.state or ())
-    return Refused(run.trace.depth, last.action, StateMismatch(changed)) if changed else found
+    result = replay(spec_model(loaded.ready.program), loaded.trace)
+    if isinstance(result, Refused) or loaded.loop is None:
+        return result
+    *_, last = result.trace.steps
+    cycle_start = result.trace.steps[loaded.loop].state or ()
+    names = (each.name for each in loaded.ready.loaded.module.fields)
+    changed = state_diff(names, cycle_start, last.state or ())
+    return Refused(loaded.trace.depth, last.action, StateMismatch(changed)) if changed else result
 
 
-def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> list[str]:
-    """Give the lines on the guard that does not allow a step, in a report of this width."""
+def explain_disabled_step(loaded_trace: LoadedTrace, refused: Refused, width: int) -> list[str]:
+    """Return lines of `width` columns that explain which guard disables the step."""
     if not isinstance(refused.why, ActionDisabled):
         return []
 
-    loaded, steps = run.ready.loaded, run.trace.steps
-    taken = replay(spec_model(run.ready.program), Trace(steps[: refused.step]))
-    state = taken.trace.steps[-1].state if isinstance(taken, Accepted) else None
+    loaded, steps = loaded_trace.ready.loaded, loaded_trace.trace.steps
+    prefix = replay(spec_model(loaded_trace.ready.program), Trace(steps[: refused.step]))
+    state = prefix.trace.steps[-1].state if isinstance(prefix, Accepted) else None
     if state is None:
         return []
     return explain_false_guard(loaded.module, loaded.sources, steps[refused.step], state, width)
@@ -267,25 +277,25 @@ def explain_disabled_step(run: LoadedTrace, refused: Refused, width: int) -> lis
 
 @dataclass(frozen=True)
 class Breakpoint:
-    """Where a debugger begins: in step `number`, or after it in the `claim` that raises there."""
+    """Where the debugger starts: in step `number`, or in the `claim` that raises after it."""
 
     number: int
     claim: str | None
     entry: DebugCall | Refused
 
 
-def stop_at(run: LoadedTrace, number: int | None) -> Breakpoint:
-    """Give step `number` of the run, by default the last, ready to be run by hand.
+def stop_at(loaded: LoadedTrace, number: int | None) -> Breakpoint:
+    """Prepare step `number` of the trace, by default the last, for the debugger.
 
-    Where a claim raises at the end of the run, it stands for the last step.
-    Raises: `ConfigError` (MC310) when there is no such step.
+    If a claim raises in the last state, that claim is debugged instead of the last step.
+    Raises: `ConfigError` (MC310) if there is no such step.
     """
-    last = run.trace.depth
+    last = loaded.trace.depth
     chosen = last if number is None else number
     if not 0 <= chosen <= last:
         raise ConfigError(NoSuchStep(chosen, last))
-    program = run.ready.program
-    if chosen == last and run.raiser is not None:
-        entered = prepare_claim(program, run.trace, run.raiser, run.binding)
-        return Breakpoint(chosen, run.raiser, entered)
-    return Breakpoint(chosen, None, prepare_step(program, run.trace, chosen))
+    program = loaded.ready.program
+    if chosen == last and loaded.raiser is not None:
+        call = prepare_claim(program, loaded.trace, loaded.raiser, loaded.binding)
+        return Breakpoint(chosen, loaded.raiser, call)
+    return Breakpoint(chosen, None, prepare_step(program, loaded.trace, chosen))

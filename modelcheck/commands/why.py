@@ -19,30 +19,32 @@ if TYPE_CHECKING:
 
 
 def load_counterexample(
-    named: str, spec: str | None, given: RawParameters, name: str | None, limits: Limits
+    source: str, spec: str | None, parameters: RawParameters, name: str | None, limits: Limits
 ) -> LoadedTrace:
-    """Give the run in the report `named`, of the class `spec`, or else of the one that it names.
+    """Load the trace in the report `source`, against `spec` or the class that it records.
 
-    Where a spec is named itself, it is the run that a check finds.
-    Raises: `SpecError` and `ConfigError`, as `saved_run` and `find_trace` do.
+    If `source` is itself a spec, check it and return the resulting trace.
+    Raises: `SpecError` and `ConfigError`, as `load_saved_trace` and `find_trace` do.
     """
-    if "::" in named or named.endswith(".py") or Path(named).is_dir():
-        return find_trace(named, given, name, limits=limits)
-    path = Path(named)
-    return saved_run(spec or reported(path, name), given, path, name)
+    if "::" in source or source.endswith(".py") or Path(source).is_dir():
+        return find_trace(source, parameters, name, limits=limits)
+    path = Path(source)
+    return saved_run(spec or reported(path, name), parameters, path, name)
 
 
-def explain_counterexample(run: LoadedTrace, limits: Limits) -> TraceAnalysis | Refused:
-    """Explain a run, or give the first step that the spec does not allow any more.
+def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis | Refused:
+    """Analyse a trace, or return the first step that the spec no longer allows.
 
-    Raises: `ConfigError` (MC375) where the run does not show any more what it was saved for.
+    Raises: `ConfigError` (MC375) if it no longer violates its claim or reaches its cover.
     """
-    taken = replay_trace(run)
-    if isinstance(taken, Refused):
-        return taken
-    found = explain(run.ready.program, taken.trace, run.name, run.binding, run.loop, limits)
-    if found is None:
-        covers = run.ready.loaded.module.of_kind(ClaimKind.COVER)
-        show = "reach" if any(each.name == run.name for each in covers) else "break"
-        raise ConfigError(TraceNoLongerReproduces(run.ready.spec, show, run.name))
-    return found
+    replayed = replay_trace(loaded)
+    if isinstance(replayed, Refused):
+        return replayed
+    analysis = explain(
+        loaded.ready.program, replayed.trace, loaded.name, loaded.binding, loaded.loop, limits
+    )
+    if analysis is None:
+        covers = loaded.ready.loaded.module.of_kind(ClaimKind.COVER)
+        verb = "reach" if any(each.name == loaded.name for each in covers) else "violate"
+        raise ConfigError(TraceNoLongerReproduces(loaded.ready.spec, verb, loaded.name))
+    return analysis

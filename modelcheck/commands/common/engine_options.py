@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class Engine(Enum):
-    """What explores."""
+    """The value of `--engine`."""
 
     AUTO = "auto"
     NATIVE = "native"
@@ -20,7 +20,7 @@ class Engine(Enum):
 
 @dataclass(frozen=True)
 class EngineOptions:
-    """By what a spec is explored; `workers` are those of compiled code, `None` as many as fit.
+    """How to search. `workers` is the native engine's thread count; `None` is automatic.
 
     Searches that share a `liveness_memo` check the liveness of a model only once.
     """

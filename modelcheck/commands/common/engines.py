@@ -25,36 +25,39 @@ if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
 
 MAX_WORKERS: Final = 8
-"""More of them wait for each other more than they do."""
+"""Beyond this, contention outweighs the extra threads."""
 
 _FEW_STEPS: Final = 2000
-"""With fewer steps than that, random runs are taken sooner than compiled."""
+"""Below this many steps, simulating in Python is faster than compiling."""
 
 _FOR_LLVM: Final = 128 << 20
-"""The bytes of address space that compiling a spec may take."""
+"""Address space that compiling a spec may need."""
 
 
 def explore(
-    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None = None
+    spec: PreparedSpec,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: Observer | None = None,
 ) -> Result:
-    """Explore a spec by the means that are asked for.
+    """Run an exhaustive search of `spec` with the selected engine.
 
-    Where `auto` cannot use compiled code, the result has a note that says why.  Where memory
-    ends, or a person, before there is anything to search, the result says that.
-    Raises: `ConfigError` (MC303) where compiled code is asked for and cannot be used.
+    If `auto` falls back to Python, the result's note says why. Running out of memory or an
+    interrupt before the search starts gives an empty, inconclusive result.
+    Raises: `ConfigError` (MC303) if the native engine is required but cannot be used.
     """
     try:
-        return _explored(spec, options, means, observer)
-    except STOP_EXCEPTIONS as end:
+        return _explored(spec, options, engine_options, observer)
+    except STOP_EXCEPTIONS as error:
         from modelcheck.explicit.engines.reference import empty_result  # slow to load
 
-        return empty_result(spec.program, options, reason_of(end))
+        return empty_result(spec.program, options, reason_of(error))
 
 
 def run_simulation(
     spec: PreparedSpec, options: SimulationOptions, observer: Observer | None = None
 ) -> Result:
-    """Take random runs of a spec: by compiled code where that can be, and is worth its making."""
+    """Run a random simulation, natively if that is possible and worth the compile time."""
     from modelcheck.explicit.engines.simulation import simulate  # slow to load
 
     program, names = spec.program, options.properties
@@ -66,20 +69,20 @@ def run_simulation(
 
     native, start = native_options(EngineOptions()), time.monotonic()
     try:
-        making = partial(NativeStepper, names=names, native=native)
-        return simulate(program, options, observer, making)
+        make_stepper = partial(NativeStepper, names=names, native=native)
+        return simulate(program, options, observer, make_stepper)
     except Unsupported:
-        left = options.limits.after(time.monotonic() - start)
-        return simulate(program, replace(options, limits=left), observer)
+        remaining = options.limits.after(time.monotonic() - start)
+        return simulate(program, replace(options, limits=remaining), observer)
 
 
 def llvm_text(spec: PreparedSpec) -> str:
-    """Give what is compiled of a spec, before it is optimised.
+    """Return the unoptimised LLVM IR of `spec`.
 
-    Raises: `ConfigError` (MC303) where it cannot be compiled.
+    Raises: `ConfigError` (MC303) if it cannot be compiled.
     """
-    found = native_unavailable_reason()
-    if found is None:
+    reason = native_unavailable_reason()
+    if reason is None:
         from modelcheck.explicit.abi.errors import Unsupported
         from modelcheck.explicit.codegen.entry_points import compile_actions, compile_claims
 
@@ -87,20 +90,22 @@ def llvm_text(spec: PreparedSpec) -> str:
             module = spec.loaded.module
             return "\n".join(map(str, (compile_actions(module), compile_claims(module))))
         except Unsupported as unsupported:
-            found = unsupported.told
+            reason = unsupported.told
 
-    raise ConfigError(NoNativeEngine(spec.spec, found, "read another stage, as `--stage normal`"))
+    raise ConfigError(
+        NoNativeEngine(spec.spec, reason, "choose another stage, such as `--stage normal`")
+    )
 
 
 def native_unavailable_reason() -> str | None:
-    """Say why this machine compiles nothing; `None` where it does."""
+    """Return why the native engine cannot run on this machine, or `None` if it can."""
     if sys.byteorder != "little" or sys.maxsize < 1 << 62:
-        return "compiled code is for little-endian processors of 64 bits"
+        return "the native engine needs a 64-bit little-endian processor"
     try:
-        import_module("array")  # the python engine needs it, and LLVM may leave no room to load it
+        import_module("array")  # load it for the Python engine before LLVM takes the memory
         binding = import_module("llvmlite.binding")
         binding.initialize_native_target()  # loads the library
-        Region(_FOR_LLVM)  # given back; without it LLVM would end the process
+        Region(_FOR_LLVM)  # probe: LLVM aborts the process if it runs out of memory
     except ModuleNotFoundError as error:
         if str(error.name).partition(".")[0] == "llvmlite":
             return "llvmlite is not installed"
@@ -113,37 +118,38 @@ def native_unavailable_reason() -> str | None:
 
 
 def _explored(
-    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
+    spec: PreparedSpec, options: Options, engine_options: EngineOptions, observer: Observer | None
 ) -> Result:
     start = time.monotonic()
-    if means.engine is Engine.PYTHON:
+    if engine_options.engine is Engine.PYTHON:
         return _explore_in_python(spec, options, observer)
-    missing = native_unavailable_reason()
-    found = missing or _explore_natively(spec, options, means, observer)
-    if isinstance(found, Result):
-        return found
-    if means.engine is Engine.NATIVE:
-        why, instead = (found, None) if isinstance(found, str) else (found.told, found.instead)
-        raise ConfigError(NoNativeEngine(spec.spec, why, *([] if instead is None else [instead])))
-    # What is so of the machine is said once, of however many specs.
-    what = "explores" if missing else f"explores {spec.spec}"
-    note = f"the python engine {what}: {found if isinstance(found, str) else found.advised}"
-    rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-    return replace(_explore_in_python(spec, rest, observer), note=note)
+    unavailable = native_unavailable_reason()
+    outcome = unavailable or _explore_natively(spec, options, engine_options, observer)
+    if isinstance(outcome, Result):
+        return outcome
+    if engine_options.engine is Engine.NATIVE:
+        reason, hint = (
+            (outcome, None) if isinstance(outcome, str) else (outcome.told, outcome.instead)
+        )
+        raise ConfigError(NoNativeEngine(spec.spec, reason, *([] if hint is None else [hint])))
+    # Omit the spec's name if the machine is the cause, so that the note is printed only once.
+    action = "explores" if unavailable else f"explores {spec.spec}"
+    note = f"the python engine {action}: {outcome if isinstance(outcome, str) else outcome.advised}"
+    remaining = replace(options, limits=options.limits.after(time.monotonic() - start))
+    return replace(_explore_in_python(spec, remaining, observer), note=note)
 
 
 def _explore_in_python(spec: PreparedSpec, options: Options, observer: Observer | None) -> Result:
-    """Explore a spec by running its class."""
     from modelcheck.explicit.engines.reference import explore  # slow to load
 
     return explore(spec.program, options, observer)
 
 
 def _explore_natively(
-    spec: PreparedSpec, options: Options, means: EngineOptions, observer: Observer | None
+    spec: PreparedSpec, options: Options, engine_options: EngineOptions, observer: Observer | None
 ) -> Result | Unsupported:
-    """Give the result, or why compiled code cannot take the spec."""
-    # Whoever asks for the python engine does not wait for LLVM to be loaded.
+    """Return the result, or the reason why the native engine cannot run the spec."""
+    # Imported here so that the Python engine does not pay for loading LLVM.
     from modelcheck.explicit.abi.errors import Unsupported
     from modelcheck.explicit.engines import native
     from modelcheck.explicit.search.initial_states import BAD_START
@@ -151,25 +157,29 @@ def _explore_natively(
     start = time.monotonic()
     try:
         return native.explore(
-            spec.program, options, native_options(means), observer, means.liveness_memo
+            spec.program,
+            options,
+            native_options(engine_options),
+            observer,
+            engine_options.liveness_memo,
         )
     except Unsupported as unsupported:
         if unsupported.why == BAD_START:
-            # The class makes the initial states, whatever explores: it shows what is wrong.
-            rest = replace(options, limits=options.limits.after(time.monotonic() - start))
-            return _explore_in_python(spec, rest, observer)
+            # Both engines compute initial states in Python; let the Python engine report the error.
+            remaining = replace(options, limits=options.limits.after(time.monotonic() - start))
+            return _explore_in_python(spec, remaining, observer)
         return unsupported
 
 
-def native_options(means: EngineOptions) -> NativeOptions:
-    """Say how compiled code explores by these means."""
+def native_options(engine_options: EngineOptions) -> NativeOptions:
+    """Translate the engine options into the native engine's configuration."""
     from modelcheck.explicit.jit.cache import default_cache  # see above
     from modelcheck.explicit.jit.options import NativeOptions
 
-    workers = means.workers or default_workers()
-    return NativeOptions(workers, means.is_symmetric, default_cache())
+    workers = engine_options.workers or default_workers()
+    return NativeOptions(workers, engine_options.is_symmetric, default_cache())
 
 
 def default_workers() -> int:
-    """Give how many workers the processors at hand are worth."""
+    """Return the number of usable CPUs, capped at `MAX_WORKERS`."""
     return max(1, min(usable_cpus(), MAX_WORKERS))

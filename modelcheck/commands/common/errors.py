@@ -34,7 +34,7 @@ class UnknownConstraint(Diagnostic):
 
 
 class UnknownVariant(Diagnostic):
-    """`--variant` names no broken twin of the spec."""
+    """`--variant` names no variant of the spec."""
 
     code: ClassVar[str] = "MC302"
     says: ClassVar[str] = "`{spec}` has no variant `{name}`; it has {present}"
@@ -47,7 +47,7 @@ class UnknownVariant(Diagnostic):
 
 
 class NoNativeEngine(Diagnostic):
-    """The call asks for the native engine, which cannot run this spec, or not here."""
+    """`--engine native` is set, but that engine cannot run this spec or on this machine."""
 
     code: ClassVar[str] = "MC303"
     says: ClassVar[str] = "the native engine cannot run `{spec}`: {why}"
@@ -55,23 +55,23 @@ class NoNativeEngine(Diagnostic):
 
     spec: str
     why: str
-    advice: str = "leave `--engine` out, or write `--engine python`"
+    advice: str = "omit `--engine`, or use `--engine python`"
 
 
 class NoSymmetry(Diagnostic):
-    """The call asks for symmetry of the engine that has none."""
+    """Symmetry reduction is requested of the Python engine."""
 
     code: ClassVar[str] = "MC304"
     says: ClassVar[str] = "the python engine does not use symmetry: it visits every state"
-    advises: ClassVar[str] = "leave `--engine python` out, or write `--symmetry off`"
+    advises: ClassVar[str] = "omit `--engine python`, or use `--symmetry off`"
 
 
 class UnwritableReport(Diagnostic):
-    """The report cannot be written where the call wants it."""
+    """The output path is not writable."""
 
     code: ClassVar[str] = "MC306"
     says: ClassVar[str] = "the output cannot be written to `{path}`: {why}"
-    advises: ClassVar[str] = "name a file in a folder that exists and that you may write to"
+    advises: ClassVar[str] = "choose a path in an existing, writable folder"
 
     path: str
     why: str
@@ -83,7 +83,7 @@ class UnreadableTrace(Diagnostic):
     code: ClassVar[str] = "MC307"
     says: ClassVar[str] = "`{path}` cannot be read: {why}"
     advises: ClassVar[str] = (
-        "name a complete file that `mc check SPEC --report json -o FILE` wrote; "
+        "pass a complete file that `mc check SPEC --report json -o FILE` wrote; "
         "`mc replay` also reads TLC and ITF traces"
     )
 
@@ -92,22 +92,22 @@ class UnreadableTrace(Diagnostic):
 
 
 class UnknownCode(Diagnostic):
-    """`mc explain` is asked for a code that does not exist."""
+    """`mc explain` is called with an unknown code."""
 
     code: ClassVar[str] = "MC308"
-    says: ClassVar[str] = "there is no error code `{asked}`"
+    says: ClassVar[str] = "there is no error code `{requested}`"
     advises: ClassVar[str] = "codes go from {first} to {last}; an error shows its own in brackets"
 
-    asked: str
+    requested: str
     first: str
     last: str
 
 
 class NothingToDebug(Diagnostic):
-    """The property that is to be debugged has no run."""
+    """The claim or cover to debug has no trace."""
 
     code: ClassVar[str] = "MC309"
-    says: ClassVar[str] = "no run of `{spec}` shows {what}: {why}"
+    says: ClassVar[str] = "no trace of `{spec}` shows {what}: {why}"
     advises: ClassVar[str] = "name a property that is violated or a cover that is reached"
 
     spec: str
@@ -116,11 +116,11 @@ class NothingToDebug(Diagnostic):
 
 
 class NoSuchStep(Diagnostic):
-    """The run to debug is shorter than the step that was asked for."""
+    """`--step` is beyond the end of the trace."""
 
     code: ClassVar[str] = "MC310"
-    says: ClassVar[str] = "the run has no step {step}: it ends with step {last}"
-    advises: ClassVar[str] = "name a step from 0, the initial state, to {last}"
+    says: ClassVar[str] = "the trace has no step {step}: it ends with step {last}"
+    advises: ClassVar[str] = "choose a step from 0, the initial state, to {last}"
 
     step: int
     last: int
@@ -137,11 +137,11 @@ class ExpectedSingleSpec(Diagnostic):
 
 
 class ExclusiveOptions(Diagnostic):
-    """Two options do not go together."""
+    """Two options are mutually exclusive."""
 
     code: ClassVar[str] = "MC312"
-    says: ClassVar[str] = "`{first}` and `{second}` do not go together: {why}"
-    advises: ClassVar[str] = "leave one of them out"
+    says: ClassVar[str] = "`{first}` and `{second}` cannot be combined: {why}"
+    advises: ClassVar[str] = "remove one of them"
 
     first: str
     second: str
@@ -149,13 +149,13 @@ class ExclusiveOptions(Diagnostic):
 
 
 class ParameterMismatch(Diagnostic):
-    """A saved run does not fit the spec under the parameters of the call."""
+    """A saved trace does not fit the spec with the overridden parameters."""
 
     code: ClassVar[str] = "MC337"
     says: ClassVar[str] = (
-        "the run in `{path}` was saved under {then}, and does not fit {now}: {problem}"
+        "the trace in `{path}` was saved with {then}, and does not fit {now}: {problem}"
     )
-    advises: ClassVar[str] = "leave `-p` out: it is then taken under the parameters of the report"
+    advises: ClassVar[str] = "omit `-p` to use the parameters in the report"
 
     path: str
     then: str
@@ -164,22 +164,22 @@ class ParameterMismatch(Diagnostic):
 
 
 class VariantOfVariant(Diagnostic):
-    """`--variant` stands beside a class that is a variant itself."""
+    """`--variant` is used on a class that is itself a variant."""
 
     code: ClassVar[str] = "MC338"
-    says: ClassVar[str] = "`{spec}` is a variant itself, and `--variant` names those of a spec"
-    advises: ClassVar[str] = "leave `--variant` out, or write `mc check {path!t} --variant {spec}`"
+    says: ClassVar[str] = "`{spec}` is a variant itself; `--variant` selects the variants of a spec"
+    advises: ClassVar[str] = "omit `--variant`, or run `mc check {path!t} --variant {spec}`"
 
     path: str
     spec: str
 
 
 class ParameterFixedByVariant(Diagnostic):
-    """A parameter is given to a variant that sets it itself."""
+    """`-p` sets a parameter that the variant overrides."""
 
     code: ClassVar[str] = "MC339"
     says: ClassVar[str] = "`{spec}` sets `{name}` to {own} itself, so that {text} has no effect"
-    advises: ClassVar[str] = "leave `-p {name}` out, or change `parameters` in its @variant"
+    advises: ClassVar[str] = "omit `-p {name}`, or change `parameters` in its @variant"
 
     spec: str
     name: str
@@ -188,7 +188,7 @@ class ParameterFixedByVariant(Diagnostic):
 
 
 class OverwrittenFile(Diagnostic):
-    """A report would replace a file that the run reads, or that somebody has written."""
+    """The output would overwrite an input or a hand-written file."""
 
     code: ClassVar[str] = "MC373"
     says: ClassVar[str] = "the output would replace `{path}`, {what}"
@@ -200,23 +200,23 @@ class OverwrittenFile(Diagnostic):
 
 
 class TraceNoLongerReproduces(Diagnostic):
-    """A saved run does not show any more what it was saved for."""
+    """A saved trace no longer violates its claim or reaches its cover."""
 
     code: ClassVar[str] = "MC375"
-    says: ClassVar[str] = "the run does not {show} `{name}` of `{spec}` any more"
-    advises: ClassVar[str] = "the spec has changed: check it again, and save what is found"
+    says: ClassVar[str] = "the trace does not {verb} `{name}` of `{spec}` any more"
+    advises: ClassVar[str] = "the spec has changed: check it again, and save the new trace"
 
     spec: str
-    show: str
+    verb: str
     name: str
 
 
 class TimeoutBeforeLoad(Diagnostic):
-    """The time of a run was over before its spec was read."""
+    """The time limit expired before the spec was loaded."""
 
     code: ClassVar[str] = "MC385"
-    says: ClassVar[str] = "`--time` was used up before `{spec}` was read: nothing is known of it"
-    advises: ClassVar[str] = "give it more, or look at what takes so long in the file"
+    says: ClassVar[str] = "the time limit was reached before `{spec}` was loaded"
+    advises: ClassVar[str] = "raise `--time`, or find out why the file is slow to import"
 
     spec: str
 
@@ -244,11 +244,11 @@ USAGE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 
 
 class BadRange(Diagnostic):
-    """A parameter of a sweep has a range with no value."""
+    """A sweep range is empty or malformed."""
 
     code: ClassVar[str] = "MC327"
     says: ClassVar[str] = "`{name}={text}` {why}"
-    advises: ClassVar[str] = "write it as in `-p {name}={example}`: from the least to the largest"
+    advises: ClassVar[str] = "write the lower bound first, as in `-p {name}={example}`"
 
     name: str
     text: str
@@ -257,14 +257,14 @@ class BadRange(Diagnostic):
 
 
 class TooManyCells(Diagnostic):
-    """A sweep has more cells than anyone reads."""
+    """A sweep has more than `MAX_CELLS` cells."""
 
     code: ClassVar[str] = "MC328"
-    says: ClassVar[str] = "these ranges make {count} cells, and a sweep has at most {most}"
-    advises: ClassVar[str] = "make the ranges shorter, or several sweeps of them"
+    says: ClassVar[str] = "these ranges make {count} cells, but the limit is {limit}"
+    advises: ClassVar[str] = "shorten the ranges, or split them into several sweeps"
 
     count: str
-    most: str
+    limit: str
 
 
 class NothingToSweep(Diagnostic):
@@ -272,7 +272,7 @@ class NothingToSweep(Diagnostic):
 
     code: ClassVar[str] = "MC329"
     says: ClassVar[str] = "no parameter has a range, so there is nothing to sweep"
-    advises: ClassVar[str] = "give one a range, as in `-p Process=3..7`, or call `mc check`"
+    advises: ClassVar[str] = "give one a range, as in `-p Process=3..7`, or use `mc check`"
 
 
 SWEEP_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (BadRange, TooManyCells, NothingToSweep)

@@ -18,19 +18,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RejectedSpec:
-    """A spec that cannot be run, or a call that does not fit it."""
+    """A spec that could not be checked, because it or the arguments are invalid."""
 
     spec: str
     error: SpecError | ConfigError
     twin: bool = False
-    """The error is that of a broken twin alone: its spec was run."""
+    """Whether only a variant was rejected, and its spec was checked."""
 
     @property
     def exit_code(self) -> ExitCode:
-        """What the rejection means to whoever asked."""
         return exit_of(self.error)
 
     @property
     def sources(self) -> Mapping[str, SourceFile]:
-        """The files that the findings point into, as far as they can be read."""
+        """The readable source files that the diagnostics refer to."""
         return sources_of(self.error.diagnostics)

@@ -11,7 +11,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 NoteCallback: TypeAlias = Callable[[str], None]
-"""Told what of a folder is passed over, a sentence at a time."""
+"""Receives notes for the user, such as which files of a folder were skipped."""
 
 
 def ignore_note(note: str) -> None:
@@ -20,16 +20,17 @@ def ignore_note(note: str) -> None:
 
 @dataclass(frozen=True)
 class CheckRequest:
-    """What `mc check` is asked for.
+    """The arguments of `mc check`.
 
-    `properties` names claims and covers, none of them means all; `variant` names a broken
-    twin to check as declared beside the spec, or is `all`.  `model` names a model of the spec's
-    manifest: its parameters stand behind those that are given.  `regardless` explores a spec
-    under a false assumption too, as twins always are.  `needs_fairness` is as in `Options`.
-    `tell` hears what of a folder is passed over.  `within` names constraints that are part of the
-    question.  Where the report `has_pictures` of runs, more is found out about these.  Where the
-    request `is_alone`, the spec beside which a variant stands is not checked.  With
-    `lists_lemmas`, the lemmas that a variant's search skips are checked in a second search.
+    `properties` selects claims and covers; empty means all. `variant` names a variant, or `all`, to
+    check against its `breaks` in addition to the spec, or instead of it with `variants_only`. The
+    manifest's `model` supplies the values that are not in `parameters`. `within` names the
+    constraints that are accepted as bounds.
+
+    `regardless` checks the spec even if an assumption is false, as is always done for variants.
+    `has_diagrams` enables the extra trace analysis that diagrams need. With `lists_lemmas`, the
+    lemmas that a variant's search skips are checked in a second search. For `needs_fairness`, see
+    `Options`.
     """
 
     spec: str

@@ -10,10 +10,10 @@ if TYPE_CHECKING:
 
 
 def unused_ghost_warning(spec: str, module: Module, result: Result) -> str | None:
-    """Say which ghosts of the `spec` make states though no claim reads them."""
+    """Return a warning that names the ghost fields that add states but are never read."""
     if not result.unread:
         return None
     lines = {each.name: each.span.line for each in module.fields}
-    named = " and ".join(f"`{name}` (line {lines[name]})" for name in result.unread)
-    verb, them = ("makes", "it") if len(result.unread) == 1 else ("make", "them")
-    return f"{spec}: {named} {verb} states, and no claim reads {them}"
+    names = " and ".join(f"`{name}` (line {lines[name]})" for name in result.unread)
+    verb, pronoun = ("makes", "it") if len(result.unread) == 1 else ("make", "them")
+    return f"{spec}: {names} {verb} states, and no claim reads {pronoun}"

@@ -1,1 +1,1 @@
-"""Mutants of a protocol: each with one change that its claims should notice."""
+"""Mutation testing: small changes to a spec's actions that its claims should detect."""

@@ -1,7 +1,7 @@
 """Mutation operators: find mutation sites in the IR and produce source edits.
 
-Only what steps do is changed: no claim, no helper that a claim uses as well, no field that only
-claims read, and nothing that stands in another file.
+Only actions are mutated: not claims, helpers shared with claims, ghost fields, or code in other
+files.
 """
 
 from __future__ import annotations
@@ -48,30 +48,27 @@ _SWAPPED_QUANTIFIER: Final = {Quantifier.ALL: "any", Quantifier.ANY: "all"}
 
 
 def find_mutations(module: Module, source: SourceFile) -> tuple[Mutation, ...]:
-    """Give every change of the protocol that stands in `source`, in the order of the text.
-
-    Two that give the same text are one.
-    """
+    """Return the distinct mutations of the actions defined in `source`, in source order."""
     claims = _called_by(module.evaluated_claims().values())
     claims |= _called_by(body for each in module.temporal for body in each.bodies)
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
     finder = _MutationFinder(source, ghosts, claims)
     for action in module.actions:
         finder.body(action.function, is_step=True)
-    different = {(each.span, each.text): each for each in finder.found}
-    return tuple(sorted(different.values(), key=lambda each: (each.span, each.kind.value)))
+    distinct = {(each.span, each.text): each for each in finder.found}
+    return tuple(sorted(distinct.values(), key=lambda each: (each.span, each.kind.value)))
 
 
 def _called_by(functions: Iterable[Function]) -> set[Span]:
-    """Give the places of these functions and of all that they call."""
-    found: set[Span] = set()
+    """Return the spans of `functions` and of everything they call, transitively."""
+    spans: set[Span] = set()
     pending = list(functions)
     while pending:
         function = pending.pop()
-        if function.span not in found:
-            found.add(function.span)
+        if function.span not in spans:
+            spans.add(function.span)
             pending += [each.function for each in _calls(function)]
-    return found
+    return spans
 
 
 def _calls(function: Function) -> Iterator[Call]:
@@ -82,17 +79,17 @@ def _calls(function: Function) -> Iterator[Call]:
 
 
 class _MutationFinder:
-    """Collects the changes of bodies, each looked at once."""
+    """Collects the mutations of function bodies, visiting each function once."""
 
     def __init__(self, source: SourceFile, ghosts: frozenset[str], claims: set[Span]) -> None:
         self.found: list[Mutation] = []
         self._source = source
         self._ghosts = ghosts
         self._seen = set(claims)
-        """The functions that are not to be looked at, or not again."""
+        """The spans of the functions that are excluded or already visited."""
 
     def body(self, function: Function, *, is_step: bool) -> None:
-        """Look at a function and all that it calls; one that `is_step` is called by no other."""
+        """Visit `function` and its callees. `is_step` means that it is an entry point."""
         if function.span in self._seen:
             return
         self._seen.add(function.span)
@@ -103,14 +100,14 @@ class _MutationFinder:
             if is_step:
                 self._crashes(function)
         for call in _calls(function):
-            # What a component calls is to the author what a step is.
+            # To the user, a callback from a component is an entry point, like an action.
             self.body(call.function, is_step=not is_here)
 
     def _add(self, kind: MutationKind, span: Span, text: str) -> None:
         self.found.append(Mutation(kind, span, text))
 
     def _look(self, node: Node) -> None:
-        """Find how a node can be changed, and what is in it."""
+        """Collect the mutations of `node` and its descendants."""
         match node:
             case Assign(place) if _root_field(place) in self._ghosts:
                 return
@@ -137,9 +134,9 @@ class _MutationFinder:
             self._look(inner)
 
     def _crashes(self, function: Function) -> None:
-        """Let a step end after each change of the state but the last.
+        """Add a mutation that returns early between each two state changes.
 
-        Where only a message is left to be sent, that is as if it was lost.
+        A return before a final send is skipped, since it equals losing that message.
         """
         changing = [each for each in function.body if self._changes(each)]
         for each in changing[1:]:
@@ -151,52 +148,52 @@ class _MutationFinder:
             self._add(MutationKind.CRASH, each.span, stop)
 
     def _changes(self, statement: Stmt) -> bool:
-        """Tell whether a statement may change a field that the protocol reads."""
+        """Return whether `statement` may write a non-ghost field."""
         return any(name not in self._ghosts for name in effects((statement,)).fields)
 
 
 def _root_field(place: Place) -> str | None:
-    """Give the field that a place is in, if it is none of a local name."""
+    """Return the field that `place` belongs to, or `None` for a local."""
     while isinstance(place, KeyPlace):
         place = place.base
     return place.name if isinstance(place, FieldPlace) else None
 
 
 def _is_threshold(op: Relation, left: Expr, right: Expr) -> bool:
-    """Tell whether two numbers are compared, one of which counts something or has a limit."""
+    """Return whether this is an integer ordering, or a comparison with a count."""
     if not (isinstance(left.type, IntType) and isinstance(right.type, IntType)):
         return False
     return op in _ORDER or isinstance(left, Size | Sum | Total | CountOf)
 
 
 def _off_by_one(limit: Expr, text: str) -> tuple[str, str]:
-    """Give the text of a limit that is one less, and one more."""
+    """Return the source text of `limit` minus one and plus one."""
     if isinstance(limit, Literal) and isinstance(limit.value, int):
         return str(limit.value - 1), str(limit.value + 1)
     return f"{text} - 1", f"{text} + 1"
 
 
 def _sends(node: Node, path: str) -> bool:
-    """Tell whether a statement puts a message on its way: into a link, or among records."""
+    """Return whether `node` sends a message: by a component, or by storing a record."""
     match node:
         case CallStmt(call, None):
             return call.function.span.path != path and bool(effects(call.function.body).fields)
         case Assign(place, value, in_place=True) if _root_field(place) is not None:
-            is_more = not isinstance(value, Removed | SetBinary | BagBinary) or (
+            is_insertion = not isinstance(value, Removed | SetBinary | BagBinary) or (
                 getattr(value, "op", None) in {SetOp.UNION, BagOp.SUM, BagOp.UPDATE}
             )
-            return is_more and _holds_records(place.type)
+            return is_insertion and _holds_records(place.type)
         case _:
             return False
 
 
 def _holds_records(type_: Type) -> bool:
-    """Tell whether a collection has records, as those of messages on their way have."""
+    """Return whether `type_` is a collection of records, as a network typically is."""
     match type_:
         case MapType(_, inner):
             return _holds_records(inner)
         case SetType(element) | ListType(element) | BagType(element):
-            options = element.options if isinstance(element, UnionType) else (element,)
-            return any(isinstance(each, RecordType) for each in options)
+            members = element.options if isinstance(element, UnionType) else (element,)
+            return any(isinstance(each, RecordType) for each in members)
         case _:
             return False

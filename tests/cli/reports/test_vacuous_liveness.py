@@ -189,7 +189,7 @@ def test_a_bad_prefix_can_be_replayed_explained_and_shown_in_every_format(
     report(f'{BELOW_TWO}\n\n@variant(breaks="claimed")\nclass Other(Up):\n    pass\n', *PYTHON)
     printed(capsys, "replay", "spec.py::Up", "run.json")
     other = printed(capsys, "replay", "spec.py::Other", "run.json")
-    assert "claimed is still broken by it" in other
+    assert "claimed is still violated by it" in other
     why = printed(capsys, "why", "run.json")
     assert "after step 2 this is false: self.n < 2" in why
     assert "all 2 steps" in why

@@ -55,7 +55,7 @@ def _has_lasso(result: Result) -> bool:
 
 
 def compare_bounded(question: Question, folder: Path) -> bool:
-    """Compare what z3 says of a graph; tell whether a run breaks its formula."""
+    """Compare what z3 gave up on a graph; tell whether a run breaks its formula."""
     path = folder / "bounded.py"
     path.write_text(spec_of(question), encoding="utf-8")
     options = Options(properties=frozenset({"claimed"}))

@@ -58,8 +58,8 @@ def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("target", "value", "why"),
     [
-        ("sys.byteorder", "big", "compiled code is for little-endian processors of 64 bits"),
-        ("sys.maxsize", 2**31 - 1, "compiled code is for little-endian processors of 64 bits"),
+        ("sys.byteorder", "big", "the native engine needs a 64-bit little-endian processor"),
+        ("sys.maxsize", 2**31 - 1, "the native engine needs a 64-bit little-endian processor"),
         (
             "modelcheck.commands.common.engines._FOR_LLVM",
             1 << 62,

@@ -742,7 +742,7 @@ def test_a_lasso_that_is_unfair_in_the_abstract_spec_is_reported_and_replays(
     sentence = "seen as Tally, vote is enabled continuously from step 2 on, and never taken"
     assert sentence in " ".join(text.split())
     saved.write_text(called("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
-    assert "tally is not broken by it" in called("replay", f"{path}::Ballots", str(saved))[0]
+    assert "tally is not violated by it" in called("replay", f"{path}::Ballots", str(saved))[0]
     explained = " ".join(called("why", str(saved))[0].split())
     assert sentence in explained
     assert "lost" not in explained

@@ -183,7 +183,7 @@ def test_a_saved_run_says_which_constants_have_changed_elsewhere(
     capsys.readouterr()
     for most, note in (
         ("2", ""),
-        ("10", "note: the run was saved under rules.MOST=2, and is taken under rules.MOST=10\n"),
+        ("10", "note: the trace was saved with rules.MOST=2, but is replayed with rules.MOST=10\n"),
     ):
         rules.write_text(f"MOST = {most}\n", "utf-8")
         assert run(["replay", str(spec), str(saved)]) == 0
