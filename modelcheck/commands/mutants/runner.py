@@ -59,7 +59,7 @@ def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
 
 
 def _checked(spec: PreparedSpec, limits: Limits) -> Result:
-    """Check a spec; Ctrl-C ends the whole command, not only this check."""
+    """Check a spec. Ctrl-C aborts the whole command, not only this check."""
     result = explore(spec, Options(limits, is_read=False), _ENGINE_OPTIONS)
     current_latch().heed()
     return relative_to_constraints(result, spec.loaded.module, ())
@@ -67,7 +67,7 @@ def _checked(spec: PreparedSpec, limits: Limits) -> Result:
 
 @dataclass(frozen=True)
 class MutantRunner:
-    """A protocol whose mutants are tried, each to these limits."""
+    """Checks the mutants of one spec, each within `limits`."""
 
     spec: PreparedSpec
     path: Path
@@ -81,49 +81,51 @@ class MutantRunner:
     def _digest(self) -> str:
         return digest_of(self.spec.loaded.module)
 
-    def tried(self, change: Mutation) -> Mutant:
-        """Tell what becomes of the protocol with a change."""
+    def tried(self, mutation: Mutation) -> Mutant:
+        """Apply `mutation`, check the mutated spec and classify the result."""
         loaded, name = self.spec.loaded, self.spec.loaded.module.name
-        text = f"{apply_edit(loaded.file.source, change.span, change.text)}\n{_EXTRA_IMPORT}\n"
+        text = f"{apply_edit(loaded.file.source, mutation.span, mutation.text)}\n{_EXTRA_IMPORT}\n"
         try:
             file = load_spec_file(
                 self.path, dict(self.spec.given), shown=loaded.file.path, text=text
             )
             mutant = lower(file, name)
         except (SpecError, ConfigError):
-            return Mutant(change, MutantStatus.REFUSED)
+            return Mutant(mutation, MutantStatus.REFUSED)
         if digest_of(mutant.module) == self._digest:
-            return Mutant(change, MutantStatus.SAME)
-        made = replace(self.spec, loaded=mutant)
-        result = _checked(made, self.limits)
+            return Mutant(mutation, MutantStatus.SAME)
+        prepared = replace(self.spec, loaded=mutant)
+        result = _checked(prepared, self.limits)
         match spec_status(result).exit_code:
             case ExitCode.HOLDS:
                 try:
-                    return self._compared(change, program_of(mutant))
+                    return self._compared(mutation, program_of(mutant))
                 except (TimeLimitExceeded, MemoryLimitExceeded, MemoryError):
-                    return Mutant(change, MutantStatus.UNDECIDED)
+                    return Mutant(mutation, MutantStatus.UNDECIDED)
             case ExitCode.INCONCLUSIVE:
-                return Mutant(change, MutantStatus.UNDECIDED)
+                return Mutant(mutation, MutantStatus.UNDECIDED)
             case _:
-                return Mutant(change, MutantStatus.NOTICED, _killed_by(result))
+                return Mutant(mutation, MutantStatus.NOTICED, _killed_by(result))
 
-    def _compared(self, change: Mutation, program: Program) -> Mutant:
-        """Tell a mutant that no claim notices from the protocol, if that can be."""
-        found = find_distinguishing_path(self._graph, program, self.limits)
-        if isinstance(found, list):
-            return Mutant(change, MutantStatus.UNNOTICED, run=trace_from_path(program, found))
-        run = self._graph.beyond(found)
-        if run is not None:
-            trace = trace_from_path(self.spec.program, run)
-            return Mutant(change, MutantStatus.UNNOTICED, run=trace, lacks=True)
-        return Mutant(change, MutantStatus.SAME)
+    def _compared(self, mutation: Mutation, program: Program) -> Mutant:
+        """Classify a mutant that passed as surviving or equivalent, by its state graph."""
+        comparison = find_distinguishing_path(self._graph, program, self.limits)
+        if isinstance(comparison, list):
+            return Mutant(
+                mutation, MutantStatus.UNNOTICED, run=trace_from_path(program, comparison)
+            )
+        missing_path = self._graph.beyond(comparison)
+        if missing_path is not None:
+            trace = trace_from_path(self.spec.program, missing_path)
+            return Mutant(mutation, MutantStatus.UNNOTICED, run=trace, lacks=True)
+        return Mutant(mutation, MutantStatus.SAME)
 
 
 _EXTRA_IMPORT: Final = "from modelcheck.lang import oneof"
-"""What changes may need that the file does not import; at its end, where no line moves."""
+"""Mutations may use `oneof`. The import is appended, so that no line number changes."""
 
 
 def _killed_by(result: Result) -> tuple[str, ...]:
-    """Give the claims that are violated, or else the covers that are not reached."""
-    broken = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-    return tuple(broken or [each.name for each in result.covers if each.witness is None])
+    """Return the violated claims or, if there are none, the unreached covers."""
+    violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
+    return tuple(violated or [each.name for each in result.covers if each.witness is None])

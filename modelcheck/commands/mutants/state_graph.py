@@ -26,61 +26,59 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Limits
 
 State: TypeAlias = bytes
-"""A state, as a search stores it."""
+"""A bit-packed state."""
 
 
 @dataclass(frozen=True)
 class StateGraph:
-    """The states that a spec reaches, nearer ones first, with the steps from each.
+    """The reachable states of a spec in BFS order, with their successors.
 
-    Steps are told apart by where they lead, whoever takes them; those that change nothing are left
-    out.
-    `before` has the state from which each was reached first.
+    Edges are unlabelled, and self-loops are omitted. `predecessors` is the BFS tree.
     """
 
     steps: dict[State, frozenset[State]] = field(repr=False)
     before: dict[State, State | None] = field(repr=False)
 
     def path(self, state: State) -> list[State]:
-        """Give a shortest run to a state."""
+        """Return a shortest path from an initial state to `state`."""
         path = [state]
-        while (before := self.before[path[-1]]) is not None:
-            path.append(before)
+        while (predecessor := self.before[path[-1]]) is not None:
+            path.append(predecessor)
         return path[::-1]
 
     def beyond(self, other: StateGraph) -> list[State] | None:
-        """Give a shortest run of this spec that the other one does not have, if there is one."""
-        for state, afters in self.steps.items():
-            # Up to here all steps are those of the other one, so that it has the state.
-            more = afters - other.steps[state]
-            if more:
-                return [*self.path(state), min(more)]
+        """Return a shortest path in this graph that `other` lacks, if any."""
+        for state, successors in self.steps.items():
+            # All earlier edges are shared, so `other` contains this state.
+            extra = successors - other.steps[state]
+            if extra:
+                return [*self.path(state), min(extra)]
         return None
 
 
 def build_state_graph(program: Program, limits: Limits) -> StateGraph:
-    """Visit all that a spec reaches, by compiled code where that can be.
+    """Build the state graph of `program`, with the native engine if possible.
 
-    Cost: time and memory in the number of its steps, here and below.
-    Raises: what `LimitMonitor` does at a limit.
+    Cost: time and memory linear in the number of transitions.
+    Raises: as `LimitMonitor` does at a limit.
     """
-    machine, watch = TransitionSystem(program), LimitMonitor(limits, None)
+    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
     with use_context(machine.run):
-        return watch.bounded(lambda: _explore(machine, _walking(machine)))
+        return monitor.bounded(lambda: _explore(machine, _walking(machine)))
 
 
 def find_distinguishing_path(
-    known: StateGraph, program: Program, limits: Limits
+    original: StateGraph, program: Program, limits: Limits
 ) -> list[State] | StateGraph:
-    """Give a shortest run of a spec that is not in the graph `known`; if there is none, its graph.
+    """Return a shortest path of `program` that `original` lacks, or else its state graph.
 
-    Requires: the specs have the same fields and initial states.
+    Requires: both specs have the same fields and initial states.
     Raises: as `build_state_graph` does.
     """
-    machine, watch = TransitionSystem(program), LimitMonitor(limits, None)
+    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
     with use_context(machine.run):
-        found = watch.bounded(lambda: _explore(machine, _walking(machine), known))
-    return found.beyond(known) or found
+        graph = monitor.bounded(lambda: _explore(machine, _walking(machine), original))
+    return graph.beyond(original) or graph
 
 
 def _walking(machine: TransitionSystem) -> Stepper:
@@ -93,46 +91,46 @@ def _walking(machine: TransitionSystem) -> Stepper:
 
 
 def _explore(
-    machine: TransitionSystem, walking: Stepper, known: StateGraph | None = None
+    machine: TransitionSystem, stepper: Stepper, original: StateGraph | None = None
 ) -> StateGraph:
-    """Visit all states, or those up to the first with a step that is not in the graph `known`."""
+    """Search breadth-first, stopping at the first edge that is not in `original`."""
     layout = layout_fields(machine.program.module.fields)
 
     def key(state: PyObject) -> State:
-        """Give the bits of a state, whoever takes the steps."""
+        """Return the packed form of a state from either engine."""
         if isinstance(state, bytes):
             return state
         packed = pack_state(machine.instances.state(state), layout)
         return packed.to_bytes(layout.words * 8, "little")
 
-    level: dict[State, PyObject] = {key(each): each for _, each in walking.starts()}
-    steps, before = dict[State, frozenset[State]](), dict[State, State | None]()
-    before.update(dict.fromkeys(level))
+    level: dict[State, PyObject] = {key(each): each for _, each in stepper.starts()}
+    steps, predecessors = dict[State, frozenset[State]](), dict[State, State | None]()
+    predecessors.update(dict.fromkeys(level))
     while level:
-        found = dict[State, PyObject]()
+        next_level = dict[State, PyObject]()
         for state, live in level.items():
-            afters = {key(each): each for _, each in walking.steps(live) if each is not None}
-            steps[state] = frozenset(afters.keys() - {state})
-            if known is not None and not steps[state] <= known.steps[state]:
-                return StateGraph(steps, before)
-            for after in sorted(steps[state]):
-                if after not in before:
-                    before[after] = state
-                    found[after] = afters[after]
-        level = found
-    return StateGraph(steps, before)
+            successors = {key(each): each for _, each in stepper.steps(live) if each is not None}
+            steps[state] = frozenset(successors.keys() - {state})
+            if original is not None and not steps[state] <= original.steps[state]:
+                return StateGraph(steps, predecessors)
+            for successor in sorted(steps[state]):
+                if successor not in predecessors:
+                    predecessors[successor] = state
+                    next_level[successor] = successors[successor]
+        level = next_level
+    return StateGraph(steps, predecessors)
 
 
 def trace_from_path(program: Program, path: list[State]) -> Trace:
-    """Give the run of a spec through these states, taken by its class."""
+    """Replay `path` in the Python engine to recover its actions."""
     machine = TransitionSystem(program)
     layout = layout_fields(program.module.fields)
     taken: list[Transition] = []
     last: InternedState | None = None
     with use_context(machine.run):
         for state in path:
-            wanted = machine.instances.packed(unpack_state(int.from_bytes(state, "little"), layout))
-            ways = machine.initial() if last is None else machine.steps(last)
-            taken.append(next(each for each in ways if each[3] == wanted))
-            last = wanted
+            target = machine.instances.packed(unpack_state(int.from_bytes(state, "little"), layout))
+            transitions = machine.initial() if last is None else machine.steps(last)
+            taken.append(next(each for each in transitions if each[3] == target))
+            last = target
         return Trace(tuple(map(machine.step, taken)))

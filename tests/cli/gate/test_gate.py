@@ -224,7 +224,8 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "",
             150,
             "room.py:",
-            "put each spec in its own file, with its own manifest, or decorate the variants with @variant",
+            "put each spec in its own file, with its own manifest, "
+            "or decorate the variants with @variant",
             id="a twin is not marked any more",
         ),
         pytest.param(
