@@ -46,7 +46,7 @@ def test_a_new_spec_is_as_its_manifest_says(name, made, folder, capsys) -> None:
 def test_a_file_that_is_there_stays(folder, capsys) -> None:
     (folder / "lease.toml").write_text("mine", encoding="utf-8")
     assert run(["init", "lease"]) == 2
-    assert "`lease.toml` is there already" in capsys.readouterr().err
+    assert "`lease.toml` already exists" in capsys.readouterr().err
     assert [each.name for each in folder.iterdir()] == ["lease.toml"]
 
 

@@ -297,7 +297,7 @@ def test_where_a_claim_raises_the_debugger_opens_in_the_claim(tmp_path: Path) ->
     assert "grows, with q = P1, after step 2 of 2\nstate:\n  n  {P1: 0, P2: 2}" in printed
     assert "grows()" in printed
     assert "{P1: 0, P2: 1}" in printed
-    assert "the claim ends with ZeroDivisionError: " in printed
+    assert "the claim raised ZeroDivisionError: " in printed
     printed = debugged(f"{spec}::AtOnce", *asked, lines="c\n")
     assert "never, with q = P1, after step 0 of 0\n" in printed
     saved = tmp_path / "run.json"
