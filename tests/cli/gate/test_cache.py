@@ -1,4 +1,4 @@
-"""`mc gate` takes known verdicts, as long as nothing that decides them has changed."""
+"""`mc gate` reuses cached verdicts while none of their inputs has changed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from modelcheck.explicit.jit.cache import CACHE_DIR_ENV
 
 @pytest.fixture
 def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Give a spec that a gate has looked at, with a cache of its own."""
+    """Return a spec that the gate has already checked, with a private cache."""
     monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
     (tmp_path / "specs").mkdir()
     path = write_room(tmp_path / "specs")
@@ -26,13 +26,13 @@ def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def known(path: Path, capsys: pytest.CaptureFixture[str], *words: str, code: int = 0) -> list[bool]:
-    """Run the gate again, and tell of each run whether its verdict was known."""
+    """Run the gate again, and return whether each job's verdict came from the cache."""
     capsys.readouterr()
     assert run(["gate", str(path), "--workers", "1", "--json", *words]) == code
     return [each["known"] for each in json.loads(capsys.readouterr().out)["runs"]]
 
 
-def test_what_did_not_change_is_not_run_again(
+def test_an_unchanged_spec_is_not_checked_again(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert known(room, capsys) == [True, True]
@@ -43,24 +43,26 @@ def test_what_did_not_change_is_not_run_again(
     assert f"2 results cached (use `mc gate {room} --fresh`" in capsys.readouterr().out
 
 
-def test_another_text_is_run(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_changed_spec_is_checked_again(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_room(room.parent, changed(SPEC, "self.on.discard(lamp)", "self.on -= {lamp}"))
     assert known(room, capsys) == [False, False]
     write_room(room.parent)
     assert known(room, capsys) == [True, True]
 
 
-def test_a_comment_in_the_manifest_changes_nothing_and_a_value_its_run(
+def test_a_manifest_comment_invalidates_nothing_and_a_value_only_its_own_job(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(room.parent, manifest=f"# The room.\n\n{MANIFEST}")
     assert known(room, capsys) == [True, True]
     write_room(room.parent, manifest=changed(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
     assert known(room, capsys, code=14) == [True, False]
-    assert known(room, capsys, code=14) == [True, False]  # what is red is run each time
+    assert known(room, capsys, code=14) == [True, False]  # failures are never cached
 
 
-def test_a_module_that_is_imported_counts(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_change_in_an_imported_module_invalidates_the_cache(
+    room: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (room.parent / "sizes.py").write_text("MOST = 1\n", encoding="utf-8")
     spec = changed(SPEC, "from modelcheck.lang", "from sizes import MOST\n\nfrom modelcheck.lang")
     write_room(room.parent, changed(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
@@ -70,7 +72,7 @@ def test_a_module_that_is_imported_counts(room: Path, capsys: pytest.CaptureFixt
     assert known(room, capsys, code=14) == [False, False]
 
 
-def test_a_spec_that_reads_the_environment_is_always_run(
+def test_a_spec_that_reads_the_environment_is_never_cached(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LAMPS", "1")
@@ -83,14 +85,14 @@ def test_a_spec_that_reads_the_environment_is_always_run(
     assert known(room, capsys) == [False, False]
 
 
-def test_a_broken_cache_is_none(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_corrupt_cache_entry_is_a_miss(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for each in Path(os.environ[CACHE_DIR_ENV]).iterdir():
         each.write_bytes(each.read_bytes()[:-1])
     assert known(room, capsys) == [False, False]
     assert known(room, capsys) == [True, True]
 
 
-def test_nothing_is_kept_where_the_cache_is_off(
+def test_nothing_is_cached_if_the_cache_is_off(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, "off")
@@ -98,9 +100,9 @@ def test_nothing_is_kept_where_the_cache_is_off(
     assert known(room, capsys) == [False, False]
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="no process begins there as a copy of this one")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no fork")
 @pytest.mark.filterwarnings("ignore:.*fork")
-def test_two_gates_at_once_on_one_cache_are_both_right(
+def test_concurrent_gates_can_share_a_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
@@ -115,9 +117,9 @@ def test_two_gates_at_once_on_one_cache_are_both_right(
         each.start()
     for each in gates:
         each.join()
-    found = [json.loads(Path(each[-1]).read_text(encoding="utf-8")) for each in calls]
-    assert [each["exit_code"] for each in found] == [0, 0, 14]
-    assert [[one["distinct"] for one in each["runs"]] for each in found] == [[3, 4]] * 3
+    reports = [json.loads(Path(each[-1]).read_text(encoding="utf-8")) for each in calls]
+    assert [each["exit_code"] for each in reports] == [0, 0, 14]
+    assert [[job["distinct"] for job in each["runs"]] for each in reports] == [[3, 4]] * 3
     assert run(calls[0]) == 0
     again = json.loads(Path(calls[0][-1]).read_text(encoding="utf-8"))
     assert [each["known"] for each in again["runs"]] == [True, True]

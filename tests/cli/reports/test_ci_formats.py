@@ -1,4 +1,4 @@
-"""The reports that code scanning, pull requests and dashboards show."""
+"""Reports for CI: SARIF, GitHub annotations, JUnit and Markdown."""
 
 from __future__ import annotations
 
@@ -88,60 +88,60 @@ def _room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("room.py").write_text(ROOM, encoding="utf-8")
 
 
-def report(capsys: pytest.CaptureFixture[str], *words: str) -> str:
-    run(["check", *words])
+def report(capsys: pytest.CaptureFixture[str], *args: str) -> str:
+    run(["check", *args])
     return capsys.readouterr().out
 
 
-def test_sarif_has_the_run_as_a_code_flow(capsys: pytest.CaptureFixture[str]) -> None:
+def test_sarif_has_the_trace_as_a_code_flow(capsys: pytest.CaptureFixture[str]) -> None:
     log = json.loads(report(capsys, "room.py", "--report", "sarif"))
-    (found,) = log["runs"][0]["results"]
-    assert found["ruleId"] == "invariant"
-    assert found["message"]["text"] == "`few` is violated after 2 steps: One lamp is enough."
-    place = found["locations"][0]["physicalLocation"]
-    assert (place["artifactLocation"]["uri"], place["region"]["startLine"]) == ("room.py", 30)
-    steps = found["codeFlows"][0]["threadFlows"][0]["locations"]
+    (result,) = log["runs"][0]["results"]
+    assert result["ruleId"] == "invariant"
+    assert result["message"]["text"] == "`few` is violated after 2 steps: One lamp is enough."
+    location = result["locations"][0]["physicalLocation"]
+    assert (location["artifactLocation"]["uri"], location["region"]["startLine"]) == ("room.py", 30)
+    steps = result["codeFlows"][0]["threadFlows"][0]["locations"]
     assert [each["location"]["message"]["text"] for each in steps] == [
         "start",
         "1. Lamp1 switch_on: on: + Lamp1",
         "2. Lamp2 switch_on: on: + Lamp2",
     ]
-    for each in (found["locations"][0], *(each["location"] for each in steps)):
+    for each in (result["locations"][0], *(each["location"] for each in steps)):
         hold_to(_PLACE, each)
 
 
-def hold_to(schema: dict[str, Any], thing: object) -> None:
-    """Hold a part of a log to what the standard says of it."""
+def hold_to(schema: dict[str, Any], instance: object) -> None:
+    """Validate a part of a SARIF log against a JSON schema."""
     jsonschema = pytest.importorskip("jsonschema")
-    jsonschema.Draft202012Validator(schema).validate(thing)
+    jsonschema.Draft202012Validator(schema).validate(instance)
 
 
-def test_a_fingerprint_stays_where_lines_move(capsys: pytest.CaptureFixture[str]) -> None:
-    def known() -> str:
+def test_a_fingerprint_is_stable_when_lines_move(capsys: pytest.CaptureFixture[str]) -> None:
+    def fingerprints() -> str:
         log = json.loads(report(capsys, "room.py", "--report", "sarif"))
         return str(log["runs"][0]["results"][0]["partialFingerprints"])
 
-    before = known()
+    before = fingerprints()
     Path("room.py").write_text(f"\n\n\n{ROOM}", encoding="utf-8")
-    assert known() == before
+    assert fingerprints() == before
 
 
-def test_what_has_no_result_is_a_failure_of_the_tool_in_sarif(
+def test_an_error_without_a_result_is_a_failed_invocation_in_sarif(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     log = json.loads(report(capsys, "room.py", "-p", "Lump=3", "--report", "sarif"))
     (invocation,) = log["runs"][0]["invocations"]
     assert not invocation["executionSuccessful"]
-    said = invocation["toolExecutionNotifications"][0]["message"]["text"]
-    assert said == "the spec has no parameter `Lump`; it has `Lamp`; did you mean `Lamp`?"
+    output = invocation["toolExecutionNotifications"][0]["message"]["text"]
+    assert output == "the spec has no parameter `Lump`; it has `Lamp`; did you mean `Lamp`?"
 
 
-def test_github_is_told_the_line_of_the_claim_and_has_the_diagram_in_the_summary(
+def test_github_annotates_the_claim_and_gets_the_diagram_in_the_job_summary(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
-    said = report(capsys, "room.py", "--variant", "all", "--report", "github")
-    first, second = said.splitlines()
+    output = report(capsys, "room.py", "--variant", "all", "--report", "github")
+    first, second = output.splitlines()
     assert first.startswith("::error file=room.py,line=30,col=9,endLine=30,endColumn=12,title=inv")
     assert second.endswith("::the variant is not as declared: unreached cover: light")
     summary = Path("summary.md").read_text(encoding="utf-8")
@@ -149,7 +149,7 @@ def test_github_is_told_the_line_of_the_claim_and_has_the_diagram_in_the_summary
     assert "violated   few" in summary
 
 
-def test_ten_annotations_are_shown_one_for_each_place_and_code() -> None:
+def test_at_most_ten_annotations_are_shown_one_per_location_and_code() -> None:
     lines = [f"::error file=a.py,line={n // 2},title=MC1 in {n}::text {n}" for n in range(24)]
     *first, last = join_annotations(lines).splitlines()
     assert [re.findall(r"line=(\d+)", each) for each in first] == [[str(n)] for n in range(10)]
@@ -157,28 +157,28 @@ def test_ten_annotations_are_shown_one_for_each_place_and_code() -> None:
 
 
 def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> None:
-    found = ET.fromstring(report(capsys, "room.py", "--report", "junit"))  # noqa: S314  # our own
-    (suite,) = found
+    result = ET.fromstring(report(capsys, "room.py", "--report", "junit"))  # noqa: S314  # trusted input
+    (suite,) = result
     (case,) = suite
     assert (suite.get("tests"), suite.get("failures"), case.get("name")) == ("1", "1", "few")
     assert "2  Lamp2  switch_on  on: + Lamp2" in (case[0].text or "")
 
 
-def test_markdown_has_a_line_for_what_is_well(capsys: pytest.CaptureFixture[str]) -> None:
+def test_markdown_has_one_line_for_a_spec_that_holds(capsys: pytest.CaptureFixture[str]) -> None:
     Path("room.py").write_text(ROOM.replace("<= 1", "<= 2"), encoding="utf-8")
     assert (
         report(capsys, "room.py", "--report", "markdown") == "- `room.py::Room`: holds, 3 states\n"
     )
 
 
-def test_a_claim_that_no_state_puts_to_the_test_is_a_warning(
+def test_a_vacuous_claim_is_a_warning(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     room = ROOM.replace("len(self.on) <= 1", "len(self.on) <= 2 or self.on == set()")
     Path("room.py").write_text(room, encoding="utf-8")
-    said = report(capsys, "room.py", "--report", "github")
-    assert said.startswith("::warning file=room.py,line=32,col=37,")
-    assert said.endswith("vacuous claim: few: `len(self.on) <= 2` is always true (line 32)\n")
+    output = report(capsys, "room.py", "--report", "github")
+    assert output.startswith("::warning file=room.py,line=32,col=37,")
+    assert output.endswith("vacuous claim: few: `len(self.on) <= 2` is always true (line 32)\n")
     log = json.loads(report(capsys, "room.py", "--report", "sarif"))
-    (found,) = log["runs"][0]["results"]
-    assert (found["ruleId"], found["level"]) == ("untested", "warning")
+    (result,) = log["runs"][0]["results"]
+    assert (result["ruleId"], result["level"]) == ("untested", "warning")

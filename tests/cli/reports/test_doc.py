@@ -1,4 +1,4 @@
-"""`mc doc`: the page of a spec says what the spec says."""
+"""`mc doc`: the Markdown page generated from a spec."""
 
 from __future__ import annotations
 
@@ -98,7 +98,9 @@ def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return write_room(tmp_path, spec=spec).name
 
 
-def test_a_page_has_all_that_a_spec_says(room: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_page_documents_every_part_of_a_spec(
+    room: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["doc", room]) == 0
     assert capsys.readouterr().out == PAGE
 
@@ -108,7 +110,7 @@ def test_parameters_change_the_page(room: str, capsys: pytest.CaptureFixture[str
     assert "3 symmetric elements" in capsys.readouterr().out
 
 
-def test_a_twin_with_parameters_of_its_own_shows_what_it_does_otherwise(
+def test_a_variant_with_its_own_parameters_shows_only_the_actions_that_differ(
     room: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = Path(room).read_text(encoding="utf-8")
@@ -116,8 +118,8 @@ def test_a_twin_with_parameters_of_its_own_shows_what_it_does_otherwise(
     Path(room).write_text(text, encoding="utf-8")
     assert run(["doc", room]) == 0
     page = capsys.readouterr().out
-    said = "Violates `one_lamp` with Lamp=3.\n\n```text\nswitch_on(lamp: Lamp)\n"
-    assert said in page
+    expected = "Violates `one_lamp` with Lamp=3.\n\n```text\nswitch_on(lamp: Lamp)\n"
+    assert expected in page
     assert page.count("```text") == PAGE.count("```text")
 
 
@@ -165,7 +167,7 @@ A process stops.
 """
 
 
-def test_a_page_tells_what_a_component_is_and_what_its_indications_do(
+def test_a_page_documents_a_component_and_its_callbacks(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     spec = tmp_path / "crashes.py"
@@ -176,7 +178,7 @@ def test_a_page_tells_what_a_component_is_and_what_its_indications_do(
     assert "| `faults.crashed` | `set[Process]` | Up to `most` processes stop" in page
 
 
-def test_what_a_spec_says_of_its_component_goes_before_what_that_says_of_itself(
+def test_the_docstring_of_a_component_field_overrides_that_of_the_component(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     declared = "    faults: CrashFaults[Process]\n"
@@ -200,7 +202,7 @@ def test_a_folder_of_specs_becomes_a_folder_of_pages(
     assert Path("pages/lamp.md").read_text(encoding="utf-8") == PAGE
 
 
-def test_specs_of_one_name_have_a_page_each(
+def test_specs_with_the_same_name_get_separate_pages(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -222,7 +224,7 @@ def test_a_folder_of_specs_needs_a_folder_for_the_pages(
     assert "mc doc SPECS -o FOLDER" in capsys.readouterr().err
 
 
-def test_a_page_of_a_spec_that_is_refused_says_so(
+def test_the_page_of_an_invalid_spec_shows_the_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -242,7 +244,7 @@ def test_a_page_of_a_spec_that_is_refused_says_so(
 
 
 @pytest.mark.parametrize("call", ["doc room.py -o room.md", "doc . -o .", "doc room.py -o room.py"])
-def test_a_page_replaces_nothing_that_somebody_has_written(
+def test_a_page_never_overwrites_a_user_file(
     call: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -326,7 +328,7 @@ class Slow(Lock):
 '''
 
 
-def test_a_page_has_claims_about_whole_runs_and_what_runs_are_fair_to(
+def test_a_page_has_temporal_properties_and_fairness_constraints(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)

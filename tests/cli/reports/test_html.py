@@ -1,4 +1,4 @@
-"""`--report html`: one file that a browser shows, whatever stands in the spec."""
+"""`--report html`: a self-contained page that escapes all text from the spec."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Elements(HTMLParser):
-    """Counts the elements of a page, and keeps what its attributes name."""
+    """Collects the tags and attributes of a page."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -51,7 +51,7 @@ def page(words: str, code: int = 12) -> str:
     return Path("run.html").read_text(encoding="utf-8")
 
 
-def test_what_a_spec_says_adds_no_element_to_the_page() -> None:
+def test_text_from_a_spec_cannot_add_elements_to_the_page() -> None:
     plain = Elements(page("check room.py::Bright"))
     hostile = Elements(page("check hostile.py::Bright"))
     assert hostile.tags == plain.tags
@@ -68,7 +68,7 @@ def test_the_page_needs_no_network() -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "code", "said"),
+    ("words", "code", "expected"),
     [
         ("check room.py", 0, "Holds:"),
         ("check room.py --max-depth 0", 20, "Inconclusive:"),
@@ -80,15 +80,15 @@ def test_the_page_needs_no_network() -> None:
         ("sweep room.py -p Lamp=1..2", 0, "<strong>holds</strong>"),
     ],
 )
-def test_each_end_of_a_run_has_its_page(words: str, code: int, said: str) -> None:
+def test_every_outcome_has_a_complete_page(words: str, code: int, expected: str) -> None:
     text = page(words, code)
-    assert said in text
+    assert expected in text
     assert text.startswith("<!doctype html>")
     assert text.endswith("</html>\n")
     assert text.count("</html>") == 1
 
 
-def test_a_run_that_a_proof_finds_is_that_of_its_own_parameters() -> None:
+def test_a_counterexample_from_a_proof_shows_its_own_parameters() -> None:
     Path("few.py").write_text(FEW, encoding="utf-8")
     text = page("prove few.py --for-all N --property small")
     assert "N = 5" in text
@@ -117,51 +117,51 @@ def browser() -> Iterator[Browser]:
 
 
 @pytest.fixture
-def opened(browser: Browser) -> Iterator[Page]:
-    """An empty page, which must come to its end without a complaint."""
+def browser_tab(browser: Browser) -> Iterator[Page]:
+    """A blank browser tab; the test fails on any console message, error or dialog."""
     tab = browser.new_page(viewport={"width": 1280, "height": 900})
-    complaints: list[str] = []
-    tab.on("console", lambda message: complaints.append(message.text))
-    tab.on("pageerror", lambda error: complaints.append(str(error)))
-    tab.on("dialog", lambda dialog: complaints.append(dialog.message))
+    problems: list[str] = []
+    tab.on("console", lambda message: problems.append(message.text))
+    tab.on("pageerror", lambda error: problems.append(str(error)))
+    tab.on("dialog", lambda dialog: problems.append(dialog.message))
     yield tab
     tab.close()
-    assert complaints == []
+    assert problems == []
 
 
-def test_a_browser_shows_what_is_hostile_as_text(opened: Page) -> None:
+def test_a_browser_shows_hostile_markup_as_text(browser_tab: Page) -> None:
     page("check hostile.py::Bright")
-    opened.goto(Path("run.html").absolute().as_uri())
-    assert VISIBLE in opened.inner_text("h1")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    assert VISIBLE in browser_tab.inner_text("h1")
     page("check hostile.py", 0)
-    opened.goto(Path("run.html").absolute().as_uri())
-    opened.click("summary")
-    assert opened.inner_text(".side .says") == VISIBLE
-    assert VISIBLE in opened.inner_text(".known")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    browser_tab.click("summary")
+    assert browser_tab.inner_text(".side .says") == VISIBLE
+    assert VISIBLE in browser_tab.inner_text(".known")
 
 
-def test_the_keyboard_goes_through_the_run(opened: Page) -> None:
+def test_the_keyboard_steps_through_the_trace(browser_tab: Page) -> None:
     page("check room.py::Bright")
-    opened.goto(Path("run.html").absolute().as_uri())
-    slider = opened.get_by_role("slider", name="Step")
-    assert opened.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    slider = browser_tab.get_by_role("slider", name="Step")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
     assert "the claim is violated" in (slider.get_attribute("aria-valuetext") or "")
-    opened.keyboard.press("ArrowLeft")
-    assert opened.inner_text(".bar h2").startswith("Step 1: Lamp1 switch_on")
-    assert opened.inner_text(".truths td:nth-child(2)") == "true"
+    browser_tab.keyboard.press("ArrowLeft")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 1: Lamp1 switch_on")
+    assert browser_tab.inner_text(".truths td:nth-child(2)") == "true"
     slider.focus()
-    opened.keyboard.press("ArrowDown")
-    assert opened.inner_text(".bar h2").startswith("Step 2")
-    assert opened.url.endswith("#Bright.one_lamp/2")
+    browser_tab.keyboard.press("ArrowDown")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 2")
+    assert browser_tab.url.endswith("#Bright.one_lamp/2")
 
 
-def test_after_the_last_step_of_a_loop_comes_its_first(opened: Page) -> None:
+def test_stepping_past_the_end_of_a_lasso_returns_to_the_loop_start(browser_tab: Page) -> None:
     page(f"check {SPECS / 'perfect_links.py'}::WeaklyFairLink", 13)
-    opened.goto(Path("run.html").absolute().as_uri())
-    assert "steps 2 to 3 repeat forever" in opened.inner_text(".again")
-    assert opened.inner_text(".bar h2").startswith("Step 3")
-    opened.keyboard.press("ArrowRight")
-    assert opened.inner_text(".bar h2").startswith("Step 2")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    assert "steps 2 to 3 repeat forever" in browser_tab.inner_text(".again")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 3")
+    browser_tab.keyboard.press("ArrowRight")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 2")
 
 
 @pytest.mark.parametrize(
@@ -172,17 +172,19 @@ def test_after_the_last_step_of_a_loop_comes_its_first(opened: Page) -> None:
         ("sweep room.py -p Lamp=1..6", 0),
     ],
 )
-def test_a_phone_needs_no_scrolling_to_the_side(opened: Page, words: str, code: int) -> None:
+def test_a_phone_needs_no_horizontal_scrolling(browser_tab: Page, words: str, code: int) -> None:
     page(words, code)
-    opened.set_viewport_size({"width": 390, "height": 800})
-    opened.goto(Path("run.html").absolute().as_uri())
-    assert opened.evaluate("document.documentElement.scrollWidth") <= 390
+    browser_tab.set_viewport_size({"width": 390, "height": 800})
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    assert browser_tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
-def test_a_screen_reader_hears_what_stands_in_the_picture(opened: Page) -> None:
+def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page) -> None:
     page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
-    opened.goto(Path("run.html").absolute().as_uri())
-    steps = opened.get_by_role("region", name="Trace, one step per line").get_by_role("listitem")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    steps = browser_tab.get_by_role("region", name="Trace, one step per line").get_by_role(
+        "listitem"
+    )
     assert "log + Message" in (steps.nth(12).text_content() or "")
     assert "the claim is violated" in (steps.nth(12).text_content() or "")
 

@@ -125,7 +125,7 @@ def test_a_process_that_empties_its_own_buffer_sends_nothing() -> None:
     assert "sent in step" not in report(LINKS.replace("got.add(b)", "got.add(a)"), "")
 
 
-def test_the_field_that_acts_is_in_the_column_who() -> None:
+def test_the_acting_field_is_in_the_who_column() -> None:
     rows = [line.split()[:3] for line in report(POST, 'by="m.node"', "text").split("\n")]
     assert any(row[:2] == ["3", "Node1"] and row[2].startswith("receive(") for row in rows)
 

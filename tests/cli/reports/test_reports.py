@@ -1,4 +1,4 @@
-"""Every run that is asked for a report leaves one that is true, however it ends."""
+"""A command that is asked for a report writes an accurate one, however it ends."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from support.sample_specs import MANIFEST, SPEC, changed, write_room
 from modelcheck.cli.main import run
 
 GREEN = '{"verdict": "holds"} <testsuites/> all as declared'
-"""What stands in the file from the run before."""
+"""The stale contents of the report file, from an earlier command."""
 
 
 @pytest.fixture(autouse=True)
@@ -51,12 +51,12 @@ REFUSED = [
 ]
 
 
-@pytest.mark.parametrize(("call", "code", "finding", "line"), REFUSED)
-def test_what_is_refused_is_reported(
-    call: str, code: int, finding: str, line: int | None, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize(("call", "code", "error_code", "line"), REFUSED)
+def test_a_rejected_input_or_option_is_reported(
+    call: str, code: int, error_code: str, line: int | None, capsys: pytest.CaptureFixture[str]
 ) -> None:
     words = call.split()
-    if finding == "MC374" and words[-1] == "--time":
+    if error_code == "MC374" and words[-1] == "--time":
         words = [*words[:-1], "--json", "-o", "report", "--time"]
     else:
         words += ["--json", "-o", "report"]
@@ -66,13 +66,13 @@ def test_what_is_refused_is_reported(
     assert Path("report").read_text(encoding="utf-8") == printed.out
     (report,) = objects(printed.out)
     assert (report["verdict"], report["reason"], report["exit_code"]) == (None, "refused", code)
-    (found,) = report["findings"]
-    assert (found["code"], found["line"]) == (finding, line)
-    assert found["message"]
-    assert set(found) >= {"path", "column"}
+    (diagnostic,) = report["findings"]
+    assert (diagnostic["code"], diagnostic["line"]) == (error_code, line)
+    assert diagnostic["message"]
+    assert set(diagnostic) >= {"path", "column"}
 
 
-def test_a_folder_has_an_object_for_each_spec_refused_ones_among_them(
+def test_a_folder_has_a_json_object_for_each_spec_including_rejected_ones(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["check", ".", "--json", "-o", "report"]) == 150
@@ -84,29 +84,29 @@ def test_a_folder_has_an_object_for_each_spec_refused_ones_among_them(
     assert Path("report").read_text(encoding="utf-8") == out
 
 
-def test_a_text_in_a_file_says_what_is_refused() -> None:
+def test_a_text_report_file_contains_the_diagnostic() -> None:
     assert run(["check", "refused.py", "-o", "report"]) == 150
     text = Path("report").read_text(encoding="utf-8")
     assert text.startswith("refused.py: no verdict (refused)\n\nerror[MC104]: ")
     assert " --> refused.py:2:" in text
 
 
-def test_junit_is_red_when_the_folder_is_gone() -> None:
+def test_junit_reports_an_error_for_a_missing_folder() -> None:
     assert run(["gate", "gone", "--report", "junit", "-o", "report"]) == 2
-    (suite,) = ET.parse("report").getroot()  # noqa: S314  # our own
+    (suite,) = ET.parse("report").getroot()  # noqa: S314  # trusted input
     assert (suite.get("tests"), suite.get("errors")) == ("1", "1")
     (error,) = suite.iter("error")
     assert (error.get("type"), error.get("message")) == ("MC101", "`gone` is not a folder")
 
 
-def test_github_is_told_that_the_folder_is_gone(capsys: pytest.CaptureFixture[str]) -> None:
+def test_github_gets_an_annotation_for_a_missing_folder(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["gate", "gone", "--report", "github"]) == 2
     out = capsys.readouterr().out
     assert out.startswith("::error file=gone,title=MC101 in gone::`gone` is not a folder; ")
 
 
 @pytest.mark.parametrize("form", ["text", "json", "junit", "github"])
-def test_a_gate_without_a_result_is_red_in_every_form(form: str) -> None:
+def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
     assert run(["gate", "gone", "--report", form, "-o", "report"]) == 2
     text = Path("report").read_text(encoding="utf-8")
     assert GREEN not in text
@@ -128,7 +128,7 @@ def test_a_gate_without_a_result_is_red_in_every_form(form: str) -> None:
     ("error", "code", "reason"),
     [(RuntimeError("a wheel is loose"), 255, "bug"), (BrokenPipeError(), 255, "bug")],
 )
-def test_a_run_that_ends_with_a_bug_or_is_killed_leaves_no_old_report(
+def test_a_crash_or_kill_leaves_no_stale_report(
     call: str,
     inside: str,
     error: Exception,
@@ -138,11 +138,11 @@ def test_a_run_that_ends_with_a_bug_or_is_killed_leaves_no_old_report(
 ) -> None:
     during: list[str] = []
 
-    def stumble(*_: object, **__: object) -> None:
+    def crash(*_: object, **__: object) -> None:
         during.append(Path("report").read_text(encoding="utf-8"))
         raise error
 
-    monkeypatch.setattr(inside, stumble)
+    monkeypatch.setattr(inside, crash)
     assert run([*call.split(), "--report", "json", "-o", "report"]) == code
     (killed,) = objects(during[0])
     assert (killed["verdict"], killed["reason"], killed["exit_code"]) == (None, "unfinished", None)
@@ -150,7 +150,7 @@ def test_a_run_that_ends_with_a_bug_or_is_killed_leaves_no_old_report(
     assert (ended["verdict"], ended["reason"], ended["exit_code"]) == (None, reason, code)
 
 
-def test_ctrl_c_before_there_is_anything_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_c_before_the_first_result_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupt(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
@@ -164,7 +164,9 @@ def test_ctrl_c_before_there_is_anything_is_reported(monkeypatch: pytest.MonkeyP
     )
 
 
-def test_what_was_refused_is_no_run_to_take_again(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_report_of_a_rejected_spec_cannot_be_replayed(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     assert run(["check", "room.py::Bright", "-p", "N=1", "--report", "json", "-o", "report"]) == 2
     capsys.readouterr()
     assert run(["replay", "room.py::Bright", "report"]) == 2
@@ -194,7 +196,7 @@ PROTECTED = [
 
 
 @pytest.mark.parametrize("call", PROTECTED)
-def test_a_report_replaces_nothing_that_somebody_has_written(
+def test_a_report_never_overwrites_a_user_file(
     call: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def work(*_: object) -> None:
@@ -214,13 +216,13 @@ def test_a_report_replaces_nothing_that_somebody_has_written(
         assert "error[MC373]" in capsys.readouterr().err
 
 
-def test_one_file_is_not_for_two_reports(capsys: pytest.CaptureFixture[str]) -> None:
+def test_one_file_cannot_be_used_for_two_outputs(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["prove", "room.py", "--certificate", "new", "-o", "./new"]) == 2
     assert "error[MC373]" in capsys.readouterr().err
     assert not Path("new").exists()
 
 
-def test_a_refusal_to_replace_a_file_is_reported_on_standard_output(
+def test_a_refusal_to_overwrite_a_file_is_reported_on_standard_output(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["check", "room.py", "--json", "-o", "room.py"]) == 2
@@ -229,7 +231,7 @@ def test_a_refusal_to_replace_a_file_is_reported_on_standard_output(
     assert Path("room.py").read_text(encoding="utf-8") == SPEC
 
 
-def test_a_red_gate_replaces_a_green_one() -> None:
+def test_a_failing_gate_report_replaces_a_passing_one() -> None:
     Path("refused.py").unlink()
     words = ["gate", ".", "--workers", "1", "--report", "junit", "-o", "gate.xml"]
     assert run(words) == 0

@@ -99,7 +99,7 @@ def test_a_long_trace_keeps_both_ends() -> None:
     assert (texts[0], texts[4999], texts[-1]) == ("0", "3 steps are left out", "10000")
 
 
-def test_warnings_give_way_to_errors_at_the_result_limit() -> None:
+def test_warnings_are_dropped_before_errors_at_the_result_limit() -> None:
     warning = sarif_fragment([replace(ERROR, is_open=True)])
     (log,) = json.loads(sarif([*[warning] * 25_000, sarif_fragment([ERROR])]))["runs"]
     assert len(log["results"]) == 25_000
@@ -108,7 +108,9 @@ def test_warnings_give_way_to_errors_at_the_result_limit() -> None:
     assert note["message"]["text"].startswith("1 results")
 
 
-def test_traces_give_way_to_results_at_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_traces_are_dropped_before_results_at_the_size_limit(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(sarif_module, "_MAX_GZIP_BYTES", 5_000)
     steps = [FlowStep(SPAN, hashlib.sha256(bytes([each])).hexdigest()) for each in range(250)]
     text = sarif([sarif_fragment([replace(ERROR, run=tuple(steps[n::5])) for n in range(5)])])

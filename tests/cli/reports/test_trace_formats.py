@@ -1,4 +1,4 @@
-"""`--report itf`, `mermaid` and `dot`: one run for other programs, whatever stands in the spec."""
+"""`--report itf`, `mermaid` and `dot`: traces for other tools, with the spec's text escaped."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from modelcheck.cli.main import run
 
 FORMS: Final = ("itf", "mermaid", "dot")
 ODD: Final = "a;end #x%%{y}&lt;'.py"
-"""A name that a file may have everywhere."""
+"""A file name that needs escaping and is valid on every platform."""
 
 POST: Final = '''"""A letter that may be lost again and again."""
 
@@ -133,7 +133,7 @@ def report(form: str, *words: str, code: int) -> str:
 
 
 def read_itf(text: str) -> dict[str, Any]:
-    """Read a trace by what Apalache's ADR-015 says of it; a wrong one fails."""
+    """Parse an ITF trace, asserting that it conforms to Apalache's ADR-015."""
     trace = json.loads(text)
     assert {"vars", "states"} <= trace.keys() <= {"#meta", "params", "vars", "states", "loop"}
     assert trace["#meta"]["varTypes"].keys() == set(trace["vars"])
@@ -149,7 +149,7 @@ def read_itf(text: str) -> dict[str, Any]:
 
 def check_expression(value: object) -> None:
     match value:
-        case str() | bool():  # Apalache writes truth values so, though the ADR forgets them
+        case str() | bool():  # Apalache writes Booleans like this, though the ADR omits them
             pass
         case list():
             for each in value:
@@ -178,24 +178,24 @@ ROW: Final = re.compile(
 
 
 def read_mermaid(text: str) -> list[str]:
-    """Give the rows of a diagram as they are shown; one that could mean something else fails."""
+    """Return a diagram's rows as displayed, asserting that each is fully escaped."""
     first, *rows = text.rstrip("\n").split("\n")
     assert first == "sequenceDiagram"
     assert [row for row in rows if not ROW.fullmatch(row)] == []
     shown = [row.strip().replace("<br/>", " ") for row in rows]
-    return [re.sub(r"#(\d+);", lambda found: chr(int(found[1])), row) for row in shown]
+    return [re.sub(r"#(\d+);", lambda escape: chr(int(escape[1])), row) for row in shown]
 
 
 def read_dot(text: str) -> list[str]:
-    """Give what Graphviz draws as text."""
+    """Return the text labels that Graphviz renders."""
     program = shutil.which("dot")
     if program is None:
         pytest.skip("there is no Graphviz: the graph was not drawn")
-    drawn = subprocess.run(  # our own words
+    drawn = subprocess.run(  # trusted arguments
         [program, "-Tsvg"], input=text.encode(), capture_output=True, check=True
     )
     assert not [line for line in drawn.stderr.split(b"\n") if b"rror" in line]
-    root = ET.fromstring(drawn.stdout)  # noqa: S314  # drawn here
+    root = ET.fromstring(drawn.stdout)  # noqa: S314  # trusted input
     return ["".join(each.itertext()) for each in root.iter("{http://www.w3.org/2000/svg}text")]
 
 
@@ -225,19 +225,19 @@ def test_a_diagram_has_an_arrow_for_each_message() -> None:
     assert rows[-1] == "Note over p0,p1: violated: Nobody reads."
 
 
-def test_the_steps_that_repeat_are_a_loop_in_each_form() -> None:
+def test_the_loop_of_a_lasso_is_marked_in_each_format() -> None:
     words = ("check", "post.py::Endless")
     trace = read_itf(report("itf", *words, code=13))
     first, _, last = trace["states"]
     assert first == last
-    assert trace["loop"] == 1  # by the first state, it would be there twice in a row
+    assert trace["loop"] == 1  # looping to state 0 would repeat it twice in a row
     rows = read_mermaid(report("mermaid", *words, code=13))
     inside = rows[rows.index("loop forever") + 1 : rows.index("end")]
     assert len([row for row in inside if row.startswith("Note")]) == 2
     assert "  1 -> 0 [" in report("dot", *words, code=13)
 
 
-def test_a_run_that_ends_stays_in_its_last_state() -> None:
+def test_a_finite_trace_stutters_in_its_last_state() -> None:
     words = ("check", "post.py::Still")
     trace = read_itf(report("itf", *words, code=13))
     assert trace["loop"] == len(trace["states"]) - 1
@@ -247,7 +247,7 @@ def test_a_run_that_ends_stays_in_its_last_state() -> None:
     assert '0 -> 0 [label="forever"' in report("dot", *words, code=13)
 
 
-def test_a_step_that_fails_is_told_though_it_has_no_state() -> None:
+def test_a_failing_step_is_shown_although_it_has_no_state() -> None:
     words = ("check", "post.py::Broken")
     trace = read_itf(report("itf", *words, code=75))
     assert trace["#meta"]["failed"]["action"] == "lose"
@@ -256,26 +256,26 @@ def test_a_step_that_fails_is_told_though_it_has_no_state() -> None:
     assert "error: " in report("dot", *words, code=75)
 
 
-def test_what_a_spec_says_stays_text_in_a_trace() -> None:
+def test_spec_text_is_escaped_in_itf() -> None:
     about = read_itf(report("itf", "check", f"{ODD}::Bright", code=12))["#meta"]
     assert about["source"] == f"{ODD}::Bright"
     assert about["description"] == VISIBLE
 
 
-def test_what_a_spec_says_stays_text_in_a_diagram() -> None:
+def test_spec_text_is_escaped_in_mermaid() -> None:
     rows = read_mermaid(report("mermaid", "check", f"{ODD}::Bright", code=12))
     assert rows[0] == f"title {ODD}::Bright: one_lamp is violated"
     assert rows[-1] == f"Note over p0,p1: violated: {VISIBLE}"
 
 
-def test_what_a_spec_says_stays_text_in_a_graph() -> None:
+def test_spec_text_is_escaped_in_dot() -> None:
     drawn = read_dot(report("dot", "check", f"{ODD}::Bright", code=12))
     assert drawn[0] == f"{ODD}::Bright: one_lamp is violated"
     assert VISIBLE in " ".join(drawn)
 
 
 @pytest.mark.parametrize(
-    ("words", "code", "said"),
+    ("words", "code", "expected"),
     [
         ("check room.py", 0, "light is reached"),
         ("check room.py --max-depth 0", 20, "inconclusive (no trace to show)"),
@@ -286,13 +286,13 @@ def test_what_a_spec_says_stays_text_in_a_graph() -> None:
         ("prove room.py", 0, "no trace to show"),
     ],
 )
-def test_each_end_of_a_run_has_its_report(words: str, code: int, said: str) -> None:
+def test_every_outcome_has_a_report_in_each_format(words: str, code: int, expected: str) -> None:
     read_itf(report("itf", *words.split(), code=code))
-    assert said in read_mermaid(report("mermaid", *words.split(), code=code))[0]
-    assert said in report("dot", *words.split(), code=code)
+    assert expected in read_mermaid(report("mermaid", *words.split(), code=code))[0]
+    assert expected in report("dot", *words.split(), code=code)
 
 
-def test_several_specs_have_a_run_each(capsys: pytest.CaptureFixture[str]) -> None:
+def test_several_specs_get_one_trace_each(capsys: pytest.CaptureFixture[str]) -> None:
     words = ["check", "room.py", "--variant", "all"]
     for form in FORMS:
         assert run([*words, "--report", form]) == 0

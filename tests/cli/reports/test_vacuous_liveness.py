@@ -129,8 +129,8 @@ def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def report(spec: str, *command: str) -> dict[str, Any]:  # Any: JSON
     Path("spec.py").write_text(spec, encoding="utf-8")
     run([*command, "spec.py", "--report", "json", "-o", "run.json"])
-    found: dict[str, Any] = json.loads(Path("run.json").read_text(encoding="utf-8"))
-    return found
+    result: dict[str, Any] = json.loads(Path("run.json").read_text(encoding="utf-8"))
+    return result
 
 
 def printed(capsys: pytest.CaptureFixture[str], *words: str, code: int = 0) -> str:
@@ -164,18 +164,18 @@ STEP_CONSTRAINT: Final = changed(
 def test_a_bad_prefix_is_a_violation_under_a_constraint(
     command: tuple[str, ...], spec: str, steps: int
 ) -> None:
-    found = report(spec, *command)
-    (claim,) = found["properties"]
+    result = report(spec, *command)
+    (claim,) = result["properties"]
     assert (claim["verdict"], claim["depth"], claim["loop"]) == ("violated", steps, None)
-    assert found["exit_code"] == 13
+    assert result["exit_code"] == 13
 
 
 @pytest.mark.parametrize("command", [PYTHON, ("bmc",)])
 def test_a_limit_keeps_a_bad_prefix_and_never_refutes_eventually(command: tuple[str, ...]) -> None:
     assert report(BELOW_TWO, *command, "--max-depth", "2")["verdict"] == "violated"
     assert report(BELOW_TWO, *command, "--max-depth", "1")["verdict"] == "inconclusive"
-    found = report(FINISHES, *command, "--max-depth", "2")
-    assert (found["verdict"], found.get("untested")) == ("inconclusive", None)
+    result = report(FINISHES, *command, "--max-depth", "2")
+    assert (result["verdict"], result.get("untested")) == ("inconclusive", None)
 
 
 def test_a_condition_that_raises_beyond_the_cut_refutes_nothing() -> None:
@@ -214,9 +214,9 @@ def test_no_fairness_is_suggested_against_a_bad_prefix() -> None:
 def test_no_fair_behaviour_within_the_constraint_is_reported_with_the_trace_to_the_cut(
     command: tuple[str, ...],
 ) -> None:
-    found = report(FINISHES, *command)
-    assert (found["verdict"], found["exit_code"]) == ("holds within", 0)
-    (note,) = found["untested"]
+    result = report(FINISHES, *command)
+    assert (result["verdict"], result["exit_code"]) == ("holds within", 0)
+    (note,) = result["untested"]
     assert (note["vacuous"], actions(note)) == ("no fair behaviour", ["step"] * 4)
 
 
@@ -241,9 +241,9 @@ def test_a_livelock_that_runs_into_the_constraint_is_an_unsatisfied_premise(
 
 
 def test_a_premise_that_no_fair_behaviour_satisfies_is_reported_without_a_constraint() -> None:
-    found = report(BLINK, *PYTHON)
-    assert found["verdict"] == "holds"
-    assert [each["says"] for each in found["untested"]] == [
+    result = report(BLINK, *PYTHON)
+    assert result["verdict"] == "holds"
+    assert [each["says"] for each in result["untested"]] == [
         "no fair behaviour satisfies the premise"
     ]
 
@@ -256,21 +256,21 @@ def test_a_premise_that_no_fair_behaviour_satisfies_is_reported_without_a_constr
     ],
 )
 def test_a_safety_formula_needs_no_fair_behaviour(claim: str) -> None:
-    found = report(changed(COUNTER, "CLAIM", claim), *PYTHON)
-    assert (found["verdict"], found.get("untested")) == ("holds within", None)
+    result = report(changed(COUNTER, "CLAIM", claim), *PYTHON)
+    assert (result["verdict"], result.get("untested")) == ("holds within", None)
 
 
 def test_missing_fairness_that_would_only_hide_the_violation_says_so() -> None:
-    found = report(changed(FINISHES, '(fair="weak")', ""), *PYTHON, "--needs-fairness")
-    (claim,) = found["properties"]
+    result = report(changed(FINISHES, '(fair="weak")', ""), *PYTHON, "--needs-fairness")
+    (claim,) = result["properties"]
     assert (claim["missing"], claim["missing_is_vacuous"]) == ({"step": "weak"}, True)
 
 
 @pytest.mark.parametrize("command", ENGINES)
 def test_a_fault_that_a_fair_set_forces_is_named(command: tuple[str, ...]) -> None:
-    found = report(HELPED, *command)
-    (note,) = found["untested"]
-    assert (found["properties"][0]["verdict"], note["faults"]) == ("holds", ["lie"])
+    result = report(HELPED, *command)
+    (note,) = result["untested"]
+    assert (result["properties"][0]["verdict"], note["faults"]) == ("holds", ["lie"])
     assert note["says"] == "holds only because the fairness of `goes_on` forces the fault `lie`"
 
 
@@ -303,8 +303,8 @@ def test_a_fair_cycle_is_a_witness_and_no_lasso_is_built_for_it(
         "modelcheck.explicit.liveness.native.emptiness",
     ):
         monkeypatch.setattr(f"{module}.lasso_in_scc", None)
-    found = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
-    assert (found["verdict"], found.get("untested")) == ("holds within", None)
+    result = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
+    assert (result["verdict"], result.get("untested")) == ("holds within", None)
 
 
 def test_a_fair_refinement_without_a_fair_behaviour_is_vacuous() -> None:

@@ -1,4 +1,4 @@
-"""Mutants: where a protocol is changed, and which claims notice."""
+"""Mutation testing: which mutants are generated, and which claims kill them."""
 
 from __future__ import annotations
 
@@ -17,63 +17,63 @@ from modelcheck.source.exit_codes import ExitCode
 
 
 def tried(path: Path) -> MutationResult:
-    """Try the mutants of the spec in this process."""
-    (found,) = mutate(MutateRequest(str(path), processes=1), lambda _, __: None)
-    assert isinstance(found, MutationResult)
-    return found
+    """Run mutation testing on the spec in this process."""
+    (result,) = mutate(MutateRequest(str(path), processes=1), lambda _, __: None)
+    assert isinstance(result, MutationResult)
+    return result
 
 
-def named(found: MutationResult, mutant: Mutant) -> str:
-    """Give the first line that a mutant has instead of the protocol's."""
-    return diff_lines(found.source, mutant.change.span, mutant.change.text)[1][0].strip()
+def named(result: MutationResult, mutant: Mutant) -> str:
+    """Return the first source line that a mutant substitutes."""
+    return diff_lines(result.source, mutant.change.span, mutant.change.text)[1][0].strip()
 
 
 LAX = changed(SPEC, "return len(self.on) <= 1", "return len(self.on) <= 2")
-"""The room with a claim that says little."""
+"""The room spec with a weaker claim."""
 
 
-def test_each_change_is_noticed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
-    found = tried(write_room(tmp_path))
-    fates = [(named(found, each), each.fate, each.by) for each in found.mutants]
-    assert fates == [
+def test_each_mutant_is_killed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
+    result = tried(write_room(tmp_path))
+    statuses = [(named(result, each), each.fate, each.by) for each in result.mutants]
+    assert statuses == [
         ("require(True)", MutantStatus.NOTICED, ("one_lamp",)),
         ("require(len(self.on) == -1)", MutantStatus.NOTICED, ("light",)),
         ("require(len(self.on) == 1)", MutantStatus.NOTICED, ("light",)),
-        ("pass", MutantStatus.REFUSED, ()),  # nothing is left of the action
+        ("pass", MutantStatus.REFUSED, ()),  # the action's body would be empty
         ("pass", MutantStatus.REFUSED, ()),
     ]
-    assert (found.counted, found.score) == (3, 100)
+    assert (result.counted, result.score) == (3, 100)
 
 
-def test_what_no_claim_notices_is_shown_by_a_shortest_run_that_only_the_mutant_has(
+def test_a_surviving_mutant_has_a_shortest_trace_that_the_original_lacks(
     tmp_path: Path,
 ) -> None:
-    found = tried(write_room(tmp_path, LAX, manifest=None))
-    (mutant,) = found.having(MutantStatus.UNNOTICED)
-    assert named(found, mutant) == "require(True)"
+    result = tried(write_room(tmp_path, LAX, manifest=None))
+    (mutant,) = result.having(MutantStatus.UNNOTICED)
+    assert named(result, mutant) == "require(True)"
     assert mutant.run is not None
     assert [each.action for each in mutant.run.steps] == [None, "switch_on", "switch_on"]
     assert not mutant.lacks
 
 
-def test_what_only_the_protocol_does_is_a_run_of_the_protocol(tmp_path: Path) -> None:
+def test_a_mutant_that_removes_behaviour_has_a_trace_of_the_original(tmp_path: Path) -> None:
     guard = "require(len(self.on) == 0)"
     spec = changed(LAX, guard, "require(len(self.on) <= 1)")
-    found = tried(write_room(tmp_path, spec, manifest=None))
-    fewer = [each for each in found.having(MutantStatus.UNNOTICED) if each.lacks]
-    assert [named(found, each) for each in fewer] == ["require(len(self.on) <= 0)"]
-    (run_,) = (each.run for each in fewer)
+    result = tried(write_room(tmp_path, spec, manifest=None))
+    restrictive = [each for each in result.having(MutantStatus.UNNOTICED) if each.lacks]
+    assert [named(result, each) for each in restrictive] == ["require(len(self.on) <= 0)"]
+    (run_,) = (each.run for each in restrictive)
     assert run_ is not None
     assert [each.action for each in run_.steps] == [None, "switch_on", "switch_on"]
 
 
-def test_a_mutant_with_the_steps_of_the_protocol_is_not_counted(tmp_path: Path) -> None:
+def test_an_equivalent_mutant_is_not_counted(tmp_path: Path) -> None:
     change = "self.on.discard(lamp)"
     spec = changed(SPEC, change, f"require(lamp in self.on)\n        {change}")
-    found = tried(write_room(tmp_path, spec, manifest=None))
-    (same,) = found.having(MutantStatus.SAME)  # to switch off what is off changes nothing
-    assert found.source.line(same.change.span.line).strip() == "require(lamp in self.on)"
-    assert found.score == 100
+    result = tried(write_room(tmp_path, spec, manifest=None))
+    (equivalent,) = result.having(MutantStatus.SAME)  # switching off a lamp that is off stutters
+    assert result.source.line(equivalent.change.span.line).strip() == "require(lamp in self.on)"
+    assert result.score == 100
 
 
 MAIL = '''"""A letter is sent, and arrives."""
@@ -154,25 +154,25 @@ class Mail(Spec):
 '''
 
 
-def test_only_the_protocol_is_changed_and_runs_without_end_count(tmp_path: Path) -> None:
+def test_only_protocol_code_is_mutated_and_liveness_claims_can_kill_mutants(tmp_path: Path) -> None:
     path = tmp_path / "mail.py"
     path.write_text(MAIL, encoding="utf-8")
-    found = tried(path)
-    kinds = {(each.change.kind, named(found, each)) for each in found.mutants}
+    result = tried(path)
+    kinds = {(each.change.kind, named(result, each)) for each in result.mutants}
     assert (MutationKind.QUANTIFIER, "require(all(each.to == p for each in self.post))") in kinds
     lost = "if oneof(bool): self.post |= {Letter(p) for p in Person}"
     assert (MutationKind.MESSAGE, lost) in kinds
     assert (MutationKind.CRASH, "if oneof(bool): return") in kinds
-    lines = {found.source.line(each.change.span.line).strip() for each in found.mutants}
+    lines = {result.source.line(each.change.span.line).strip() for each in result.mutants}
     assert "self.seen.add(p)" not in lines  # only a claim reads it
     assert "return len(self.got) >= ENOUGH" not in lines  # a claim uses it as well
-    silent = [
+    killers = [
         each.by
-        for each in found.mutants
+        for each in result.mutants
         if each.change.kind is MutationKind.ASSIGNMENT
         and each.change.span.line == _line("self.post |")
     ]
-    assert silent == [("deadlock", "ends")]
+    assert killers == [("deadlock", "ends")]
 
 
 def _line(text: str) -> int:
@@ -180,7 +180,7 @@ def _line(text: str) -> int:
 
 
 @pytest.mark.parametrize(("floor", "code"), [(66, ExitCode.HOLDS), (67, ExitCode.UNREACHED)])
-def test_the_manifest_says_how_many_must_be_noticed(
+def test_the_mutation_score_must_reach_the_floor_in_the_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: ExitCode
 ) -> None:
     path = write_room(tmp_path, LAX, f"mutation.floor = {floor}\n{MANIFEST}")
@@ -193,16 +193,17 @@ def test_the_manifest_says_how_many_must_be_noticed(
 
 
 @pytest.mark.parametrize(("floor", "code"), [(66, 0), (67, 14)])
-def test_a_gate_that_runs_all_holds_the_floor(
+def test_gate_all_enforces_the_mutation_floor(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: int
 ) -> None:
     alone, brief = LAX[: LAX.index("@variant(")], 'holds = ["one_lamp"]'
     path = write_room(tmp_path, alone, f"mutation.floor = {floor}\n{brief}\n")
-    assert run(["gate", str(path), "--workers", "1"]) == 0  # it takes too long for every gate
+    # mutation is too slow for the default gate
+    assert run(["gate", str(path), "--workers", "1"]) == 0
     assert run(["gate", str(path), "--workers", "1", "--all"]) == code
-    said = capsys.readouterr()
-    assert "mutants  66 % noticed" in said.out
-    assert ("mismatched `floor`: expected 67, found 66" in said.err) == (code == 14)
+    output = capsys.readouterr()
+    assert "mutants  66 % noticed" in output.out
+    assert ("mismatched `floor`: expected 67, found 66" in output.err) == (code == 14)
 
 
 @pytest.mark.parametrize(
@@ -213,11 +214,11 @@ def test_a_gate_that_runs_all_holds_the_floor(
         ('"all"', '`floor` is "all", but must be a positive integer'),
     ],
 )
-def test_a_floor_is_a_part_of_a_hundred(
+def test_a_floor_must_be_a_percentage(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: str, wanted: str
 ) -> None:
     path = write_room(tmp_path, manifest=f"{MANIFEST}\n[mutation]\nfloor = {floor}\n")
     assert run(["mutate", str(path)]) == ExitCode.USAGE
-    said = capsys.readouterr().err
-    assert "room.toml:32:1" in said
-    assert wanted in said
+    output = capsys.readouterr().err
+    assert "room.toml:32:1" in output
+    assert wanted in output

@@ -1,4 +1,4 @@
-"""A lemma and a claim that each rest on the other are proved in one induction."""
+"""A lemma and a claim that depend on each other are proved by mutual induction."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ class Pair(Spec):
 """
 
 
-def test_a_lemma_may_rest_on_the_claim_that_it_helps_with(tmp_path: Path) -> None:
+def test_a_lemma_may_depend_on_the_claim_that_it_supports(tmp_path: Path) -> None:
     path = tmp_path / "pair.py"
     path.write_text(PAIR, encoding="utf-8")
-    (found,) = prove_all(ProveRequest(str(path), k=1, certified=True))
-    assert not isinstance(found, RejectedSpec), found.error
-    assert all(isinstance(each.verdict, Holds) for each in found.result.properties)
-    certificate = found.result.certificate
+    (outcome,) = prove_all(ProveRequest(str(path), k=1, certified=True))
+    assert not isinstance(outcome, RejectedSpec), outcome.error
+    assert all(isinstance(each.verdict, Holds) for each in outcome.result.properties)
+    certificate = outcome.result.certificate
     assert certificate is not None
     assert {"not_one", "not_two"} in [{*each.claims} for each in certificate.inductions]

@@ -129,7 +129,7 @@ def rejection(certificate: Certificate) -> str:
     return diagnostic.code
 
 
-def test_it_lists_what_was_proved_in_the_order_of_the_proofs(certificate: Certificate) -> None:
+def test_a_certificate_lists_the_claims_in_proof_order(certificate: Certificate) -> None:
     assert (certificate.version, certificate.unknowns) == (3, NAMES)
     assert certificate.not_proved == ("nobody",)
     groups = [each.claims for each in certificate.inductions]
@@ -137,14 +137,14 @@ def test_it_lists_what_was_proved_in_the_order_of_the_proofs(certificate: Certif
 
 
 @pytest.mark.parametrize("seed", ["1", "2"])
-def test_another_process_rechecks_it(certificate: Certificate, seed: str) -> None:
+def test_another_process_rechecks_the_certificate(certificate: Certificate, seed: str) -> None:
     call = ["prove", "--recheck", str(save(certificate))]
     script = f"from modelcheck.cli.main import run; raise SystemExit(run({call}))"
     environment = {**os.environ, "PYTHONHASHSEED": seed}
     subprocess.run([sys.executable, "-c", script], env=environment, check=True)
 
 
-def test_cvc5_gives_every_answer_that_the_proof_needs(certificate: Certificate) -> None:
+def test_cvc5_confirms_every_obligation(certificate: Certificate) -> None:
     obligations = obligations_of(certificate)
     assert any(each.hints.axioms for each in obligations)
     for each in obligations:

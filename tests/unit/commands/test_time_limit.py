@@ -1,6 +1,6 @@
-"""`--time` is for all of a run: whatever would take longer is ended, and what is known is told.
+"""`--time` bounds every phase of a check, and the partial result is reported.
 
-Each spec would take hours, so that no machine is fast enough for another answer.
+Each spec would take hours, so the outcome does not depend on the machine's speed.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ def at_random(spec: PreparedSpec) -> Result:
 
 @pytest.fixture(autouse=True)
 def _no_callbacks() -> Generator[None]:
-    """Collect no garbage: Hypothesis has a callback for that, in which an exception is lost."""
+    """Disable garbage collection: an exception raised in Hypothesis's GC callback would be lost."""
     gc.disable()
     yield
     gc.enable()
@@ -101,7 +101,7 @@ def _no_callbacks() -> Generator[None]:
 
 @pytest.mark.parametrize("text", [CHOICES, ELEMENTS], ids=["choices", "elements"])
 @pytest.mark.parametrize("engine", [natively, in_python, at_random])
-def test_a_run_ends_with_its_time(
+def test_every_engine_stops_at_the_time_limit(
     text: str, engine: Callable[[PreparedSpec], Result], tmp_path: Path
 ) -> None:
     path = tmp_path / "slow.py"
