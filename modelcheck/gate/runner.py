@@ -230,7 +230,7 @@ def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[
     processes = min(request.processes or default_workers(), len(jobs))
     found: dict[int, GateRow] = {}
     if processes > 1:
-        share = Budget.of(None).bytes // processes
+        share = Budget.available(None).bytes // processes
         most = min(share, request.limits.memory_bytes or share)
         limits = replace(request.limits, memory_bytes=most)
         first = _run_parallel(jobs, limits, processes, observer)

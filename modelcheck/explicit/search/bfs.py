@@ -121,7 +121,11 @@ class _Search:
         self._buffers = self._desks_of(config.room)
         self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1)
         self.arrays = ArrayStateStore(
-            words, id_format, config.actions, config.buckets, Budget.of(config.limits.memory_bytes)
+            words,
+            id_format,
+            config.actions,
+            config.buckets,
+            Budget.available(config.limits.memory_bytes),
         )
         self._context = self.arrays.numbers
         states = config.limits.states

@@ -63,7 +63,7 @@ class Budget:
     bytes: int
 
     @staticmethod
-    def of(limit_bytes: int | None) -> Budget:
+    def available(limit_bytes: int | None) -> Budget:
         """Return the memory that the machine can spare, within a limit for the whole process."""
         available = available_bytes()
         spare = available - max(available // _RESERVE_DIVISOR, RESERVED_BYTES)

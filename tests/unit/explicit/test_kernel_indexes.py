@@ -85,7 +85,7 @@ def bucket(hash_: int, buckets: int) -> int:
 
 @pytest.mark.parametrize("limit", [None, 1 << 30, 1 << 60])
 def test_no_budget_exceeds_the_size_that_the_id_format_was_chosen_for(limit: int | None) -> None:
-    assert Budget.of(limit).bytes <= max_budget_bytes(limit)
+    assert Budget.available(limit).bytes <= max_budget_bytes(limit)
     assert limit is None or max_budget_bytes(limit) <= limit
 
 

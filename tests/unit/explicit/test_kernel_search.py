@@ -202,7 +202,7 @@ def test_a_search_stops_before_it_exceeds_its_memory_limit(indexes: StateIdForma
 @pytest.mark.parametrize("size", range(1000, 200_000, 7919))
 def test_exhausting_a_budget_of_any_size_stops_the_search(size: int) -> None:
     # The table must not keep growing when rounding to pages leaves no usable capacity.
-    with patch.object(Budget, "of", return_value=Budget(size)):
+    with patch.object(Budget, "available", return_value=Budget(size)):
         result = search(grid_kernel(6, 1), ClaimMasks(), [bytes(8)], NoFallback(), SearchConfig(6))
     assert result.stopped is Reason.MEMORY
 
