@@ -43,14 +43,14 @@ def _closed(part: Any) -> Any:
     return inner
 
 
-_HEAD: Final = """# Reports in JSON
+_HEAD: Final = """# JSON reports
 
-`--json` prints an object on a line for each spec or variant, in UTF-8, and `--report json -o
-run.json` writes it.  More keys may come, and none is renamed.  To programs,
-[modelcheck-1.schema.json](modelcheck-1.schema.json) says the same, as a
+`--json` prints one UTF-8 JSON object per line, for each spec or variant. `--report json -o
+run.json` writes the same to a file. Keys may be added in later versions, but are never renamed.
+[modelcheck-1.schema.json](modelcheck-1.schema.json) describes the format as a
 [JSON Schema](https://json-schema.org).
 
-A key in *italics* is not in every report.  This page is made from the schema, by
+Keys in *italics* are optional. This page is generated from the schema by
 `pytest tests/docs/test_schema.py --update-golden`.
 """
 
@@ -62,7 +62,7 @@ def page() -> str:
         parts.append(f"## {_title(name)}\n\n{part['description']}\n")
         if "properties" in part:
             rows = "\n".join(_rows(part))
-            parts.append(f"| key | value | |\n|---|---|---|\n{rows}\n")
+            parts.append(f"| key | type | description |\n|---|---|---|\n{rows}\n")
     return "\n".join(parts)
 
 
@@ -99,7 +99,7 @@ def _kind(part: Any) -> str:
         case {"type": "array", "items": items}:
             return f"list of {_kind(items)}" if "properties" not in items else "list of objects"
         case {"type": "object", "additionalProperties": {} as inner} if inner:
-            return f"object: names to {_kind(inner)}"
+            return f"map from names to {_kind(inner)}"
         case {"type": str(kind)}:
             return _WORDS[kind]
         case _:
@@ -113,5 +113,5 @@ _WORDS: Final = {
     "null": "`null`",
     "number": "number",
     "object": "object",
-    "string": "text",
+    "string": "string",
 }
