@@ -1,4 +1,4 @@
-"""`mc bmc` as a process: what it imports, and how it ends early."""
+"""`mc bmc` as a process: its imports, limits and interruption."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ MC = str(Path(sys.executable).parent / "mc")
 WIDE = ("specs/isis.py", "-p", "Receiver=4", "-p", "Message=3")
 """Takes minutes, if not hours."""
 LONG = ("specs/two_phase_commit.py", "--max-depth", "4000")
-"""The same, but its first steps are soon looked at."""
+"""Also takes minutes, but its first depths are checked quickly."""
 
 
 @pytest.mark.parametrize(
     "call", ["['check', 'specs/g_set.py']", "['bmc', '--help']", "['dump', 'specs/g_set.py']"]
 )
-def test_z3_is_imported_only_where_it_is_asked_for(call: str) -> None:
+def test_z3_is_imported_only_by_commands_that_need_it(call: str) -> None:
     program = f"""
 import sys
 from modelcheck.cli.main import run
@@ -41,11 +41,11 @@ print(code, "z3" in sys.modules)
 @pytest.mark.parametrize(
     "words", [("bmc", "specs/g_set.py"), ("dump", "specs/g_set.py", "--stage", "smt")]
 )
-def test_without_z3_the_call_is_refused(words: tuple[str, ...], tmp_path: Path) -> None:
+def test_a_missing_z3_is_a_usage_error(words: tuple[str, ...], tmp_path: Path) -> None:
     hidden = tmp_path / "z3"
     hidden.mkdir()
     (hidden / "__init__.py").write_text("raise ImportError('no such library')\n", encoding="utf-8")
-    found = subprocess.run(
+    process = subprocess.run(
         [MC, *words],
         cwd=ROOT,
         capture_output=True,
@@ -53,16 +53,16 @@ def test_without_z3_the_call_is_refused(words: tuple[str, ...], tmp_path: Path) 
         text=True,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
     )
-    assert found.returncode == 2
-    assert "z3 cannot be used here (no such library): install z3-solver" in found.stderr
-    assert "Traceback" not in found.stderr
+    assert process.returncode == 2
+    assert "z3 cannot be used here (no such library): install z3-solver" in process.stderr
+    assert "Traceback" not in process.stderr
 
 
-def test_the_time_is_kept_while_formulas_are_made(
+def test_the_time_limit_applies_during_encoding(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
-    assert run(["bmc", "specs/g_set.py", "--max-depth", "0"]) == 20  # now all is loaded
+    assert run(["bmc", "specs/g_set.py", "--max-depth", "0"]) == 20  # warm up the imports
     capsys.readouterr()
     assert run(["bmc", *WIDE, "--time", "2"]) == 20
     printed = capsys.readouterr()
@@ -70,18 +70,18 @@ def test_the_time_is_kept_while_formulas_are_made(
     assert not printed.err
 
 
-@pytest.mark.parametrize("most", ["60M", "70M"])
-def test_the_memory_is_kept(most: str) -> None:
-    found = subprocess.run(
-        [MC, "bmc", *LONG, "--memory", most],
+@pytest.mark.parametrize("limit", ["60M", "70M"])
+def test_the_memory_limit_is_enforced(limit: str) -> None:
+    process = subprocess.run(
+        [MC, "bmc", *LONG, "--memory", limit],
         cwd=ROOT,
         capture_output=True,
         check=False,
         text=True,
     )
-    assert found.returncode == 20
-    assert "memory limit reached" in found.stdout
-    assert not found.stderr
+    assert process.returncode == 20
+    assert "memory limit reached" in process.stdout
+    assert not process.stderr
 
 
 FULL_AT_ONCE = '''
@@ -107,10 +107,10 @@ class Tank(Spec):
 '''
 
 
-def test_where_an_initial_state_breaks_a_claim_no_length_was_looked_at_to_its_end(
+def test_a_violation_in_an_initial_state_leaves_no_depth_fully_checked(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    # One run of no step was found, not all of them were looked at; the report said they were.
+    # Finding one trace of length 0 does not mean that all of them were checked.
     path = tmp_path / "tank.py"
     path.write_text(FULL_AT_ONCE, encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.SAFETY
@@ -118,7 +118,7 @@ def test_where_an_initial_state_breaks_a_claim_no_length_was_looked_at_to_its_en
     assert "no depth was fully checked; stopped at the first violation" in printed
 
 
-def test_ctrl_c_ends_with_what_was_found_so_far() -> None:
+def test_ctrl_c_reports_the_depth_reached_so_far() -> None:
     child: pexpect.spawn[str] = pexpect.spawn(
         MC,
         ["bmc", *LONG],
@@ -163,7 +163,7 @@ class Lamp(Spec):
 '''
 
 
-def test_runs_are_looked_for_that_end_too_soon(
+def test_bmc_finds_liveness_violations_by_stuttering(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "lamp.py"
@@ -171,7 +171,7 @@ def test_runs_are_looked_for_that_end_too_soon(
     assert run(["bmc", str(path)]) == ExitCode.LIVENESS
     assert "fair       stuttering: no action has a fairness condition\n" in capsys.readouterr().out
     path.write_text(ENDLESS.replace("@action", '@action(fair="weak")'), encoding="utf-8")
-    assert run(["bmc", str(path)]) == ExitCode.HOLDS  # no run is longer than one step
+    assert run(["bmc", str(path)]) == ExitCode.HOLDS  # no trace is longer than one step
     path.write_text(
         ENDLESS.replace("self.burns)", "lambda: 1 // (1 if self.on else 0) > 0)"), encoding="utf-8"
     )

@@ -1,4 +1,4 @@
-"""Between two runs something changes that is not in the spec's folder: the second run sees it."""
+"""The caches see changes outside the spec's folder: imports, data files and the environment."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ from modelcheck.lang import Spec, action, final, init, invariant, require
 
 RULES: Final = json.loads((Path(__file__).parents[1] / "rules.json").read_text("utf-8"))
 IN_RULES: Final[int] = RULES["tries"]
-IN_THE_AIR: Final[int] = int(os.environ["TRIES"])
-LIMIT: Final[int] = max(MOST_TRIES, IN_RULES, IN_THE_AIR, len(Clerk), len(Stage))
+IN_ENVIRONMENT: Final[int] = int(os.environ["TRIES"])
+LIMIT: Final[int] = max(MOST_TRIES, IN_RULES, IN_ENVIRONMENT, len(Clerk), len(Stage))
 
 
 class Payment(Spec):
@@ -108,8 +108,8 @@ def mc(shop: Path, *words: str, tries: str = "3") -> tuple[int, str]:
     return done.returncode, done.stdout + done.stderr
 
 
-def test_what_changes_outside_of_the_folder_is_checked_anew(shop: Path) -> None:
-    # Code was found by the text of the spec: it was that of the settings before.
+def test_a_change_outside_the_folder_invalidates_the_code_cache(shop: Path) -> None:
+    # A cache keyed by the spec's text alone would return code for the old settings.
     check = ("check", "specs/payment.py", "--quiet")
     assert mc(shop, *check) == (0, "specs/payment.py::Payment: holds\n")
     for file, before, after in (
@@ -126,10 +126,10 @@ def test_what_changes_outside_of_the_folder_is_checked_anew(shop: Path) -> None:
     assert mc(shop, *check, tries="8")[0] == 12
 
 
-def test_the_gate_sees_the_settings_of_now(shop: Path) -> None:
+def test_the_gate_sees_a_change_in_an_imported_package(shop: Path) -> None:
     assert mc(shop, "gate", "specs")[0] == 0
     settings = shop / "src/shop/settings.py"
     settings.write_text(SETTINGS.replace("MOST_TRIES = 3", "MOST_TRIES = 4"), "utf-8")
-    code, said = mc(shop, "gate", "specs")
+    code, output = mc(shop, "gate", "specs")
     assert code == 14
-    assert "bank_allows_it" in said
+    assert "bank_allows_it" in output

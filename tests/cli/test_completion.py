@@ -1,4 +1,4 @@
-"""What a shell offers when somebody presses the tab key."""
+"""Shell completion."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ def _here(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def surroundings(tmp_path: Path) -> dict[str, str]:
-    """Give an environment in which a shell finds `mc`, and no settings of a person."""
+def shell_env(tmp_path: Path) -> dict[str, str]:
+    """Return an environment with `mc` on the path and no user configuration."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     return {**os.environ, "PATH": path, "HOME": str(tmp_path), "TERM": "dumb"}
 
@@ -53,12 +53,12 @@ def surroundings(tmp_path: Path) -> dict[str, str]:
         ("mc check nowhere.py -p ", []),
     ],
 )
-def test_a_line_goes_on(line: str, offered: list[str]) -> None:
+def test_a_partial_command_line_is_completed(line: str, offered: list[str]) -> None:
     assert candidates(mc_group, line) == offered
 
 
 @pytest.mark.parametrize("breaks", ["", "=:"])
-def test_what_is_complete_gets_no_blank(breaks: str) -> None:
+def test_a_parameter_with_its_equals_sign_has_no_completions(breaks: str) -> None:
     assert candidates(mc_group, f"{ISIS} -p Message=", breaks) == []
 
 
@@ -69,7 +69,7 @@ def test_every_command_is_offered_and_loads(capsys: pytest.CaptureFixture[str]) 
     assert not capsys.readouterr().err
 
 
-def test_nothing_of_a_file_is_executed(tmp_path: Path) -> None:
+def test_completion_does_not_execute_the_spec_file(tmp_path: Path) -> None:
     file = tmp_path / "a b.py"
     file.write_text("class A(Spec): ...\nN: Final = 1\nraise SystemExit('executed')\n")
     quoted = str(file).replace(" ", r"\ ")
@@ -80,8 +80,8 @@ def test_nothing_of_a_file_is_executed(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(not BASH, reason="there is no bash here")
-def test_bash_completes_the_part_of_a_word_that_it_takes_for_one(
-    surroundings: dict[str, str],
+def test_bash_completes_after_its_word_break_characters(
+    shell_env: dict[str, str],
 ) -> None:
     script = f"""
     eval "$(mc completion bash)"
@@ -92,32 +92,32 @@ def test_bash_completes_the_part_of_a_word_that_it_takes_for_one(
         printf '<%s>' "${{COMPREPLY[@]}}"
     done
     """
-    found = subprocess.run(
+    process = subprocess.run(
         [BASH, "-c", script],
-        env=surroundings,
+        env=shell_env,
         capture_output=True,
         text=True,
         check=True,
     )
-    assert found.stdout == "<WithoutTieBreak ><Message=><WithoutTieBreak >"
+    assert process.stdout == "<WithoutTieBreak ><Message=><WithoutTieBreak >"
 
 
 @pytest.mark.skipif(not FISH, reason="there is no fish here")
-def test_fish_completes(surroundings: dict[str, str]) -> None:
+def test_fish_completes(shell_env: dict[str, str]) -> None:
     script = f'mc completion fish | source; complete -C "{ISIS}::WithoutT"'
-    found = subprocess.run(
+    process = subprocess.run(
         [FISH, "--no-config", "-c", script],
-        env=surroundings,
+        env=shell_env,
         capture_output=True,
         text=True,
         check=True,
     )
-    assert found.stdout == "specs/isis.py::WithoutTieBreak\n"
+    assert process.stdout == "specs/isis.py::WithoutTieBreak\n"
 
 
 @pytest.mark.skipif(not ZSH, reason="there is no zsh here")
-def test_zsh_completes(surroundings: dict[str, str]) -> None:
-    shell = pexpect.spawn(ZSH, ["-f", "-i"], env=surroundings, encoding="utf-8", timeout=60)
+def test_zsh_completes(shell_env: dict[str, str]) -> None:
+    shell = pexpect.spawn(ZSH, ["-f", "-i"], env=shell_env, encoding="utf-8", timeout=60)
     try:
         shell.sendline("""PS1='>'; eval "$(mc completion zsh)"; echo re''ady""")
         shell.expect("ready\r")

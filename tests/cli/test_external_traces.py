@@ -297,7 +297,7 @@ def test_an_omitted_field_may_have_any_value_that_fits_the_whole_trace(capsys) -
 
 
 @pytest.mark.parametrize(
-    ("spec", "code", "said"),
+    ("spec", "code", "expected"),
     [
         ("Toggling", 0, "4 steps of Toggling"),
         ("Exhausted", 12, "not allowed  step 7"),
@@ -305,10 +305,10 @@ def test_an_omitted_field_may_have_any_value_that_fits_the_whole_trace(capsys) -
     ],
 )
 def test_the_loop_must_repeat_forever_in_the_omitted_fields_too(
-    spec: str, code: int, said: str, capsys
+    spec: str, code: int, expected: str, capsys
 ) -> None:
     assert replay(spec, itf(0, 1, loop=0)) == code
-    assert said in capsys.readouterr().out
+    assert expected in capsys.readouterr().out
 
 
 def test_a_step_that_takes_an_omitted_field_out_of_bounds_is_not_allowed(capsys) -> None:
@@ -390,7 +390,7 @@ def test_itf_output_has_bigints_and_a_type_for_each_variable() -> None:
     assert replay("Rich", text) == 0
 
 
-def test_itf_output_tells_apart_enum_members_of_the_same_name() -> None:
+def test_itf_output_distinguishes_enum_members_of_the_same_name() -> None:
     text = saved("Ambiguous", "itf")
     assert json.loads(text)["states"][0]["x"] == variant("Mood", "IDLE")
     assert replay("Ambiguous", text) == 0

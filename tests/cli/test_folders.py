@@ -1,4 +1,4 @@
-"""`mc check FOLDER --variant all` ends with one table: a row per spec and twin."""
+"""`mc check FOLDER --variant all` ends with a table that has a row per spec and variant."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def table(capsys: pytest.CaptureFixture[str]) -> str:
     return out[out.index("  spec ") :]
 
 
-def test_specs_stand_under_their_files(capsys: pytest.CaptureFixture[str]) -> None:
+def test_specs_are_grouped_by_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["check", "house", "--variant", "all"]) == 0
     assert table(capsys) == (
         "  spec    should violate  found    states\n"
@@ -41,7 +41,9 @@ def test_specs_stand_under_their_files(capsys: pytest.CaptureFixture[str]) -> No
     )
 
 
-def test_what_is_not_as_declared_is_said_below(capsys: pytest.CaptureFixture[str]) -> None:
+def test_deviations_from_the_declarations_are_listed_below_the_table(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     start, end = SPEC[: SPEC.index("@variant")], SPEC[SPEC.index("@variant") :]
     repaired = start + changed(end, "self.on.add(lamp)", "self.on = {lamp}")
     Path("house/shed.py").write_text(repaired, encoding="utf-8")
@@ -62,11 +64,11 @@ def test_what_is_not_as_declared_is_said_below(capsys: pytest.CaptureFixture[str
     )
 
 
-def test_a_twin_that_is_rejected_spoils_no_other_one(capsys: pytest.CaptureFixture[str]) -> None:
-    before, mark, after = SPEC.partition("@variant")
+def test_a_rejected_variant_does_not_affect_the_others(capsys: pytest.CaptureFixture[str]) -> None:
+    before, decorator, after = SPEC.partition("@variant")
     wrong = '@variant(breaks="one_lamp", parameters={"Chair": 1})\nclass Chairs(Room):\n'
     wrong += '    """Chairs."""\n\n\n'
-    Path("house/shed.py").write_text(before + wrong + mark + after, encoding="utf-8")
+    Path("house/shed.py").write_text(before + wrong + decorator + after, encoding="utf-8")
     assert run(["check", "house", "--variant", "all"]) == 2
     assert table(capsys) == (
         "  spec    should violate  found    states\n"
@@ -82,7 +84,7 @@ def test_a_twin_that_is_rejected_spoils_no_other_one(capsys: pytest.CaptureFixtu
     )
 
 
-def test_a_claim_that_is_broken_undeclared_has_a_row(capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_undeclared_violation_has_its_own_row(capsys: pytest.CaptureFixture[str]) -> None:
     dark = "    @invariant\n    def dark(self) -> bool:\n        return len(self.on) < 2\n\n"
     spec = changed(SPEC, "    @cover", f"{dark}    @cover")
     Path("house/shed.py").write_text(spec, encoding="utf-8")
@@ -95,7 +97,7 @@ def test_a_claim_that_is_broken_undeclared_has_a_row(capsys: pytest.CaptureFixtu
     ) in out
 
 
-def test_a_narrow_page_has_no_column_of_states(
+def test_a_narrow_terminal_omits_the_states_column(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     long = "one_lamp_burns_and_no_other_does"
@@ -106,7 +108,7 @@ def test_a_narrow_page_has_no_column_of_states(
     assert row == f"Bright  {long}  after 2  as declared"
 
 
-def test_a_report_is_as_wide_as_a_narrow_page(
+def test_a_report_fits_a_narrow_terminal(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "60")
@@ -114,7 +116,7 @@ def test_a_report_is_as_wide_as_a_narrow_page(
     assert max(map(len, capsys.readouterr().out.splitlines())) <= 60
 
 
-def test_the_call_that_opens_a_run_can_be_typed_into_a_shell(
+def test_the_suggested_debug_command_is_shell_quoted(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     Path("my house.py").write_text(SPEC, encoding="utf-8")

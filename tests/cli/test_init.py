@@ -1,4 +1,4 @@
-"""`mc init`: what it writes checks as it is, and nothing is overwritten."""
+"""`mc init`: the generated spec checks as it is, and nothing is overwritten."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("name", "made"),
+    ("name", "class_name"),
     [
         ("lease", "Lease"),
         ("specs/two_phase.py", "TwoPhase"),
@@ -31,10 +31,10 @@ def folder(tmp_path, monkeypatch):
         ("queue", "Queue"),
     ],
 )
-def test_a_new_spec_is_as_its_manifest_says(name, made, folder, capsys) -> None:
+def test_a_new_spec_matches_its_manifest(name, class_name, folder, capsys) -> None:
     assert run(["init", name]) == 0
     path = folder / f"{name.removesuffix('.py')}.py"
-    assert f"class {made}(Spec)" in path.read_text(encoding="utf-8")
+    assert f"class {class_name}(Spec)" in path.read_text(encoding="utf-8")
     assert (
         f"mc check {shlex.quote(name.removesuffix('.py') + '.py')} --variant all"
         in capsys.readouterr().out
@@ -43,7 +43,7 @@ def test_a_new_spec_is_as_its_manifest_says(name, made, folder, capsys) -> None:
     assert run(["gate", str(path), "--workers", "1"]) == 0
 
 
-def test_a_file_that_is_there_stays(folder, capsys) -> None:
+def test_an_existing_file_is_not_overwritten(folder, capsys) -> None:
     (folder / "lease.toml").write_text("mine", encoding="utf-8")
     assert run(["init", "lease"]) == 2
     assert "`lease.toml` already exists" in capsys.readouterr().err
@@ -64,18 +64,20 @@ def test_a_file_that_is_there_stays(folder, capsys) -> None:
         ("", "protocol"),
     ],
 )
-def test_a_name_that_cannot_be_imported_is_refused_with_one_that_can(name, better, capsys) -> None:
+def test_a_name_that_cannot_be_imported_is_rejected_with_a_valid_suggestion(
+    name, better, capsys
+) -> None:
     assert run(["init", name]) == 2
     assert f"write `{better}`" in capsys.readouterr().err
     assert run(["init", better]) == 0
 
 
 @pytest.mark.parametrize("name", ["count.py/lease", "a::b/lease", "x" * 252, f"{'x' * 300}/lease"])
-def test_an_unusable_folder_or_file_name_is_refused(name, folder, capsys) -> None:
+def test_an_unusable_folder_or_file_name_is_rejected(name, folder, capsys) -> None:
     (folder / "count.py").touch()
     assert run(["init", name]) == 2
-    said = capsys.readouterr()
-    assert (said.out, "error" in said.err.lower()) == ("", True)
+    output = capsys.readouterr()
+    assert (output.out, "error" in output.err.lower()) == ("", True)
     assert [each.name for each in folder.iterdir()] == ["count.py"]
 
 
@@ -93,7 +95,7 @@ def test_the_suggested_command_works_for_a_folder_that_looks_like_an_option(caps
     assert run(shlex.split(capsys.readouterr().out.partition("now: mc ")[2])) == 0
 
 
-def test_a_name_that_shadows_a_module_of_the_checker_is_refused_or_checks(folder) -> None:
+def test_a_name_that_shadows_a_module_of_the_checker_is_rejected_or_works(folder) -> None:
     if run(["init", "warnings"]) == 0:
         assert run(["check", "warnings.py"]) == 0
     else:

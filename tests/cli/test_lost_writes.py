@@ -1,4 +1,4 @@
-"""Writes that never reach the state: the advice of MC148, and the dead-store warning MC296."""
+"""Writes that never reach the state: the help of MC148, and the dead-store warning MC296."""
 
 from __future__ import annotations
 
@@ -80,13 +80,13 @@ def check(body: str, *options: str) -> int:
         "slot = self.slot\nslot.job.runs += 1",
     ],
 )
-def test_following_the_advice_for_a_field_assignment_changes_the_state(
+def test_applying_the_suggested_fix_for_a_field_assignment_changes_the_state(
     body: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert check(body) == 150
-    (advice,) = re.findall("help: records are values: (.*)", capsys.readouterr().err)
+    (hint,) = re.findall("help: records are values: (.*)", capsys.readouterr().err)
     (statement,) = re.finditer(r"( *)(\S+) \+= 1", body)
-    fix = "\n".join(re.findall("`(.*?)`", advice)).replace("...", f"{statement[2]} + 1")
+    fix = "\n".join(re.findall("`(.*?)`", hint)).replace("...", f"{statement[2]} + 1")
     assert check(body.replace(statement[0], indent(fix, statement[1]))) == 12
     output = capsys.readouterr()
     assert "2 steps" in output.out
@@ -101,7 +101,7 @@ def test_following_the_advice_for_a_field_assignment_changes_the_state(
         "k = n\njob = self.jobs[k]\nk = oneof(Name)",
     ],
 )
-def test_the_advice_names_no_place_that_is_uncertain(
+def test_the_help_names_no_target_if_the_alias_is_ambiguous(
     binding: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert check(f"{binding}\njob.runs += 1") == 150
@@ -157,7 +157,7 @@ def test_a_store_is_dead_if_no_path_reads_it(body: str, lines: list[int]) -> Non
 
 def test_the_shipped_specs_have_no_dead_stores() -> None:
     folders = ("specs", "examples", "modelcheck/components", "modelcheck/starter")
-    found = [
+    dead_stores = [
         (path.name, target.lineno)
         for folder in folders
         for path in (ROOT / folder).rglob("*.py")
@@ -165,4 +165,4 @@ def test_the_shipped_specs_have_no_dead_stores() -> None:
         if isinstance(node, ast.FunctionDef)
         for target in dead_targets(node)
     ]
-    assert found == []
+    assert dead_stores == []

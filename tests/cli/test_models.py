@@ -32,7 +32,7 @@ def reports(capsys: pytest.CaptureFixture[str], *words: str) -> list[dict[str, o
         (("--model", "large", "-p", "Lamp=4"), "large", 4),
     ],
 )
-def test_a_model_has_parameters_and_the_call_may_change_them(
+def test_a_model_sets_parameters_and_the_command_line_overrides_them(
     words: tuple[str, ...],
     model: str | None,
     lamps: int,
@@ -42,13 +42,13 @@ def test_a_model_has_parameters_and_the_call_may_change_them(
     assert (report["model"], report["parameters"]) == (model, {"Lamp": lamps})
 
 
-def test_twins_are_checked_under_the_model_as_well(capsys: pytest.CaptureFixture[str]) -> None:
-    found = reports(capsys, "room.py", "--model", "large", "--variant", "all")
-    assert [(each["model"], each["parameters"]) for each in found] == [("large", {"Lamp": 3})] * 2
-    assert [each["exit_code"] for each in found] == [0, 0]
+def test_variants_are_checked_with_the_same_model(capsys: pytest.CaptureFixture[str]) -> None:
+    result = reports(capsys, "room.py", "--model", "large", "--variant", "all")
+    assert [(each["model"], each["parameters"]) for each in result] == [("large", {"Lamp": 3})] * 2
+    assert [each["exit_code"] for each in result] == [0, 0]
 
 
-def test_of_a_folder_every_spec_has_a_model_of_its_own(
+def test_in_a_folder_the_model_is_looked_up_for_each_spec(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     Path("shed.py").write_text(SPEC, encoding="utf-8")
@@ -58,7 +58,7 @@ def test_of_a_folder_every_spec_has_a_model_of_its_own(
     assert "`shed.py` has no manifest" in captured.err
 
 
-def test_a_model_that_is_not_there_is_told_with_those_that_are(
+def test_an_unknown_model_is_reported_with_the_available_ones(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["check", "room.py", "--model", "lage"]) == 2
@@ -67,7 +67,7 @@ def test_a_model_that_is_not_there_is_told_with_those_that_are(
     assert "did you mean `large`?" in err
 
 
-def test_a_parameter_that_is_given_twice_is_still_a_mistake(
+def test_a_parameter_given_twice_is_an_error_with_a_model_too(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = ["check", "room.py", "--model", "large", "-p", "Lamp=3", "-p", "Lamp=4"]
@@ -75,27 +75,27 @@ def test_a_parameter_that_is_given_twice_is_still_a_mistake(
     assert "error[MC117]" in capsys.readouterr().err
 
 
-def test_the_run_of_a_model_is_debugged() -> None:
-    found = find_trace("room.py::Bright", (), "one_lamp", model="large")
-    assert found.ready.given == (("Lamp", "3"),)
-    called = find_trace("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
-    assert called.ready.given == (("Lamp", "4"),)
+def test_debug_uses_the_parameters_of_the_model() -> None:
+    result = find_trace("room.py::Bright", (), "one_lamp", model="large")
+    assert result.ready.given == (("Lamp", "3"),)
+    overridden = find_trace("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
+    assert overridden.ready.given == (("Lamp", "4"),)
 
 
-def test_a_saved_run_has_no_model(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["debug", "room.py", "--trace", "run.json", "--model", "large"]) == 2
     assert "`--trace` and `--model` do not go together" in capsys.readouterr().err
 
 
 @pytest.fixture
-def own() -> None:
-    """Let the twin of the room have a size of its own."""
+def variant_with_parameters() -> None:
+    """Give the room's variant its own value of `Lamp`."""
     text = changed(SPEC, 'breaks="one_lamp")', 'breaks="one_lamp", parameters={"Lamp": 2})')
     Path("room.py").write_text(text, encoding="utf-8")
 
 
-@pytest.mark.usefixtures("own")
-def test_a_parameter_that_a_twin_sets_itself_is_refused_of_the_twin(
+@pytest.mark.usefixtures("variant_with_parameters")
+def test_overriding_a_parameter_that_a_variant_sets_is_rejected(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     for command in ("check", "simulate", "debug"):
@@ -107,8 +107,8 @@ def test_a_parameter_that_a_twin_sets_itself_is_refused_of_the_twin(
     assert run(["check", "room.py::Bright", "-p", "Lamp=2", "--quiet"]) == 12
 
 
-@pytest.mark.usefixtures("own")
-def test_a_twin_keeps_its_parameters_beside_its_spec_and_says_so(
+@pytest.mark.usefixtures("variant_with_parameters")
+def test_a_variant_keeps_its_parameters_with_a_note_when_checked_with_its_spec(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = ["check", "room.py", "--variant", "all", "--json"]
@@ -122,11 +122,15 @@ def test_a_twin_keeps_its_parameters_beside_its_spec_and_says_so(
         assert capsys.readouterr().err == ""
 
 
-@pytest.mark.usefixtures("own")
-def test_a_model_leaves_a_twin_its_parameters(capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.usefixtures("variant_with_parameters")
+def test_a_model_does_not_override_the_parameters_of_a_variant(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     (report,) = reports(capsys, "room.py::Bright", "--model", "large")
     assert report["parameters"] == {"Lamp": 2}
-    twin = MANIFEST[MANIFEST.index("[models.default.twins.Bright]") : MANIFEST.index("[models.l")]
-    added = twin.replace("default", "large")
+    variant_table = MANIFEST[
+        MANIFEST.index("[models.default.twins.Bright]") : MANIFEST.index("[models.l")
+    ]
+    added = variant_table.replace("default", "large")
     Path("room.toml").write_text(f"{MANIFEST}\n{added}", encoding="utf-8")
     assert run(["gate", "room.py", "--all", "--workers", "1", "--quiet"]) == 0

@@ -1,4 +1,4 @@
-"""`mc prove` as it is called: what it prints, exit codes, wrong calls, and how it ends early."""
+"""`mc prove` on the command line: output, exit codes, usage errors and limits."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def printed(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, 
     return code, shown.out, shown.err
 
 
-def test_what_is_proved_is_told_with_its_lemmas(capsys: pytest.CaptureFixture[str]) -> None:
+def test_proved_claims_are_listed_with_their_lemmas(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, "specs/two_phase_commit.py")
     assert code == ExitCode.HOLDS
     first, second, *rest = out.splitlines()
@@ -41,7 +41,9 @@ def test_what_is_proved_is_told_with_its_lemmas(capsys: pytest.CaptureFixture[st
     assert all(len(line) <= 80 for line in out.splitlines())
 
 
-def test_what_a_proof_for_every_size_needs_is_told(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_proof_for_all_sizes_lists_the_assumptions_it_needs(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
     code, out, _ = printed(capsys, *words)
     assert code == ExitCode.HOLDS
@@ -69,7 +71,7 @@ def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[s
     assert len(shown["trace"]) == shown["depth"] + 1
 
 
-def test_a_claim_that_is_not_inductive_is_inconclusive_with_the_step_in_the_way(
+def test_a_non_inductive_claim_is_inconclusive_with_a_counterexample_to_induction(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = ("specs/g_set.py", "--k", "1")
@@ -88,7 +90,7 @@ def test_a_claim_that_is_not_inductive_is_inconclusive_with_the_step_in_the_way(
     assert all(each["reachable"] is False and len(each["trace"]) == 2 for each in obstacles)
 
 
-def test_a_broken_twin_is_violated_at_sizes_that_are_told(
+def test_a_variant_is_violated_at_the_reported_sizes(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = (f"{ALL_N}srikanth_toueg.py::AcceptanceOfTwo", "--for-all", "N,T,F")
@@ -114,7 +116,7 @@ def test_a_broken_twin_is_violated_at_sizes_that_are_told(
         ((), "Missing argument 'SPEC'"),
     ],
 )
-def test_a_wrong_call_is_refused(
+def test_invalid_arguments_are_a_usage_error(
     words: tuple[str, ...], says: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     code, out, err = printed(capsys, *words)
@@ -149,11 +151,11 @@ print(code, "z3" in sys.modules)
     assert done.stdout.splitlines()[-1] == "0 False"
 
 
-def test_without_z3_the_call_is_refused(tmp_path: Path) -> None:
+def test_a_missing_z3_is_a_usage_error(tmp_path: Path) -> None:
     hidden = tmp_path / "z3"
     hidden.mkdir()
     (hidden / "__init__.py").write_text("raise ImportError('no such library')\n", encoding="utf-8")
-    found = subprocess.run(
+    process = subprocess.run(
         [MC, "prove", "specs/g_set.py"],
         cwd=ROOT,
         capture_output=True,
@@ -161,11 +163,11 @@ def test_without_z3_the_call_is_refused(tmp_path: Path) -> None:
         text=True,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
     )
-    assert found.returncode == ExitCode.USAGE
-    assert "z3 cannot be used here (no such library): install z3-solver" in found.stderr
+    assert process.returncode == ExitCode.USAGE
+    assert "z3 cannot be used here (no such library): install z3-solver" in process.stderr
 
 
-def test_when_the_time_is_up_the_rest_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
+def test_claims_left_at_the_time_limit_are_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = printed(capsys, "specs/isis.py", "--time", "0.3")
     assert code == ExitCode.INCONCLUSIVE
     assert "time limit reached" in out
@@ -200,7 +202,7 @@ class Lamp(Spec):
 '''
 
 
-def test_a_claim_about_whole_runs_is_told_to_be_unproved(
+def test_a_liveness_claim_is_reported_as_unproved(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "lamp.py"
@@ -210,12 +212,12 @@ def test_a_claim_about_whole_runs_is_told_to_be_unproved(
     assert "no claims" not in out
 
 
-def test_what_a_proof_leaves_to_mc_check_is_told_in_every_report(
+def test_every_report_lists_the_claims_left_to_mc_check(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py")
-    said = "counted: use `mc check` to check the refinement of SrikanthTouegCounters"
-    assert said in " ".join(out.split())
+    expected = "counted: use `mc check` to check the refinement of SrikanthTouegCounters"
+    assert expected in " ".join(out.split())
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--json")
     assert json.loads(out)["not_proved"] == ["correctness", "relay", "counted"]
     _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--report", "markdown")

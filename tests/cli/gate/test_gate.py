@@ -1,4 +1,4 @@
-"""`mc gate` fails closed: each of these changes makes it red, with a sentence and a place."""
+"""`mc gate` fails closed: each of these changes makes it fail, with a message and a location."""
 
 from __future__ import annotations
 
@@ -30,12 +30,14 @@ def gate(path: Path, *words: str) -> int:
 
 
 def said(capsys: pytest.CaptureFixture[str], folder: Path) -> str:
-    """Give what was printed, without the folder's name."""
+    """Return the captured output, with `folder` stripped from paths."""
     captured = capsys.readouterr()
     return (captured.err + captured.out).replace(f"{folder}/", "")
 
 
-def test_what_is_as_declared_is_green(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_spec_that_matches_its_manifest_passes(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     write_room(tmp_path)
     assert gate(tmp_path) == 0
     text = said(capsys, tmp_path)
@@ -44,9 +46,7 @@ def test_what_is_as_declared_is_green(tmp_path: Path, capsys: pytest.CaptureFixt
     assert " red" not in text
 
 
-def test_slow_models_are_run_if_all_are_asked_for(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_slow_models_are_run_with_all(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_room(tmp_path)
     assert gate(tmp_path, "--all", "--json") == 0
     runs = json.loads(capsys.readouterr().out)["runs"]
@@ -55,7 +55,7 @@ def test_slow_models_are_run_if_all_are_asked_for(
     assert [each["orbits"] for each in runs] == [2, 3, 2]
 
 
-def test_a_claim_that_is_said_to_be_proved_is_proved_again(
+def test_a_claim_listed_as_proved_is_proved_again(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     manifest = changed(MANIFEST, "covers =", 'proved = ["one_lamp", "evaluation"]\ncovers =')
@@ -70,7 +70,7 @@ def test_a_claim_that_is_said_to_be_proved_is_proved_again(
     assert "`evaluation`" not in text
 
 
-def test_a_claim_that_is_said_to_be_proved_for_every_size_is_held_to_that(
+def test_a_claim_listed_as_proved_for_all_sizes_is_proved_for_all_sizes(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     spec, manifest = tmp_path / "few.py", tmp_path / "few.toml"
@@ -87,7 +87,7 @@ def test_a_claim_that_is_said_to_be_proved_for_every_size_is_held_to_that(
     assert "`few`" not in text
 
 
-def test_where_nothing_is_compiled_all_but_the_orbits_is_compared(
+def test_without_the_native_engine_everything_but_orbits_is_compared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "llvmlite.binding", None)
@@ -106,7 +106,7 @@ def test_where_nothing_is_compiled_all_but_the_orbits_is_compared(
     assert gate(path) == 14
 
 
-def test_a_spec_that_is_not_python_is_told_so_before_it_needs_a_manifest(
+def test_a_syntax_error_is_reported_before_a_missing_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, changed(SPEC, "class Room(Spec):", "class Room(Spec:"), manifest=None)
@@ -115,16 +115,16 @@ def test_a_spec_that_is_not_python_is_told_so_before_it_needs_a_manifest(
 
 
 @pytest.mark.parametrize("form", ["json", "junit", "sarif", "github", "markdown", "text"])
-def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
+def test_a_killed_gate_leaves_a_report_of_the_finished_jobs(
     form: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path, report, during = write_room(tmp_path), tmp_path / "report", list[str]()
 
-    def look(job: Job, limits: Limits, workers: int | None) -> GateRow:
+    def recording_run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         during.append(report.read_text(encoding="utf-8"))
         return run_job(job, limits, workers)
 
-    monkeypatch.setattr(runner, "run_job", look)
+    monkeypatch.setattr(runner, "run_job", recording_run_job)
     assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
     assert all("the command is still running, or was killed" in each for each in during)
     if form == "json":
@@ -134,7 +134,7 @@ def test_a_gate_that_is_killed_leaves_the_runs_that_it_has_made(
             (f"{path}::Room", 3)
         ]
     if form == "junit":
-        root = ET.fromstring(during[1])  # noqa: S314  # it is ours
+        root = ET.fromstring(during[1])  # noqa: S314  # trusted input
         assert (len([*root.iter("testcase")]), len([*root.iter("error")])) == (2, 1)
     if form in {"text", "markdown"}:
         assert ["success" in each for each in during] == [False, True]
@@ -152,7 +152,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             150,
             "room.py:",
             "`one_lamp` is not a claim of `Bright`",
-            id="a claim is deleted that a twin breaks",
+            id="a claim is deleted that a variant violates",
         ),
         pytest.param(
             _CLAIM,
@@ -192,7 +192,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             14,
             "room.toml:17:14",
             "`one_lamp` is listed in `violated`, but it holds",
-            id="a twin is repaired",
+            id="a variant is repaired",
         ),
         pytest.param(
             "class Bright(Room)",
@@ -200,7 +200,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             14,
             "room.toml:11:2",
             "`Room` has no variant `Bright`; it has `Brighter`",
-            id="a twin is renamed",
+            id="a variant is renamed",
         ),
         pytest.param(
             "    @cover\n    def light",
@@ -217,7 +217,7 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             14,
             "room.toml:17:1",
             "`Bright` violates `one_lamp` in the manifest",
-            id="a twin declares more",
+            id="a variant declares more",
         ),
         pytest.param(
             '@variant(breaks="one_lamp")\n',
@@ -226,14 +226,14 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "room.py:",
             "put each spec in its own file, with its own manifest, "
             "or decorate the variants with @variant",
-            id="a twin is not marked any more",
+            id="a variant is not marked any more",
         ),
         pytest.param(
             "class Room(Spec):", "class Room(Spec:", 150, "room.py:", "MC104", id="syntax"
         ),
     ],
 )
-def test_a_change_of_the_spec_is_seen(
+def test_a_change_of_the_spec_is_detected(
     before: str,
     after: str,
     code: int,
@@ -243,11 +243,11 @@ def test_a_change_of_the_spec_is_seen(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     write_room(tmp_path, spec=changed(SPEC, before, after))
-    found = gate(tmp_path)
+    exit_code = gate(tmp_path)
     text = said(capsys, tmp_path)
     assert place in text, text
     assert sentence in text, text
-    assert found == code
+    assert exit_code == code
 
 
 @pytest.mark.parametrize(
@@ -308,7 +308,7 @@ def test_a_change_of_the_spec_is_seen(
         ('"success"', '"assumption failure"', 14, ":3:1", "mismatched `result`"),
     ],
 )
-def test_a_change_of_the_manifest_is_seen(
+def test_a_change_of_the_manifest_is_detected(
     before: str,
     after: str,
     code: int,
@@ -318,14 +318,14 @@ def test_a_change_of_the_manifest_is_seen(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     write_room(tmp_path, manifest=changed(MANIFEST, before, after))
-    found = gate(tmp_path)
+    exit_code = gate(tmp_path)
     text = said(capsys, tmp_path)
     assert place in text, text
     assert sentence in text, text
-    assert found == code
+    assert exit_code == code
 
 
-def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_reached_limit_fails_the_gate(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_room(tmp_path)
     assert gate(tmp_path, "--max-states", "2") == 20
     text = said(capsys, tmp_path)
@@ -333,7 +333,7 @@ def test_a_limit_that_is_reached_is_red(tmp_path: Path, capsys: pytest.CaptureFi
     assert "the check of `room.py::Room` did not finish: reason max-states" in text
 
 
-def test_what_a_constraint_cuts_off_is_red(
+def test_an_undeclared_constraint_fails_the_gate(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     constraint = (
@@ -345,7 +345,7 @@ def test_what_a_constraint_cuts_off_is_red(
     assert 'add `within = ["dark"]`' in said(capsys, tmp_path)
 
 
-def test_an_action_that_is_never_taken_is_red_unless_declared(
+def test_an_action_that_is_never_taken_fails_unless_declared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     body = "        require(len(self.on) > 2)\n        self.on = set()\n\n"
@@ -359,7 +359,7 @@ def test_an_action_that_is_never_taken_is_red_unless_declared(
     assert gate(tmp_path) == 0
 
 
-def test_a_cover_that_is_not_reached_is_red_unless_declared(
+def test_an_unreached_cover_fails_unless_declared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cover = "    @cover\n    def dazzling(self) -> bool:\n        return len(self.on) > 2\n\n"
@@ -367,12 +367,12 @@ def test_a_cover_that_is_not_reached_is_red_unless_declared(
     write_room(tmp_path, spec=spec)
     assert gate(tmp_path) == 14
     assert "the cover `dazzling` is not reached, but the manifest" in said(capsys, tmp_path)
-    known = MANIFEST.replace("covers", "unreachable = ['dazzling']\ncovers")
-    write_room(tmp_path, spec=spec, manifest=known)
+    declaring = MANIFEST.replace("covers", "unreachable = ['dazzling']\ncovers")
+    write_room(tmp_path, spec=spec, manifest=declaring)
     assert gate(tmp_path) == 0
 
 
-def test_a_renamed_spec_leaves_its_manifest_behind(
+def test_a_renamed_spec_leaves_an_orphan_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path).rename(tmp_path / "house.py")
@@ -385,7 +385,7 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
 
 
 @pytest.mark.parametrize(
-    ("declared", "slow", "code", "said_of_it"),
+    ("declared", "slow", "code", "expected"),
     [
         ("leastSpecs = 1\nleastRuns = 2", (), 0, ""),
         ("leastSpecs = 2", (), 14, "modelcheck.toml:2:1\n  |\n2 | leastSpecs = 2"),
@@ -394,11 +394,11 @@ def test_a_renamed_spec_leaves_its_manifest_behind(
         ("leastRuns = 3", ("--all",), 0, ""),
     ],
 )
-def test_a_folder_may_declare_how_much_it_has_at_least(
+def test_a_folder_may_declare_minimum_numbers_of_specs_and_runs(
     declared: str,
     slow: tuple[str, ...],
     code: int,
-    said_of_it: str,
+    expected: str,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -406,10 +406,10 @@ def test_a_folder_may_declare_how_much_it_has_at_least(
     write_room(tmp_path / "house")
     (tmp_path / "house" / "modelcheck.toml").write_text(f"[folder]\n{declared}\n")
     assert gate(tmp_path, *slow) == code
-    assert said_of_it in said(capsys, tmp_path)
+    assert expected in said(capsys, tmp_path)
 
 
-def test_a_refused_spec_is_not_also_a_missing_run(
+def test_a_rejected_spec_is_not_also_counted_as_a_missing_run(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, spec=changed(SPEC, "class Room(Spec):", "class Room(Spec:"))
@@ -418,7 +418,7 @@ def test_a_refused_spec_is_not_also_a_missing_run(
     assert "leastRuns" not in said(capsys, tmp_path)
 
 
-def test_what_a_folder_leaves_out_is_said_and_its_manifest_is_no_stray(
+def test_an_excluded_spec_is_noted_and_its_manifest_is_not_an_orphan(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, manifest=CLAIMED)
@@ -435,7 +435,7 @@ def test_what_a_folder_leaves_out_is_said_and_its_manifest_is_no_stray(
 
 
 @pytest.mark.parametrize("name", ["empty", "none", "none.py"])
-def test_a_folder_without_specs_is_red(
+def test_a_folder_without_specs_fails(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "empty").mkdir()
@@ -443,7 +443,7 @@ def test_a_folder_without_specs_is_red(
     assert "error[MC10" in capsys.readouterr().err
 
 
-def test_what_is_wrong_with_one_spec_spoils_no_other(
+def test_an_invalid_spec_does_not_affect_the_others(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path)
@@ -455,14 +455,14 @@ def test_what_is_wrong_with_one_spec_spoils_no_other(
     assert "2 runs of 2 specs: 1 not as declared" in text
 
 
-def test_junit_tells_failures_from_errors(
+def test_junit_distinguishes_failures_from_errors(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
     (tmp_path / "attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
     report = tmp_path / "gate.xml"
     assert gate(tmp_path, "--report", "junit", "-o", str(report)) == 150
-    attic, room = ET.parse(report).getroot()  # noqa: S314  # our own
+    attic, room = ET.parse(report).getroot()  # noqa: S314  # trusted input
     assert [attic.get(key) for key in ("tests", "failures", "errors")] == ["1", "0", "1"]
     counts = [room.get(key) for key in ("tests", "failures", "errors", "skipped")]
     assert counts == ["3", "1", "0", "1"]
@@ -478,7 +478,7 @@ def test_junit_tells_failures_from_errors(
     assert "2 runs of 2 specs: 2 not as declared" in said(capsys, tmp_path)
 
 
-def test_github_is_told_file_and_line(
+def test_a_github_annotation_has_the_file_and_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
@@ -495,7 +495,7 @@ def test_github_is_told_file_and_line(
     assert "2 runs, 1 not as declared" in summary
 
 
-def test_the_summary_of_a_job_shows_how_a_claim_is_violated(
+def test_the_job_summary_shows_the_counterexample(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, changed(SPEC, "require(len(self.on) == 0)", "require(len(self.on) <= 1)"))
@@ -506,7 +506,7 @@ def test_the_summary_of_a_job_shows_how_a_claim_is_violated(
     assert "```mermaid" in text
 
 
-def test_json_has_what_was_found_and_how_it_differs(
+def test_json_has_the_results_and_the_mismatches(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
@@ -525,27 +525,31 @@ def test_json_has_what_was_found_and_how_it_differs(
         "safety failure",
         4,
     )
-    (finding,) = bright["findings"]
-    assert (finding["code"], finding["file"], finding["line"]) == ("MC322", "room.toml", 13)
+    (diagnostic,) = bright["findings"]
+    assert (diagnostic["code"], diagnostic["file"], diagnostic["line"]) == (
+        "MC322",
+        "room.toml",
+        13,
+    )
 
 
-def test_processes_side_by_side_say_the_same(
+def test_parallel_and_serial_gates_give_the_same_report(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
     assert gate(tmp_path, "--json") == 14
-    alone = json.loads(capsys.readouterr().out)
+    serial = json.loads(capsys.readouterr().out)
     words = [MC, "gate", str(tmp_path), "--workers", "2", "--fresh"]
     done = subprocess.run([*words, "--json"], capture_output=True, text=True, check=False)
-    beside = json.loads(done.stdout)
+    parallel = json.loads(done.stdout)
     assert done.returncode == 14
-    for report in (alone, beside):
+    for report in (serial, parallel):
         for each in (report, *report["runs"]):
             del each["seconds"]
-    assert beside == alone
+    assert parallel == serial
 
 
-def test_runs_that_need_more_memory_or_died_are_run_again_alone(
+def test_jobs_that_ran_out_of_memory_or_died_are_retried_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def cut_off(jobs: list[Job], *_: object) -> dict[int, GateRow]:
@@ -560,7 +564,7 @@ def test_runs_that_need_more_memory_or_died_are_run_again_alone(
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM])
-def test_a_gate_that_is_ended_keeps_the_rows_that_are_done(
+def test_an_interrupted_gate_keeps_the_finished_rows(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
@@ -579,7 +583,7 @@ def test_a_gate_that_is_ended_keeps_the_rows_that_are_done(
     assert [each["reason"] for each in runs] == [None, "interrupted", "interrupted"]
 
 
-def test_ctrl_c_ends_the_processes_as_well(tmp_path: Path) -> None:
+def test_ctrl_c_terminates_the_worker_processes(tmp_path: Path) -> None:
     free = changed(SPEC, "        require(len(self.on) == 0)\n", "").replace("size=2", "size=40")
     write_room(tmp_path, spec=free)
     words = [MC, "gate", str(tmp_path), "--workers", "2", "--json", "--memory", "2G"]
@@ -619,34 +623,34 @@ EMPTY_CLAIM = """    @invariant
         ('untested = ["dark"]', 14, "`Room` has no claim `dark`"),
     ],
 )
-def test_a_claim_that_says_nothing_is_red_where_the_manifest_speaks_of_it(
+def test_a_vacuous_claim_fails_only_if_the_manifest_has_an_untested_key(
     untested: str, code: int, sentence: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     held = changed(MANIFEST, '["one_lamp"]', '["one_lamp", "dark_after_two"]')
     manifest = changed(held, "covers", f"{untested}\ncovers")
     spec = changed(SPEC, "    @cover", f"{EMPTY_CLAIM}    @cover")
     write_room(tmp_path, spec=spec, manifest=manifest)
-    found = gate(tmp_path)
+    exit_code = gate(tmp_path)
     text = said(capsys, tmp_path)
     assert sentence in text, text
-    assert found == code
+    assert exit_code == code
 
 
-def test_the_longest_run_begins_first_and_keeps_its_place(
+def test_the_longest_job_starts_first_and_keeps_its_row_position(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    begun: list[int | None] = []
+    start_order: list[int | None] = []
 
-    def in_turn(
-        work: Callable[..., GateRow], pieces: Mapping[int, tuple[Job, Limits, int]], _: int
+    def run_serially(
+        work: Callable[..., GateRow], tasks: Mapping[int, tuple[Job, Limits, int]], _: int
     ) -> Iterator[tuple[int, GateRow]]:
-        for number, piece in pieces.items():
-            begun.append(piece[0].expected.generated)
-            yield number, work(*piece)
+        for number, task in tasks.items():
+            start_order.append(task[0].expected.generated)
+            yield number, work(*task)
 
-    monkeypatch.setattr(runner, "run_in_parallel", in_turn)
+    monkeypatch.setattr(runner, "run_in_parallel", run_serially)
     path = write_room(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--fresh", "--json"]) == 0
-    assert begun == [17, 9]
+    assert start_order == [17, 9]
     runs = json.loads(capsys.readouterr().out)["runs"]
     assert [each["generated"] for each in runs] == [9, 17]

@@ -1,4 +1,4 @@
-"""The action for GitHub's workflows: its script, as a job runs it."""
+"""The script of the GitHub action, run as a workflow job runs it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,9 @@ ROOT = Path(__file__).parents[3]
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="the action brings its own shell there")
-def test_the_action_shows_what_is_wrong_at_its_line_and_ends_as_the_check(tmp_path: Path) -> None:
+def test_the_action_annotates_the_error_and_exits_with_the_code_of_the_check(
+    tmp_path: Path,
+) -> None:
     for path, text in starter_files("lease").items():
         (tmp_path / path).parent.mkdir(exist_ok=True)
         (tmp_path / path).write_text(text, encoding="utf-8")
@@ -23,7 +25,7 @@ def test_the_action_shows_what_is_wrong_at_its_line_and_ends_as_the_check(tmp_pa
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     job = {"PATH": path, "SPECS": ".", "OPTIONS": "--max-states 2", "GITHUB_STEP_SUMMARY": "sum.md"}
     done = subprocess.run(
-        ["bash", script],  # noqa: S607  # that of the system, as a job has it
+        ["bash", script],  # noqa: S607  # the system's bash, as in a job
         cwd=tmp_path,
         env={**os.environ, **job},
         capture_output=True,

@@ -1,7 +1,7 @@
-"""No change that loses or weakens a check leaves the gate green without a word.
+"""No change that removes or weakens a check passes the gate silently.
 
-Each case is what a careless colleague or a bad merge makes of a folder with two specs whose
-manifests have every key: the gate is then red, or a note names what is lost.
+Each case is a careless edit or a bad merge in a folder of two specs whose manifests have every key.
+The gate must then fail, or print a note that names what was lost.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ FILES: Final = {
 
 
 def edit(name: str, before: str, after: str) -> Change:
-    """Replace a text of a file."""
+    """Return a change that replaces `before` with `after` in a file."""
 
     def change(folder: Path) -> None:
         text = (folder / name).read_text(encoding="utf-8")
@@ -114,7 +114,7 @@ def write(name: str, text: str) -> Change:
 
 
 def merged(name: str, line: str) -> Change:
-    """Leave the marks of a conflict around a line."""
+    """Return a change that leaves conflict markers around a line."""
     return edit(name, line, f"<<<<<<< HEAD\n{line}=======\n{line}>>>>>>> theirs\n")
 
 
@@ -123,7 +123,7 @@ def all_of(*changes: Change) -> Change:
 
 
 def part(text: str, first: str, end: str = "") -> str:
-    """Give the part of a text from `first` to before `end`."""
+    """Return the slice of `text` from `first` up to `end`, or to its end."""
     start = text.index(first)
     return text[start : text.index(end, start) if end else len(text)]
 
@@ -221,8 +221,8 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         edit("house.py", "def not_all", "def not_every"),
         "`House` has no claim `not_all`",
     ),
-    "a claim loses its mark": (edit("house.py", "    @invariant\n", ""), "`not_all`"),
-    "a claim gets another mark": (
+    "a claim loses its decorator": (edit("house.py", "    @invariant\n", ""), "`not_all`"),
+    "a claim gets another decorator": (
         all_of(
             edit("house.py", "import action, invariant", "import action, cover"),
             edit("house.py", "@invariant", "@cover"),
@@ -296,7 +296,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         write("house.py", f"{HOUSE}\n\ndel House.not_all\n"),
         "`not_all` is replaced or deleted after its class was made",
     ),
-    "a claim helps proofs only": (
+    "a claim becomes a lemma": (
         edit("house.py", "@invariant", "@invariant(lemma=True)"),
         OTHER_CLAIMS,
     ),
@@ -339,7 +339,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     # steps
     "an action is deleted": (edit("room.py", OFF, ""), "`totalStates`: expected 9"),
     "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates`: expected 12"),
-    "an action loses its mark": (
+    "an action loses its decorator": (
         edit("house.py", "    @action\n", ""),
         "`fail` is called by nothing",
     ),
@@ -357,22 +357,25 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         ),
         "`totalStates`: expected 12",
     ),
-    # twins
-    "a twin is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no variant `Bright`"),
-    "a twin is deleted, in the manifest too": (
+    # variants
+    "a variant is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no variant `Bright`"),
+    "a variant is deleted, in the manifest too": (
         all_of(edit("room.py", BRIGHT, ""), edit("room.toml", TWIN, "")),
         "`leastRuns` is 4",
     ),
-    "a twin is deleted in the manifest": (
+    "a variant is deleted in the manifest": (
         edit("room.toml", TWIN, ""),
         "`Bright`",
     ),
-    "a twin breaks nothing": (edit("room.py", 'breaks="one_lamp"', "breaks=()"), "`Bright`"),
-    "a twin is mended": (
+    "a variant declares no violation": (
+        edit("room.py", 'breaks="one_lamp"', "breaks=()"),
+        "`Bright`",
+    ),
+    "a variant is fixed": (
         edit("room.py", BRIGHT, BRIGHT.replace("self.on.add(lamp)", "self.on = {lamp}")),
         "`one_lamp` is listed in `violated`, but it holds",
     ),
-    "a twin is renamed": (
+    "a variant is renamed": (
         edit("room.py", "class Bright", "class Light"),
         "has no variant `Bright`",
     ),
@@ -386,7 +389,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         edit("room.toml", "Lamp = 3", "Lamp = 2"),
         "`distinctStates`: expected 4",
     ),
-    "a model is that of another": (
+    "a model duplicates another": (
         edit(
             "room.toml",
             LARGE,
@@ -396,18 +399,18 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         ),
         "the model `large` of `room.toml` has the parameters of `default`",
     ),
-    "a result is another": (
+    "a result is changed": (
         edit("room.toml", '"success"', '"safety failure"'),
         '`result`: expected "safety failure"',
     ),
     "a claim is not listed": (edit("house.toml", ', "not_all"', ""), "the claim `not_all` holds"),
     "a key is misspelt": (edit("house.toml", "untested", "untestd"), "did you mean `untested`?"),
     "the key of the claims is misspelt": (edit("house.toml", "claims", "claim"), "`claims`?"),
-    "what is untested is no longer looked at": (
+    "the untested key is removed": (
         edit("house.toml", "untested = []\n", ""),
         "set `untested = []`",
     ),
-    "what is claimed is no longer looked at": (
+    "the claims digest is removed": (
         edit("house.toml", part(HOUSE_MANIFEST, "claims", "[models"), ""),
         'set `claims = ""` at the top of `house.toml`',
     ),
@@ -435,7 +438,7 @@ def specs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize("name", CHANGES)
-def test_what_a_careless_change_loses_is_said(
+def test_a_change_that_weakens_a_check_is_reported(
     name: str, specs: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     change, sentence = CHANGES[name]
@@ -443,13 +446,13 @@ def test_what_a_careless_change_loses_is_said(
     code = gate(specs)
     captured = capsys.readouterr()
     text = captured.err + captured.out
-    said = text if code else "".join(part(text, "note: ").splitlines(keepends=True))
-    assert sentence in said, text
+    reported = text if code else "".join(part(text, "note: ").splitlines(keepends=True))
+    assert sentence in reported, text
 
 
 HARMLESS: Final[dict[str, Change]] = {
     "nothing": all_of(),
-    "the ends of lines": lambda folder: [
+    "line endings": lambda folder: [
         (folder / name).write_bytes(text.replace("\n", "\r\n").encode())
         for name, text in FILES.items()
     ],
@@ -466,7 +469,7 @@ HARMLESS: Final[dict[str, Change]] = {
 
 
 @pytest.mark.parametrize("name", HARMLESS)
-def test_a_change_that_loses_nothing_is_green_without_a_note(
+def test_a_harmless_change_passes_without_a_note(
     name: str, specs: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     HARMLESS[name](specs)

@@ -1,4 +1,4 @@
-"""`mc gate --write`: manifests made from what is found, and brief ones."""
+"""`mc gate --write`: generating and updating full and brief manifests."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ def test_a_spec_gets_a_manifest_that_the_gate_accepts(
     assert write(path, "--yes") == 0
     assert "+covers = { light = 1 }" in capsys.readouterr().out
     text = path.with_suffix(".toml").read_text(encoding="utf-8")
-    by_hand = CLAIMED[: CLAIMED.index("[models.large]")]  # a person wrote the slow model as well
-    head, twin = by_hand.split("[models.default.twins.Bright]")
-    expected = [*head.split("\n"), *twin.replace("untested = []\n", "").split("\n")]
-    kept = [line for line in text.split("\n") if line != "[models.default.twins.Bright]"]
-    assert sorted(filter(None, kept)) == sorted(filter(None, expected))
+    by_hand = CLAIMED[: CLAIMED.index("[models.large]")]  # the slow model is not generated
+    head, variant = by_hand.split("[models.default.twins.Bright]")
+    expected = [*head.split("\n"), *variant.replace("untested = []\n", "").split("\n")]
+    lines = [line for line in text.split("\n") if line != "[models.default.twins.Bright]"]
+    assert sorted(filter(None, lines)) == sorted(filter(None, expected))
     assert gate(path) == 0
     assert write(path) == 0
     assert capsys.readouterr().out.endswith("all manifests are up to date\n")
 
 
-def test_what_is_there_keeps_its_comments_and_its_order(tmp_path: Path) -> None:
+def test_an_update_keeps_comments_and_key_order(tmp_path: Path) -> None:
     text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7  # as we thought")
     text = changed(text, 'holds = ["one_lamp"]', "holds = [\n    # lamps\n    'gone',\n]")
     path = write_room(tmp_path, manifest=f"# The room.\n{text}")
@@ -50,26 +50,26 @@ def test_what_is_there_keeps_its_comments_and_its_order(tmp_path: Path) -> None:
     assert gate(path) == 0
 
 
-def test_nothing_is_written_that_nobody_has_agreed_to(
+def test_nothing_is_written_without_confirmation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7")
     path = write_room(tmp_path, manifest=text)
     assert write(path) == 14
-    said = capsys.readouterr()
-    assert "-stateDepth = 7\n+stateDepth = 1\n" in said.out
-    assert said.err == "note: nothing was written; pass `--yes` to write 1 manifest\n"
+    output = capsys.readouterr()
+    assert "-stateDepth = 7\n+stateDepth = 1\n" in output.out
+    assert output.err == "note: nothing was written; pass `--yes` to write 1 manifest\n"
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == text
 
 
-def test_a_twin_that_is_gone_leaves_the_manifest(tmp_path: Path) -> None:
+def test_a_deleted_variant_is_removed_from_the_manifest(tmp_path: Path) -> None:
     path = write_room(tmp_path, SPEC[: SPEC.index("@variant(")])
     assert write(path, "--yes") == 0
     assert "Bright" not in path.with_suffix(".toml").read_text(encoding="utf-8")
     assert gate(path) == 0
 
 
-def test_a_refused_spec_keeps_its_manifest(
+def test_a_rejected_spec_keeps_its_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = write_room(tmp_path, changed(SPEC, "self.on.add(lamp)", "self.off.add(lamp)"))
@@ -89,22 +89,22 @@ JAMS = """        require(lamp not in self.on)
 
 
 @pytest.mark.parametrize("manifest", [None, MANIFEST, 'holds = ["one_lamp"]'])
-def test_no_manifest_is_made_of_a_twin_that_breaks_what_it_does_not_declare(
+def test_no_manifest_is_written_for_a_variant_with_an_undeclared_violation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], manifest: str | None
 ) -> None:
-    jams = f"{SPEC[: SPEC.rindex('        self.on.add(lamp)')]}{JAMS}"
-    path = write_room(tmp_path, jams, manifest)
-    for _ in range(2):  # the second time, the verdict is known
+    deadlocking = f"{SPEC[: SPEC.rindex('        self.on.add(lamp)')]}{JAMS}"
+    path = write_room(tmp_path, deadlocking, manifest)
+    for _ in range(2):  # the second time, the verdict is cached
         assert write(path, "--yes") == 14
-        said = "`Bright` violates `one_lamp`, `deadlock`, but its `breaks` lists `one_lamp`"
-        assert said in capsys.readouterr().err
+        output = "`Bright` violates `one_lamp`, `deadlock`, but its `breaks` lists `one_lamp`"
+        assert output in capsys.readouterr().err
     assert path.with_suffix(".toml").exists() == (manifest is not None)
-    write_room(tmp_path, changed(jams, '"one_lamp"', '("one_lamp", "deadlock")'), manifest)
+    write_room(tmp_path, changed(deadlocking, '"one_lamp"', '("one_lamp", "deadlock")'), manifest)
     assert write(path, "--yes") == 0
     assert gate(path) == 0
 
 
-def test_names_in_any_script_and_folders_with_blanks_are_written(
+def test_non_ascii_names_and_folders_with_spaces_are_supported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = tmp_path / "meine Räume"
@@ -126,9 +126,9 @@ BRIEF = 'holds = ["one_lamp"]\n'
 
 
 @pytest.mark.parametrize("text", [BRIEF, f"[models.default]\n{BRIEF}"])
-def test_a_manifest_may_say_only_what_holds(tmp_path: Path, text: str) -> None:
+def test_a_brief_manifest_lists_only_the_claims_that_hold(tmp_path: Path, text: str) -> None:
     path = write_room(tmp_path, manifest=text)
-    assert gate(path) == 0  # the twin breaks what it declares
+    assert gate(path) == 0  # the variant violates what it declares
 
 
 @pytest.mark.parametrize(
@@ -144,7 +144,7 @@ def test_a_manifest_may_say_only_what_holds(tmp_path: Path, text: str) -> None:
          "`Bright` violates nothing, but its `breaks` lists `one_lamp`"),
     ],
 )  # fmt: skip
-def test_a_brief_manifest_sees_what_its_claims_lose(
+def test_a_brief_manifest_detects_changed_results(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
     before: str,
@@ -165,7 +165,7 @@ def test_a_brief_manifest_stays_brief(tmp_path: Path) -> None:
     assert gate(path) == 0
 
 
-def test_pages_say_what_holds_as_long_as_it_is_so(
+def test_summary_pages_must_be_up_to_date(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = tmp_path / "house"
@@ -183,11 +183,11 @@ def test_pages_say_what_holds_as_long_as_it_is_so(
     assert "<td>Switch on whatever else is on.</td>" in (tmp_path / "verified.html").read_text()
     assert gate(folder) == 0
     write_room(folder, changed(SPEC, "At most one lamp burns.", "There is little light."))
-    assert gate(path) == 0  # pages are about whole folders
+    assert gate(path) == 0  # pages are checked only for whole folders
     assert gate(folder) == 14
 
 
-def test_pages_have_all_specs_where_some_verdicts_were_known(tmp_path: Path) -> None:
+def test_summary_pages_include_specs_with_cached_verdicts(tmp_path: Path) -> None:
     folder = tmp_path / "house"
     folder.mkdir()
     (folder / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
@@ -195,7 +195,7 @@ def test_pages_have_all_specs_where_some_verdicts_were_known(tmp_path: Path) -> 
     (folder / "room.py").rename(folder / "attic.py")
     (folder / "room.toml").rename(folder / "attic.toml")
     write_room(folder)
-    assert gate(folder) == 14  # in the attic, only the twin is as declared
+    assert gate(folder) == 14  # in `attic.py`, only the variant is as declared
     assert write(folder, "--yes") == 0
     assert gate(folder) == 0
 
@@ -293,9 +293,9 @@ def test_recording_a_violation_of_the_spec_itself_gives_a_warning(
     write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), None)
     for words, code in [((), 14), (("--yes",), 0)]:
         assert write(path, *words) == code
-        said = capsys.readouterr().err
-        assert "::Room (default) violates `one_lamp`, and it is not a variant" in said
-        assert "records this as the expected result" in said
+        output = capsys.readouterr().err
+        assert "::Room (default) violates `one_lamp`, and it is not a variant" in output
+        assert "records this as the expected result" in output
     assert write(path) == 0
     assert capsys.readouterr().err == ""  # it is declared by now
 
@@ -305,8 +305,8 @@ def test_dropping_a_violated_claim_from_a_brief_manifest_gives_a_warning(
 ) -> None:
     path = write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), BRIEF)
     assert write(path, "--yes") == 0
-    said = capsys.readouterr().err
-    assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in said
+    output = capsys.readouterr().err
+    assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in output
     assert gate(path) == 14
 
 
