@@ -21,7 +21,7 @@ from modelcheck.commands.init import starter_files
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-TAUGHT = ("tutorial.md", "language.md", "cookbook.md", "manifests.md")
+TAUGHT = ("tutorial.md", "language.md", "cookbook.md", "manifests.md", "byzantine.md")
 PAGES = [ROOT / "README.md", *(DOCS / name for name in TAUGHT)]
 
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
