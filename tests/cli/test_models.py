@@ -84,7 +84,7 @@ def test_debug_uses_the_parameters_of_the_model() -> None:
 
 def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["debug", "room.py", "--trace", "run.json", "--model", "large"]) == 2
-    assert "`--trace` and `--model` do not go together" in capsys.readouterr().err
+    assert "`--trace` and `--model` cannot be combined" in capsys.readouterr().err
 
 
 @pytest.fixture

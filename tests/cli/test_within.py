@@ -60,7 +60,7 @@ within = ["small"]
         (("", ""), ('"small"', '"smal"'), 20, "did you mean `small`?"),
         (("self.n <= 3", "self.n <= 2"), ("", ""), 14, "`distinctStates` is 4"),
         (("self.n <= 3", "self.n <= 4"), ("", ""), 14, "`result` is"),
-        (("self.n += 1", "self.n = 1"), ("", ""), 14, "it leaves no state out"),
+        (("self.n += 1", "self.n = 1"), ("", ""), 14, "it excludes no state"),
         (("self.n >= 0", "self.n != 2"), ("", ""), 14, "it is violated after 2 steps"),
     ],
 )

@@ -341,7 +341,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates`: expected 12"),
     "an action loses its decorator": (
         edit("house.py", "    @action\n", ""),
-        "`fail` is called by nothing",
+        "`fail` is never called",
     ),
     "a guard is False": (
         edit("room.py", "require(len(self.on) == 0)", "require(len(self.on) < 0)"),

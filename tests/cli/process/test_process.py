@@ -206,7 +206,7 @@ def test_help_fits_eighty_columns(
 def test_a_time_that_is_no_time_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     for time in ("nan", "0", "-1", "soon"):
         assert run(["check", ISIS, "--time", time]) == 2
-        assert f"'{time}' is not a time, as 30" in capsys.readouterr().err
+        assert f"'{time}' is not a time (e.g. 30" in capsys.readouterr().err
 
 
 def test_a_terminal_gets_colour() -> None:

@@ -352,7 +352,7 @@ def test_every_report_shows_vacuous_liveness(capsys: pytest.CaptureFixture[str],
         (FINISHES, 'untested = []\nvacuous = ["claimed"]', 0, ""),
         (FINISHES, "vacuous = []", 14, "`claimed` holds vacuously"),
         (FINISHES, 'vacuous = ["claim"]', 14, "did you mean"),
-        (changed(BELOW_TWO, "< 2", ">= 0"), 'vacuous = ["claimed"]', 14, "it is put to the test"),
+        (changed(BELOW_TWO, "< 2", ">= 0"), 'vacuous = ["claimed"]', 14, "it is exercised"),
     ],
     ids=["note", "declared", "undeclared", "misspelt", "outdated"],
 )
