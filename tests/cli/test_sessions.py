@@ -1,9 +1,9 @@
-"""The sessions in the pages beside this file print what the pages say.
+"""The console sessions in the Markdown pages beside this file print what they show.
 
-A page is markdown.  A `python` block whose first line is a comment with a file's name makes
-that file; a `console` block has commands after `$ `, what they print on either stream, and
-`[exit N]` where that is not 0.  The commands of a page run in one folder, in which `specs` is
-the project's.  Times and hashes are compared by their form only.
+A `python` block whose first line is a comment with a file name creates that file. A `console` block
+has commands after `$ `, their output on either stream, and `[exit N]` if the exit code is not 0. A
+page's commands run in one folder, in which `specs` links to the project's specs. Timings and hashes
+are masked before comparison.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ _MASKS = (
     (r'"(compile|explore|total)": [\d.e-]+', r'"\1": 0'),
     (r"sha256:[0-9a-f]+", "sha256:.."),
     (r"Python 3\.\d+\.\d+", "Python 3"),
-    ("integer division or modulo by zero", "division by zero"),  # as Python 3.14 says
+    ("integer division or modulo by zero", "division by zero"),  # Python 3.14's wording
 )
 
 
 @dataclass(frozen=True)
 class Command:
-    """A command of a page, the line it stands on, and what is printed below it."""
+    """A command on a page, its line number and its expected output."""
 
     line: int
     words: tuple[str, ...]
@@ -42,26 +42,26 @@ class Command:
 
 
 def files_of(page: str) -> dict[str, str]:
-    """Give the files that a page makes."""
+    """Return the files that a page creates, by name."""
     blocks = re.findall(r"^```python\n# (\S+\.py)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
     return {name: f"# {name}\n{text}" for name, text in blocks}
 
 
 def commands_of(page: str) -> list[Command]:
-    """Give the commands of a page, in order."""
-    found: list[Command] = []
+    """Return the commands of a page, in order."""
+    commands: list[Command] = []
     for block in _CONSOLE.finditer(page):
         first = page[: block.start(1)].count("\n") + 1
         lines = block[1].splitlines()
         starts = [n for n, line in enumerate(lines) if line.startswith("$ ")]
         for start, end in zip(starts, [*starts[1:], len(lines)], strict=True):
             words = tuple(shlex.split(lines[start][2:]))
-            found.append(Command(first + start, words, "\n".join(lines[start + 1 : end])))
-    return found
+            commands.append(Command(first + start, words, "\n".join(lines[start + 1 : end])))
+    return commands
 
 
 def prints(words: tuple[str, ...]) -> str:
-    """Run a command, and give what it prints, with its exit code if that is not 0."""
+    """Run a command and return its output, followed by its exit code if that is not 0."""
     assert words[0] == "mc"
     printed = io.StringIO()
     with redirect_stdout(printed), redirect_stderr(printed):
@@ -70,14 +70,14 @@ def prints(words: tuple[str, ...]) -> str:
 
 
 def masked(text: str) -> str:
-    """Give the text without what differs between runs, and without empty ends."""
+    """Mask timings, hashes and versions, and strip trailing whitespace."""
     for pattern, form in _MASKS:
         text = re.sub(pattern, form, text)
     return "\n".join(line.rstrip() for line in text.splitlines()).strip("\n")
 
 
 def rewritten(page: str) -> str:
-    """Give the page with what its commands print now."""
+    """Return the page with each command's current output."""
 
     def session(block: re.Match[str]) -> str:
         lines: list[str] = []
@@ -106,5 +106,5 @@ def test_the_sessions_of_a_page_print_what_it_says(
     commands = commands_of(text)
     assert commands, "a page without a session tests nothing"
     for command in commands:
-        place = f"{page.name}:{command.line}: {shlex.join(command.words)}"
-        assert masked(prints(command.words)) == masked(command.printed), place
+        location = f"{page.name}:{command.line}: {shlex.join(command.words)}"
+        assert masked(prints(command.words)) == masked(command.printed), location

@@ -1,4 +1,4 @@
-"""`mc sweep`: a cell per point of a grid, each decided, marked or named."""
+"""`mc sweep`: one cell per point of a parameter grid."""
 
 from __future__ import annotations
 
@@ -76,20 +76,20 @@ def poll(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 def printed(capsys: pytest.CaptureFixture[str]) -> str:
-    """Give the map and its legend, without the table of figures."""
+    """Return the grid and its legend, without the table of statistics."""
     blocks = capsys.readouterr().out.split("\n\n")
     return "\n\n".join(blocks[:-1])
 
 
 def swept(capsys: pytest.CaptureFixture[str], *words: str) -> dict[str, dict[str, object]]:
-    """Give the cells of a sweep by their points."""
+    """Run a sweep and return its JSON cells, keyed by their parameter values."""
     run(["sweep", "poll.py", *words, "--json"])
     report = json.loads(capsys.readouterr().out)
     cells: list[dict[str, dict[str, object]]] = report["cells"]
     return {" ".join(f"{n}{v}" for n, v in each["at"].items()): dict(each) for each in cells}
 
 
-def test_a_map_shows_where_the_bound_is(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_grid_shows_a_tight_bound(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["sweep", poll, "-p", "N=2..5", "-p", "F=1..2", "-p", "T=F"]) == 0
     assert printed(capsys) == (
         " F \\ N  2         3         4         5\n"
@@ -101,7 +101,9 @@ def test_a_map_shows_where_the_bound_is(poll: str, capsys: pytest.CaptureFixture
     )
 
 
-def test_cells_that_say_otherwise_are_named(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_cells_that_contradict_the_assumption_are_listed(
+    poll: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["sweep", poll, "-p", "N=2..4", "-p", "F=0..2", "-p", "T=1"]) == 12
     assert printed(capsys) == (
         " F \\ N  2          3        4\n"
@@ -116,7 +118,7 @@ def test_cells_that_say_otherwise_are_named(poll: str, capsys: pytest.CaptureFix
     )
 
 
-def test_an_error_outside_of_the_assumption_is_no_verdict(
+def test_an_error_outside_the_assumption_is_not_a_verdict(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = POLL.replace("le=N)", "le=N - 1)").replace("self.count < N and ", "")
@@ -133,20 +135,20 @@ def test_an_error_outside_of_the_assumption_is_no_verdict(
     assert json.loads(capsys.readouterr().out)["tight"] is None
 
 
-def test_an_error_inside_of_the_assumption_is_named(
+def test_an_error_inside_the_assumption_is_listed(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = POLL.replace("le=N)", "le=N - 1)").replace("self.count < N and ", "")
     Path(poll).write_text(text, encoding="utf-8")
     assert run(["sweep", poll, "-p", "N=2..3", "-p", "F=2..2", "-p", "T=1"]) == 75
-    said = "The claims do not fail exactly there: N=3 F=2 ends in an error inside of it."
-    assert said not in capsys.readouterr().out  # no cell outside is decided: nothing is said
+    summary = "The claims do not fail exactly there: N=3 F=2 ends in an error inside of it."
+    assert summary not in capsys.readouterr().out  # no outside cell is decided: no summary
     assert run(["sweep", poll, "-p", "N=1..3", "-p", "F=0..2", "-p", "T=1"]) in (2, 75)
     assert "N=3 F=2 ends in an error inside of it" in " ".join(capsys.readouterr().out.split())
 
 
 @pytest.mark.parametrize("name", ["no.py", "no.py::Poll", "poll.toml"])
-def test_a_file_that_is_not_there_is_told_at_once(
+def test_a_missing_file_is_reported_once_before_the_sweep(
     name: str, poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     Path(poll).with_suffix(".toml").touch()
@@ -157,7 +159,9 @@ def test_a_file_that_is_not_there_is_told_at_once(
     assert captured.out == ""
 
 
-def test_a_third_range_makes_a_map_per_value(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_third_range_gives_one_grid_per_value(
+    poll: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["sweep", poll, "-p", "N=3..4", "-p", "F=1..1", "-p", "T=0..1"]) == 0
     assert printed(capsys) == (
         "T=0\n F \\ N  3      4\n     1  holds  holds\n\n"
@@ -172,7 +176,7 @@ def test_the_table_has_figures_and_times(poll: str, capsys: pytest.CaptureFixtur
     assert row.split()[:5] == ["3", "1", "holds", "3", "2"]
 
 
-def test_what_cannot_be_is_named_and_the_rest_is_done(
+def test_rejected_cells_are_listed_and_the_rest_are_checked(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["sweep", poll, "-p", "N=0..3"]) == 2
@@ -184,14 +188,16 @@ def test_what_cannot_be_is_named_and_the_rest_is_done(
     assert "Tight as far as cells are decided" in captured.out
 
 
-def test_an_unknown_parameter_is_told_once(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unknown_parameter_is_reported_once(
+    poll: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["sweep", poll, "-p", "N=3..5", "-p", "G=1"]) == 2
     err = capsys.readouterr().err
     assert err.count("error[MC111]") == 1
     assert err.endswith("in N=3, N=4, N=5\n")
 
 
-def test_a_cell_that_a_limit_cuts_off_is_never_guessed(
+def test_a_cell_that_reaches_a_limit_is_undecided(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     words = ["-p", "N=3..6", "-p", "F=1..2", "-p", "T=F", "--max-states", "4"]
@@ -212,18 +218,18 @@ def test_ctrl_c_keeps_the_cells_that_are_done(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    begun: list[str] = []
+    started: list[str] = []
 
-    def checked(request: CheckRequest, _: object = None) -> Iterator[SpecResult]:
-        begun.append(request.spec)
-        if len(begun) == 3:
+    def interrupting_check(request: CheckRequest, _: object = None) -> Iterator[SpecResult]:
+        started.append(request.spec)
+        if len(started) == 3:
             raise KeyboardInterrupt
         return check(request)
 
-    monkeypatch.setattr(sweeping, "check", checked)
+    monkeypatch.setattr(sweeping, "check", interrupting_check)
     assert poll == "poll.py"
     cells = swept(capsys, "-p", "N=3..7")
-    assert len(begun) == 3
+    assert len(started) == 3
     verdicts = [(each["verdict"], each["reason"]) for each in cells.values()]
     cut = ("inconclusive", "interrupted")
     assert verdicts == [("holds", None), ("holds", None), cut, cut, cut]
@@ -235,10 +241,10 @@ def test_the_json_report_has_a_cell_per_point(
     assert poll == "poll.py"
     cells = swept(capsys, "-p", "N=2..3", "-p", "F=0..1", "-p", "T=F")
     assert list(cells) == ["N2 F0", "N2 F1", "N3 F0", "N3 F1"]
-    broken = cells["N2 F1"]
-    assert broken["violated"] == {"open": 2}
-    assert broken["outside"] == ["honest_majority"]
-    assert (broken["distinct"], broken["generated"], broken["depth"]) == (3, 3, 2)
+    violated = cells["N2 F1"]
+    assert violated["violated"] == {"open": 2}
+    assert violated["outside"] == ["honest_majority"]
+    assert (violated["distinct"], violated["generated"], violated["depth"]) == (3, 3, 2)
     assert cells["N3 F0"]["unreached"] == ["voted"]
 
 
@@ -248,7 +254,7 @@ def test_a_report_goes_to_a_file(poll: str, capsys: pytest.CaptureFixture[str]) 
     assert json.loads(Path("sweep.json").read_text(encoding="utf-8"))["sweep"] == poll
 
 
-def test_ranges_are_told_from_other_values() -> None:
+def test_ranges_are_distinguished_from_fixed_values() -> None:
     axes, fixed = parse_grid((("N", "3..5"), ("T", "F"), ("F", "-1..0"), ("K", "1,2")))
     assert [(axis.name, list(axis.values)) for axis in axes] == [("N", [3, 4, 5]), ("F", [-1, 0])]
     assert fixed == (("T", "F"), ("K", "1,2"))
@@ -265,9 +271,7 @@ def test_ranges_are_told_from_other_values() -> None:
         ((("N", "1..2"), ("N", "2..3")), ["MC117"]),
     ],
 )
-def test_what_makes_no_grid_is_refused(
-    given: tuple[tuple[str, str], ...], codes: list[str]
-) -> None:
+def test_an_invalid_grid_is_rejected(given: tuple[tuple[str, str], ...], codes: list[str]) -> None:
     with pytest.raises(ConfigError) as raised:
         parse_grid(given)
     assert [each.code for each in raised.value.diagnostics] == codes

@@ -1,4 +1,4 @@
-"""Constraints that are part of the question, as the spec, the manifest or the call says."""
+"""`holds within`: constraints declared as the scope of a check by the spec, manifest or call."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ within = ["small"]
         (("self.n >= 0", "self.n != 2"), ("", ""), 14, "it is violated after 2 steps"),
     ],
 )
-def test_what_a_constraint_leaves_out_is_declared(
+def test_the_gate_checks_the_within_key_of_the_manifest(
     spec: tuple[str, str],
     manifest: tuple[str, str],
     code: int,
@@ -74,19 +74,19 @@ def test_what_a_constraint_leaves_out_is_declared(
 ) -> None:
     (tmp_path / "counter.py").write_text(changed(SPEC, *spec), encoding="utf-8")
     (tmp_path / "counter.toml").write_text(changed(MANIFEST, *manifest), encoding="utf-8")
-    found = run(["gate", str(tmp_path / "counter.py"), "--workers", "1"])
+    result = run(["gate", str(tmp_path / "counter.py"), "--workers", "1"])
     captured = capsys.readouterr()
     text = captured.err + captured.out
     assert sentence in text, text
-    assert found == code
+    assert result == code
 
 
 def told(path: Path, *words: str) -> dict[str, object]:
-    """Give the report that `mc check` writes of a file."""
+    """Return the JSON report of `mc check` on a file."""
     out = path.with_suffix(".json")
     run(["check", str(path), *words, "--json", "-o", str(out)])
-    found: dict[str, object] = json.loads(out.read_text(encoding="utf-8"))
-    return found
+    result: dict[str, object] = json.loads(out.read_text(encoding="utf-8"))
+    return result
 
 
 MARKED = "@constraint(within=True)\n    def small"
@@ -110,7 +110,7 @@ ALSO = """
         (SPEC, ("--within", "small", "--max-depth", "2"), "inconclusive", None, 20),
     ],
 )
-def test_what_holds_within_a_constraint_is_green_where_that_is_asked(
+def test_holds_within_succeeds_only_if_the_constraint_is_declared(
     spec: str,
     words: tuple[str, ...],
     verdict: str,
@@ -121,13 +121,13 @@ def test_what_holds_within_a_constraint_is_green_where_that_is_asked(
 ) -> None:
     path = tmp_path / "counter.py"
     path.write_text(spec, encoding="utf-8")
-    found = told(path, *words, "--engine", engine)
-    assert (found["verdict"], found.get("within"), found["exit_code"]) == (verdict, within, code)
+    result = told(path, *words, "--engine", engine)
+    assert (result["verdict"], result.get("within"), result["exit_code"]) == (verdict, within, code)
     if within:
-        assert found["outside"] == 1
+        assert result["outside"] == 1
 
 
-def test_the_text_never_says_holds_alone(
+def test_the_text_report_never_shortens_holds_within_to_holds(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "counter.py"
@@ -139,7 +139,7 @@ def test_the_text_never_says_holds_alone(
         assert "within small" in shown
 
 
-def test_a_gate_is_green_where_the_spec_itself_says_so(tmp_path: Path) -> None:
+def test_the_gate_passes_if_the_spec_declares_within(tmp_path: Path) -> None:
     marked = changed(SPEC, "@constraint\n    def small", MARKED)
     (tmp_path / "counter.py").write_text(marked, encoding="utf-8")
     manifest = changed(MANIFEST, 'within = ["small"]\n', "")
@@ -147,7 +147,7 @@ def test_a_gate_is_green_where_the_spec_itself_says_so(tmp_path: Path) -> None:
     assert run(["gate", str(tmp_path)]) == 0
 
 
-def test_what_breaks_outside_of_a_constraint_is_not_proved(
+def test_a_claim_violated_outside_a_constraint_is_not_proved(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "counter.py"

@@ -98,9 +98,9 @@ def test_pages_do_not_replace_a_handwritten_file(name, capsys) -> None:
     Path(name).write_text("# What holds\n\nWritten by hand.\n", encoding="utf-8")
     before = {each: each.read_bytes() for each in Path().glob("*.*")}
     assert mc(WRITE) == 2
-    said = capsys.readouterr().err
-    assert f"error[MC373]: the output would replace `{name}`, which `mc` has not written" in said
-    assert "set `pages` to another name" in said
+    stderr = capsys.readouterr().err
+    assert f"error[MC373]: the output would replace `{name}`, which `mc` has not written" in stderr
+    assert "set `pages` to another name" in stderr
     assert {each: each.read_bytes() for each in Path().glob("*.*")} == before
 
 
@@ -248,7 +248,7 @@ def test_specs_whose_pages_would_have_one_name_get_a_page_each() -> None:
 @pytest.mark.parametrize(
     "call", ["prove . --certificate out.json", "prove room.py --certificate out.json -o out.json"]
 )
-def test_a_certificate_shares_its_file_with_nothing(call) -> None:
+def test_a_certificate_cannot_share_its_file_with_another_output(call) -> None:
     assert mc(call) == 2
     assert not Path("out.json").exists()
 

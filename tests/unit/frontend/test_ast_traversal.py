@@ -1,4 +1,4 @@
-"""The nodes of a syntax tree."""
+"""Walking a Python syntax tree."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from modelcheck.frontend.syntax.traversal import walk
 SPECS = Path(__file__).parents[3] / "specs"
 
 
-def test_nodes_come_in_the_order_of_the_standard_library_but_for_contexts() -> None:
+def test_walk_agrees_with_ast_walk_but_skips_expression_contexts() -> None:
     for path in sorted(SPECS.glob("*.py")):
         tree = ast.parse(path.read_text(encoding="utf-8"))
         wanted = [each for each in ast.walk(tree) if not isinstance(each, ast.expr_context)]

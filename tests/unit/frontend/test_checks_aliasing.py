@@ -1,4 +1,4 @@
-"""Aliasing: what CPython's references and values agree on passes, all else is found."""
+"""The aliasing check accepts code only where reference and value semantics agree."""
 
 from __future__ import annotations
 
@@ -63,8 +63,8 @@ class Sharing(Spec):
 
 
 def check(body: str, folder: Path) -> None:
-    found, expected = compare(SPEC + indent(body, " " * 8) + "\n", folder)
-    assert found == expected
+    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", folder)
+    assert actual == expected
 
 
 AGREE = {
@@ -74,7 +74,7 @@ AGREE = {
     "a copy that is changed": (
         "seen = self.a.copy()\nseen.add(p)\nself.a.add(r)\nself.n = len(seen)"
     ),
-    "a name for the old value of a field that is bound anew": (
+    "a name for the old value of a field that is rebound": (
         "old = self.a\nself.a = set()\nself.a.add(p)\nself.n = len(old)"
     ),
     "an object that has left the state": (
@@ -89,8 +89,8 @@ AGREE = {
     "the outer dict changes, the name is for an inner value": (
         "seen = self.dd[p]\nself.dd[p] = {}\nself.n = len(seen)"
     ),
-    "a new object in each round": "for x in P:\n    new = {x}\n    new.add(p)\n    self.d[x] = new",
-    "what is changed in each round is read anew": (
+    "a new object in each iteration": "for x in P:\n    new = {x}\n    new.add(p)\n    self.d[x] = new",
+    "what is changed in each iteration is read again": (
         "for x in P:\n    seen = self.d[x]\n    self.n = len(seen)\n    self.d[x].add(p)"
     ),
     "a loop over a copy": "for x in list(self.q):\n    self.q.remove(x)",
@@ -113,7 +113,7 @@ AGREE = {
     "immutable parts of the state": "head = self.q[0]\nself.q.append(head)\nself.a.add(head)",
     "a frozen copy": "seen = frozenset(self.a)\nself.a.add(p)\nself.n = len(seen)",
     "a slice of a list": "rest = self.q[1:]\nself.q.append(p)\nself.n = len(rest)",
-    "a branch that binds the name anew": (
+    "a branch that rebinds the name": (
         "seen = self.a\nif p == r:\n    seen = seen | {p}\nself.n = len(seen)"
     ),
     "an entry that is made where there is none": "self.d.setdefault(p, set())\nself.d[p].add(r)",
@@ -130,7 +130,7 @@ AGREE = {
 
 
 @pytest.mark.parametrize("body", AGREE.values(), ids=AGREE.keys())
-def test_passes(body: str, tmp_path: Path) -> None:
+def test_harmless_aliasing_is_accepted(body: str, tmp_path: Path) -> None:
     check(body, tmp_path)
 
 
@@ -168,7 +168,7 @@ DIFFER = {
     "either branch of a conditional expression": (
         "seen = self.a if p == r else self.b\nself.b.add(p)\nself.n = len(seen)  # error: MC181"
     ),
-    "the change comes round in a loop": (
+    "the change reaches the next iteration": (
         "seen = self.a\nfor x in P:\n    self.n = len(seen)  # error: MC181\n    self.a.add(x)"
     ),
     "one object put under every key": (
@@ -186,7 +186,7 @@ DIFFER = {
     "a shallow copy that is changed": "rows = dict(self.d)\nrows[p].add(r)  # error: MC180",
     "a slice of a list of sets": "rest = self.qs[1:]\nrest[0].add(p)  # error: MC180",
     "a sum of lists of sets": "all_ = self.qs + [{p}]\nall_[0].add(p)  # error: MC180",
-    "a value that get gives": "seen = self.d.get(p, set())\nseen.add(r)  # error: MC180",
+    "a value that get returns": "seen = self.d.get(p, set())\nseen.add(r)  # error: MC180",
     "a new object put in, then changed through its name": (
         "new = {p}\nself.d[p] = new\nnew.add(r)  # error: MC180"
     ),
@@ -216,18 +216,18 @@ DIFFER = {
     "a helper changes the state under a local": (
         "seen = self.d[p]\nself.grow_field(p)\nself.n = len(seen)  # error: MC181"
     ),
-    "a helper gives a part of the state": "seen = self.inner(p)\nseen.add(r)  # error: MC180",
+    "a helper returns a part of the state": "seen = self.inner(p)\nseen.add(r)  # error: MC180",
 }
 
 
 @pytest.mark.parametrize("body", DIFFER.values(), ids=DIFFER.keys())
-def test_is_found(body: str, tmp_path: Path) -> None:
+def test_observable_aliasing_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"
-    if body.startswith("self.grow(self.a"):  # the change itself stands in the helper
+    if body.startswith("self.grow(self.a"):  # the mutation is in the helper
         text = text.replace("given.add(p)", "given.add(p)  # error: MC180", 1)
-    found, expected = compare(text, tmp_path)
+    actual, expected = compare(text, tmp_path)
     assert expected
-    assert found == expected
+    assert actual == expected
 
 
 def test_a_claim_may_not_change_the_state_through_a_local(tmp_path: Path) -> None:
@@ -236,14 +236,14 @@ def test_a_claim_may_not_change_the_state_through_a_local(tmp_path: Path) -> Non
         "        seen = self.d[p]\n        seen.add(p)  # error: MC180\n"
         "        return len(seen) > 0\n"
     )
-    found, expected = compare(SPEC + " " * 8 + claim, tmp_path)
-    assert found == expected
+    actual, expected = compare(SPEC + " " * 8 + claim, tmp_path)
+    assert actual == expected
 
 
-def test_entries_that_share_one_object_from_the_start_are_found(tmp_path: Path) -> None:
+def test_entries_that_share_one_object_from_init_are_rejected(tmp_path: Path) -> None:
     text = SPEC.replace(
         "self.d = {p: set() for p in P}",
         "one: set[P] = set()\n        self.d = {p: one for p in P}  # error: MC183",
     )
-    found, expected = compare(text + " " * 8 + "self.d[p].add(r)\n", tmp_path)
-    assert found == expected
+    actual, expected = compare(text + " " * 8 + "self.d[p].add(r)\n", tmp_path)
+    assert actual == expected

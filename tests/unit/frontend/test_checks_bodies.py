@@ -1,4 +1,4 @@
-"""Ghosts, counts of zero, definite assignment, claims without effects."""
+"""Checks on bodies: ghost flow, zero counts, definite assignment and purity of claims."""
 
 from __future__ import annotations
 
@@ -69,17 +69,17 @@ FINE = {
         "self.n += 1\nif p in self.past:\n    self.steps += 1\nelse:\n    self.past.add(p)"
     ),
     "a ghost local for a ghost": "was = p in self.past\nself.n += 1\nif was:\n    self.steps = 0",
-    "a local that is bound anew": "x = self.steps\nx = self.n\nself.n = x + 1",
+    "a local that is rebound": "x = self.steps\nx = self.n\nself.n = x + 1",
     "a helper that updates a ghost": "self.note(p)\nself.n += 1",
     "a ghost loop": (
         "self.n += 1\nfor x in sorted(self.past):\n    if x == p:\n        self.steps += 1"
     ),
-    "a count is asked for after it was lowered": "self.bag[p] -= 1\nrequire(self.bag[p] > 0)",
-    "members asked for before": "require(p in self.bag)\nself.bag[p] -= 1",
+    "a count is read after it was lowered": "self.bag[p] -= 1\nrequire(self.bag[p] > 0)",
+    "membership is tested before": "require(p in self.bag)\nself.bag[p] -= 1",
     "a count is raised": "self.bag[p] += 1\nself.n = len(self.bag)",
     "a positive count is set": "self.bag[p] = 2\nrequire(r in self.bag)",
     "an element is deleted": "del self.bag[p]\nself.n = len(self.bag)",
-    "a bag is made anew": "self.bag[p] -= 1\nself.bag = Counter()\nself.n = len(self.bag)",
+    "a bag is recreated": "self.bag[p] -= 1\nself.bag = Counter()\nself.n = len(self.bag)",
     "a difference keeps no zeros": "self.bag -= Counter([p])\nself.n = len(self.bag)",
     "another bag": "self.bag[p] -= 1\nself.n = len(self.bags[p])",
     "totals and comparisons": (
@@ -91,9 +91,9 @@ FINE = {
 
 
 @pytest.mark.parametrize("body", FINE.values(), ids=FINE.keys())
-def test_passes(body: str, tmp_path: Path) -> None:
-    found, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
-    assert found == expected
+def test_valid_uses_of_ghosts_and_counts_are_accepted(body: str, tmp_path: Path) -> None:
+    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+    assert actual == expected
 
 
 BAD = {
@@ -133,7 +133,7 @@ BAD = {
         "if p == r:\n    self.bag[p] -= 1\nself.n = len(self.bag)  # error: MC193"
     ),
     "a count lowered by a helper": "self.take(p)\nself.n = len(self.bag)  # error: MC193",
-    "a count lowered in an earlier round": (
+    "a count lowered in an earlier iteration": (
         "for x in P:\n    self.n = len(self.bag)  # error: MC193\n    self.bag[x] -= 1"
     ),
     "a bag in a dict": "self.bags[p][r] -= 1\nself.n = len(self.bags[p])  # error: MC193",
@@ -147,10 +147,10 @@ BAD = {
 
 
 @pytest.mark.parametrize("body", BAD.values(), ids=BAD.keys())
-def test_is_found(body: str, tmp_path: Path) -> None:
-    found, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+def test_ghost_leaks_and_observable_zero_counts_are_rejected(body: str, tmp_path: Path) -> None:
+    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
     assert expected
-    assert found == expected
+    assert actual == expected
 
 
 CLAIMS = {
@@ -168,29 +168,29 @@ CLAIMS = {
 
 
 @pytest.mark.parametrize("body", CLAIMS.values(), ids=CLAIMS.keys())
-def test_a_claim(body: str, tmp_path: Path) -> None:
+def test_a_claim_must_be_pure(body: str, tmp_path: Path) -> None:
     claim = "    @invariant\n    def claim(self, p: P) -> bool:\n" + indent(body, " " * 8) + "\n"
-    found, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
-    assert found == expected
+    actual, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
+    assert actual == expected
 
 
-def test_an_assumption_reads_no_field(tmp_path: Path) -> None:
+def test_an_assumption_may_not_read_a_field(tmp_path: Path) -> None:
     claim = (
         "    @assume\n    def enough(self) -> bool:\n"
         "        return len(P) > self.n  # error: MC199\n"
     )
-    found, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
-    assert found == expected
+    actual, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
+    assert actual == expected
 
 
-def test_an_action_assigns_a_field(tmp_path: Path) -> None:
+def test_an_action_must_assign_a_field(tmp_path: Path) -> None:
     text = SPEC.replace(
         "def step(self, p: P, r: P) -> None:", "def step(self, p: P, r: P) -> None:  # error: MC197"
     )
-    found, expected = compare(
+    actual, expected = compare(
         f"{text}        require(p in self.seen)\n        n = self.n\n", tmp_path
     )
-    assert found == expected
+    assert actual == expected
 
 
 INITS = {
@@ -209,11 +209,11 @@ INITS = {
     ),
     "not at all": ("self.seen = set()", False),
     "on one branch": ("self.seen = set()\nif oneof([True, False]):\n    self.n = 0", False),
-    "in a loop that may have no round": (
+    "in a loop that may not iterate": (
         "self.seen = set()\nfor _ in range(2):\n    self.n = 0",
         False,
     ),
-    "after a way out": (
+    "after an early return": (
         "self.seen = set()\nif oneof([True, False]):\n    return\nself.n = 0",
         False,
     ),
@@ -221,7 +221,9 @@ INITS = {
 
 
 @pytest.mark.parametrize(("body", "complete"), INITS.values(), ids=INITS.keys())
-def test_init(body: str, complete: bool, tmp_path: Path) -> None:  # a case's verdict
+def test_init_must_assign_every_field_before_reading_it(
+    body: str, complete: bool, tmp_path: Path
+) -> None:
     text = f'''
 from typing import Annotated
 from annotated_types import Interval
@@ -245,5 +247,5 @@ class Initial(Spec):
     def step(self) -> None:
         self.n += 1
 '''
-    found, expected = compare(text, tmp_path)
-    assert found == expected
+    actual, expected = compare(text, tmp_path)
+    assert actual == expected

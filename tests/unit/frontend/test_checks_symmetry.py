@@ -1,4 +1,4 @@
-"""Loops over symmetric sorts, and orders that mean nothing: what must not show is found."""
+"""The symmetry check rejects code whose result depends on an unspecified iteration order."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ BLIND = {
         "for x in S:\n    if x == s:\n        self.view[s].add(x)\n"
         "    else:\n        self.view[s].discard(x)"
     ),
-    "a local of the round": (
+    "a local of the iteration": (
         "for x in S:\n    n = len(self.view[x])\n    if n > 0:\n        self.bag[x] += n"
     ),
     "a name used again after": (
@@ -99,7 +99,7 @@ BLIND = {
         "found: set[S] = set()\nfor x in S:\n    if x != s:\n        found.add(x)\n"
         "self.view[s] = found"
     ),
-    "guards in rounds": "for x in S:\n    require(x not in self.view[x])\n    self.view[x].add(x)",
+    "guards in iterations": "for x in S:\n    require(x not in self.view[x])\n    self.view[x].add(x)",
     "helpers that write and add": "for x in S:\n    self.clear(x)\n    self.send(s, x)",
     "nested loops": "for x in S:\n    for y in S:\n        self.grid[x][y] = True",
     "under a key that has its own in it": (
@@ -133,22 +133,22 @@ BLIND = {
 
 
 @pytest.mark.parametrize("body", BLIND.values(), ids=BLIND.keys())
-def test_passes(body: str, tmp_path: Path) -> None:
-    found, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
-    assert found == expected
+def test_order_independent_code_is_accepted(body: str, tmp_path: Path) -> None:
+    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+    assert actual == expected
 
 
 SHOWN = {
-    "the last round wins": "for x in S:\n    self.last = x  # error: MC187",
-    "the last round wins under another key": (
+    "the last iteration wins": "for x in S:\n    self.last = x  # error: MC187",
+    "the last iteration wins under another key": (
         "for x in S:\n    self.grid[s][s] = x == s  # error: MC187"
     ),
-    "a list grows by rounds": "for x in S:\n    self.log.append(x)  # error: MC187",
+    "a list grows by iterations": "for x in S:\n    self.log.append(x)  # error: MC187",
     "adds, and drops another": (
         "for x in S:\n    self.view[s].add(x)\n    self.view[s].discard(s)  # error: MC187"
     ),
-    "a sum over rounds": "for x in S:\n    self.n += 1  # error: MC187",
-    "reads what rounds add": (
+    "a sum over iterations": "for x in S:\n    self.n += 1  # error: MC187",
+    "reads what iterations add": (
         "for x in S:\n    if len(self.net) < 2:  # error: MC188\n        self.net.add(Pair(s, x))"
     ),
     "reads under another key": (
@@ -157,18 +157,18 @@ SHOWN = {
     "reads the whole map": (
         "for x in S:\n    self.view[x] = {y for y in S if s in self.view[y]}  # error: MC188"
     ),
-    "reads a local of another round": (
+    "reads a local of another iteration": (
         "before = s\nfor x in S:\n    self.view[x].add(before)  # error: MC188\n    before = x"
     ),
     "reads a local after the loop": (
         "chosen = s\nfor x in S:\n    if x != s:\n        chosen = x\n"
         "self.last = chosen  # error: MC188"
     ),
-    "adds a count that other rounds change to itself": (
+    "adds a count that other iterations change to itself": (
         "for x in S:\n    if x == s:\n        self.bag[s] += 1\n"
         "    else:\n        self.bag[s] += self.bag[s]  # error: MC188"
     ),
-    "adds a bag that other rounds change to itself": (
+    "adds a bag that other iterations change to itself": (
         "for x in S:\n    self.bag[s] += 1\n    self.bag.update(self.bag)  # error: MC188"
     ),
     "writes under its variable, which is another element by then": (
@@ -177,15 +177,15 @@ SHOWN = {
     "writes under one of two parts": (
         "for x, y in self.net:\n    self.pairs[x, s] = x == y  # error: MC187"
     ),
-    "writes under its parts, turned round as well": (
+    "writes under its parts, swapped as well": (
         "for x, y in self.net:\n    self.pairs[x, y] = True\n"
         "    self.pairs[y, x] = False  # error: MC187"
     ),
-    "reads under its parts turned round": (
+    "reads under its parts swapped": (
         "for x, y in self.net:\n    self.pairs[x, y] = (y, x) in self.pairs  # error: MC188"
     ),
     "counts in a local": ("count = 0\nfor x in S:\n    count += 1  # error: MC188\nself.n = count"),
-    "a helper reads what rounds add": (
+    "a helper reads what iterations add": (
         "for x in S:\n    self.net.add(Pair(s, x))\n    if SIZE:\n        self.view[x].add(s)"
     ),
     "a break": (
@@ -217,38 +217,38 @@ SHOWN = {
 
 
 @pytest.mark.parametrize("body", SHOWN.values(), ids=SHOWN.keys())
-def test_is_found(body: str, tmp_path: Path) -> None:
+def test_order_dependent_code_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"
     if "SIZE" in body:
         text = text.replace("return len(self.net)", "return len(self.net)  # error: MC188")
         text = text.replace("SIZE", "self.size() > 1")
-    found, expected = compare(text, tmp_path)
+    actual, expected = compare(text, tmp_path)
     assert expected
-    assert found == expected
+    assert actual == expected
 
 
-def test_a_loop_that_only_tells_whether_some_round_was_left_passes(tmp_path: Path) -> None:
+def test_a_search_loop_that_returns_only_a_constant_is_accepted(tmp_path: Path) -> None:
     claim = (
         "self.n += 1\n\n    @invariant\n    def all_empty(self) -> bool:\n        for x in S:\n"
         "            if len(self.view[x]) > 0:\n                return False\n        return True\n"
     )
-    found, expected = compare(SPEC + " " * 8 + claim, tmp_path)
-    assert found == expected
+    actual, expected = compare(SPEC + " " * 8 + claim, tmp_path)
+    assert actual == expected
 
 
-def test_a_name_of_a_comprehension_is_not_the_variable_of_the_loop(tmp_path: Path) -> None:
+def test_a_comprehension_variable_shadows_the_loop_variable(tmp_path: Path) -> None:
     step = (
         "for x in S:\n            if any(self.is_empty(x) for x in S):\n"
         "                self.view[x] = {s}\n\n"
         "    def is_empty(self, x: S) -> bool:\n"
         "        return len(self.view[x]) == 0  # error: MC188\n"
     )
-    found, expected = compare(SPEC + " " * 8 + step, tmp_path)
-    assert found == expected
+    actual, expected = compare(SPEC + " " * 8 + step, tmp_path)
+    assert actual == expected
 
 
 @pytest.mark.parametrize("other", ["require(len(self.view[x]) > 1)", "y = oneof(self.view[x])"])
-def test_a_loop_that_is_left_where_another_round_disables_the_step_is_found(
+def test_an_early_exit_is_rejected_if_another_iteration_may_disable_the_step(
     other: str, tmp_path: Path
 ) -> None:
     helper = (
@@ -257,15 +257,15 @@ def test_a_loop_that_is_left_where_another_round_disables_the_step_is_found(
         "            if len(self.view[x]) == 0:\n                return True  # error: MC189\n"
         f"            {other}\n        return False\n"
     )
-    found, expected = compare(SPEC + " " * 8 + helper, tmp_path)
-    assert found == expected
+    actual, expected = compare(SPEC + " " * 8 + helper, tmp_path)
+    assert actual == expected
 
 
-def test_a_loop_that_tells_which_round_was_left_is_found(tmp_path: Path) -> None:
+def test_a_loop_that_returns_the_current_element_is_rejected(tmp_path: Path) -> None:
     helper = (
         "self.last = self.some()\n\n    def some(self) -> S | None:\n        for x in S:\n"
         "            if len(self.view[x]) > 0:\n                return x  # error: MC189\n"
         "        return None\n"
     )
-    found, expected = compare(SPEC + " " * 8 + helper, tmp_path)
-    assert found == expected
+    actual, expected = compare(SPEC + " " * 8 + helper, tmp_path)
+    assert actual == expected

@@ -1,4 +1,4 @@
-"""The digest of what a spec asks: another one for another question, the same for other layout."""
+"""The claims digest changes with what a spec claims, and not with its layout or actions."""
 
 from __future__ import annotations
 
@@ -42,7 +42,9 @@ def asked(folder: Path, text: str, beside: str = BESIDE) -> str:
         ("(Symmetric, size=2)", "(Symmetric, size=3)"),
     ],
 )
-def test_another_question_has_another_digest(before: str, after: str, tmp_path: Path) -> None:
+def test_a_changed_claim_field_or_sort_changes_the_digest(
+    before: str, after: str, tmp_path: Path
+) -> None:
     text = changed(SPEC, "cover, init", "cover, final, init")
     assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
 
@@ -58,22 +60,26 @@ def test_another_question_has_another_digest(before: str, after: str, tmp_path: 
         ('    """Lamps."""', "    pass"),
     ],
 )
-def test_steps_twins_and_layout_make_no_difference(before: str, after: str, tmp_path: Path) -> None:
+def test_actions_variants_and_layout_do_not_affect_the_digest(
+    before: str, after: str, tmp_path: Path
+) -> None:
     assert asked(tmp_path, SPEC) == asked(tmp_path, changed(SPEC, before, after))
 
 
-def test_what_a_claim_uses_belongs_to_it_wherever_it_stands(tmp_path: Path) -> None:
-    found = asked(tmp_path, USING)
-    assert asked(tmp_path, USING, changed(BESIDE, "MOST: Final = 1", "MOST: Final = 9")) != found
-    assert asked(tmp_path, USING, changed(BESIDE, "n <= MOST", "n <= MOST + 1")) != found
-    assert asked(tmp_path, USING, changed(BESIDE, "OTHER: Final = 1", "OTHER: Final = 9")) == found
+def test_the_digest_covers_the_helpers_and_constants_that_a_claim_uses(tmp_path: Path) -> None:
+    baseline = asked(tmp_path, USING)
+    assert asked(tmp_path, USING, changed(BESIDE, "MOST: Final = 1", "MOST: Final = 9")) != baseline
+    assert asked(tmp_path, USING, changed(BESIDE, "n <= MOST", "n <= MOST + 1")) != baseline
+    assert (
+        asked(tmp_path, USING, changed(BESIDE, "OTHER: Final = 1", "OTHER: Final = 9")) == baseline
+    )
 
 
 STRICT = "def few(n: int) -> bool:\n    return n <= 1\n\n\nSTRICT = 0\n"
 LOOSE = "def few(n: int) -> bool:\n    return n <= 9\n\n\nLOOSE = 0\n"
 
 
-def test_a_helper_of_the_same_name_from_another_module_is_another(tmp_path: Path) -> None:
+def test_a_helper_of_the_same_name_from_another_module_changes_the_digest(tmp_path: Path) -> None:
     (tmp_path / "strict.py").write_text(STRICT, encoding="utf-8")
     (tmp_path / "loose.py").write_text(LOOSE, encoding="utf-8")
     both = "import loose, strict\nfrom strict import few"
@@ -93,7 +99,7 @@ def test_a_helper_of_the_same_name_from_another_module_is_another(tmp_path: Path
         ("LATER.append(1)", "LATER.append(9)"),
     ],
 )
-def test_a_constant_is_as_its_conditions_and_changes_have_it(
+def test_the_digest_covers_the_conditions_and_mutations_that_define_a_constant(
     before: str, after: str, tmp_path: Path
 ) -> None:
     constants = """from __future__ import annotations
@@ -114,7 +120,7 @@ LATER.append(1)
     assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
 
 
-def test_an_import_for_type_checkers_may_move(tmp_path: Path) -> None:
+def test_moving_an_import_under_type_checking_does_not_affect_the_digest(tmp_path: Path) -> None:
     text = changed(SHARED, "MOST, few", "MOST")
     moved = changed(
         text, "from shared", "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from shared"
@@ -122,7 +128,7 @@ def test_an_import_for_type_checkers_may_move(tmp_path: Path) -> None:
     assert asked(tmp_path, moved) == asked(tmp_path, text)
 
 
-def test_a_claim_in_a_condition_is_one(tmp_path: Path) -> None:
+def test_the_digest_covers_a_claim_defined_under_an_if(tmp_path: Path) -> None:
     claim = """    if True:
 
         @invariant
@@ -159,7 +165,7 @@ class House(Spec):
 """
 
 
-def test_the_steps_of_a_refined_spec_are_what_is_asked(tmp_path: Path) -> None:
+def test_the_digest_covers_the_actions_of_the_abstract_spec(tmp_path: Path) -> None:
     def digest(text: str) -> str:
         (tmp_path / "room.py").write_text(text, encoding="utf-8")
         (tmp_path / "house.py").write_text(REFINING, encoding="utf-8")
@@ -170,7 +176,7 @@ def test_the_steps_of_a_refined_spec_are_what_is_asked(tmp_path: Path) -> None:
     assert digest(SPEC) != digest(loose)
 
 
-def test_what_comes_from_elsewhere_counts_too(
+def test_the_digest_covers_modules_outside_the_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.syspath_prepend(str(tmp_path / "library"))
@@ -185,6 +191,6 @@ def test_what_comes_from_elsewhere_counts_too(
     assert asked(tmp_path / "specs", text) != before
 
 
-def test_a_digest_stays_the_same_for_good(tmp_path: Path) -> None:
-    # It stands in people's manifests: neither a release nor another Python may change it.
+def test_the_digest_is_stable_across_releases(tmp_path: Path) -> None:
+    # Users' manifests store it, so neither a release nor a Python version may change it.
     assert asked(tmp_path, SPEC) == "369aef44"

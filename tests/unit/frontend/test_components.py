@@ -83,7 +83,7 @@ def finding(folder: Path, text: str) -> Diagnostic:
     return raised.value.diagnostics[0]
 
 
-def test_one_class_may_be_several_components_with_states_of_their_own(tmp_path: Path) -> None:
+def test_each_instance_of_a_component_has_its_own_state(tmp_path: Path) -> None:
     module = lowered(tmp_path, TWO_LINKS).module
     assert [each.name for each in module.fields] == ["answered", "questions.net", "answers.net"]
     assert [each.name for each in module.actions] == [
@@ -93,17 +93,17 @@ def test_one_class_may_be_several_components_with_states_of_their_own(tmp_path: 
     ]
 
 
-def test_a_helper_of_a_component_is_known_by_the_way_to_it(tmp_path: Path) -> None:
+def test_a_helper_of_a_component_is_named_by_its_attribute_path(tmp_path: Path) -> None:
     module = lowered(tmp_path, TWO_LINKS).module
     helpers = [each.name for each in transitive_callees([each.function for each in module.actions])]
     assert helpers == ["questions.send", "asked", "answers.send", "heard"]
 
 
-def test_a_run_goes_through_components_and_can_be_entered_in_one(tmp_path: Path) -> None:
+def test_a_trace_includes_component_actions_which_can_be_debugged(tmp_path: Path) -> None:
     program = program_of(lowered(tmp_path, TWO_LINKS))
-    (found,) = explore(program, Options()).properties[:1]
-    assert isinstance(found.verdict, Violated)
-    trace = found.verdict.trace
+    (result,) = explore(program, Options()).properties[:1]
+    assert isinstance(result.verdict, Violated)
+    trace = result.verdict.trace
     taken = [step.action for step in trace.steps]
     assert taken == [None, "ask", "questions.receive", "answers.receive"]
     entry = prepare_step(program, trace, 2)
@@ -113,7 +113,7 @@ def test_a_run_goes_through_components_and_can_be_entered_in_one(tmp_path: Path)
     assert entry.state() == trace.steps[2].state
 
 
-def test_a_spec_with_components_leaves_the_library_as_it_was(tmp_path: Path) -> None:
+def test_loading_a_spec_does_not_modify_the_component_library(tmp_path: Path) -> None:
     before = {name: each for name, each in sys.modules.items() if "components" in name}
     spec = lowered(tmp_path, TWO_LINKS)
     assert {name: each for name, each in sys.modules.items() if "components" in name} == before
@@ -151,8 +151,8 @@ class Talk(Spec):
         return len(self.faults.crashed) <= 2
 '''
     )
-    found = explore(program_of(lowered(tmp_path, text, **given)), Options())
-    assert found.figures.depth == crashes
+    result = explore(program_of(lowered(tmp_path, text, **given)), Options())
+    assert result.figures.depth == crashes
 
 
 CRASHES = '''
@@ -197,9 +197,9 @@ class Talk(Spec):
 '''
 
 
-def test_a_component_may_be_given_a_method_of_another(tmp_path: Path) -> None:
-    found = explore(program_of(lowered(tmp_path, CRASHES)), Options())
-    (lost,) = found.covers
+def test_a_component_may_be_passed_a_method_of_another(tmp_path: Path) -> None:
+    result = explore(program_of(lowered(tmp_path, CRASHES)), Options())
+    (lost,) = result.covers
     assert lost.witness is not None
     assert [step.action for step in lost.witness.steps] == [None, "say", "faults.crash"]
     assert len(lost.witness.steps[-1].choices) == 2
@@ -216,53 +216,55 @@ LOSES = "stop=self.links.lose_some)\n"
         CRASHES.replace(LOSES, "stop=self.links.lose_all)\n"),
     ],
 )
-def test_what_is_no_method_of_a_component_made_before_is_refused(tmp_path: Path, text: str) -> None:
-    found = finding(tmp_path, text)
-    assert (found.code, found.span.path) == ("MC291", "talk.py")
-    assert found.message.endswith("is not a method of this class, or of a component made before")
+def test_a_callback_must_be_a_method_of_an_already_constructed_component(
+    tmp_path: Path, text: str
+) -> None:
+    result = finding(tmp_path, text)
+    assert (result.code, result.span.path) == ("MC291", "talk.py")
+    assert result.message.endswith("is not a method of this class, or of a component made before")
 
 
-def test_what_a_handler_raises_is_told_with_the_line_of_the_spec(tmp_path: Path) -> None:
+def test_an_error_in_a_callback_is_reported_with_the_line_of_the_spec(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("        self.answered.add(p)\n", '        fail("an answer")\n')
-    found = explore(program_of(lowered(tmp_path, text)), Options())
-    (raised,) = (each for each in found.properties if each.name == "evaluation")
+    result = explore(program_of(lowered(tmp_path, text)), Options())
+    (raised,) = (each for each in result.properties if each.name == "evaluation")
     assert isinstance(raised.verdict, Violated)
     line = text.splitlines().index('        fail("an answer")') + 1
     assert raised.verdict.trace.steps[-1].error == f"an answer (line {line})"
 
 
 @pytest.mark.parametrize("call", ["send(p, p, m)", "multicast(p, {q, p}, m)"])
-def test_a_request_that_a_component_refuses_always_is_refused_at_its_line(
+def test_a_component_call_that_always_fails_is_rejected_at_its_line(
     tmp_path: Path, call: str
 ) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("send(p, q, m)", call)
-    found = finding(tmp_path, text)
+    result = finding(tmp_path, text)
     line = text.splitlines().index(f"        self.questions.{call}") + 1
-    assert (found.code, found.span.path, found.span.line) == ("MC295", "talk.py", line)
-    assert found.message == f"`self.questions.{call}` always fails: a process sends to itself"
+    assert (result.code, result.span.path, result.span.line) == ("MC295", "talk.py", line)
+    assert result.message == f"`self.questions.{call}` always fails: a process sends to itself"
 
 
-def test_a_request_that_a_component_refuses_in_some_runs_ends_them(tmp_path: Path) -> None:
+def test_a_component_call_that_sometimes_fails_is_an_evaluation_error(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("p != q and p", "p")
-    found = explore(program_of(lowered(tmp_path, text)), Options())
-    (raised,) = (each for each in found.properties if each.name == "evaluation")
+    result = explore(program_of(lowered(tmp_path, text)), Options())
+    (raised,) = (each for each in result.properties if each.name == "evaluation")
     assert isinstance(raised.verdict, Violated)
     line = text.splitlines().index("        self.questions.send(p, q, m)") + 1
     assert raised.verdict.trace.steps[-1].error == f"a process sends to itself (line {line})"
 
 
-def test_a_request_with_a_choice_per_argument_may_be_fine(tmp_path: Path) -> None:
+def test_a_call_with_a_separate_choice_per_argument_is_accepted(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks")
     anybody = "oneof(r for r in Process)"
     text = text.replace("self.questions.send(p, q, ", f"self.questions.send({anybody}, {anybody}, ")
     assert lowered(tmp_path, text).module.actions
 
 
-def test_links_between_different_processes_reach_all_the_others(tmp_path: Path) -> None:
+def test_send_to_all_on_peer_links_skips_the_sender(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("p != q and p", "p")
     text = text.replace("self.questions.send(p, q, m)", "self.questions.send_to_all(p, m)")
-    found = explore(program_of(lowered(tmp_path, text)), Options())
-    taken = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
+    result = explore(program_of(lowered(tmp_path, text)), Options())
+    taken = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
     assert taken == {"no_answer"}
 
 
@@ -288,32 +290,32 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
         ("len(self.answered) == 0", "self.answers == self.answers", "MC292", "is a component"),
     ],
 )
-def test_a_wrong_use_of_a_component_is_refused_at_the_users_line(
+def test_misuse_of_a_component_is_rejected_at_the_users_line(
     tmp_path: Path, old: str, new: str, code: str, says: str
 ) -> None:
-    found = finding(tmp_path, TWO_LINKS.replace(old, new))
-    assert (found.code, found.span.path) == (code, "talk.py")
-    assert says in found.message
+    result = finding(tmp_path, TWO_LINKS.replace(old, new))
+    assert (result.code, result.span.path) == (code, "talk.py")
+    assert says in result.message
 
 
-def test_a_twin_that_makes_another_component_after_the_one_of_its_base_is_told_what_to_do(
+def test_a_variant_that_reconstructs_a_component_after_super_gets_a_hint(
     tmp_path: Path,
 ) -> None:
     start = f"    @init\n    def start(self) -> None:\n        super().start()\n        {MADE}\n"
     path = tmp_path / "talk.py"
-    path.write_text(f"{TWO_LINKS}\n\nclass Twin(Talk):\n{start}", encoding="utf-8")
+    path.write_text(f"{TWO_LINKS}\n\nclass Variant(Talk):\n{start}", encoding="utf-8")
     with pytest.raises(ModelcheckError) as raised:
-        lower(load_spec_file(path, {}, shown="talk.py"), "Twin")
-    (found,) = raised.value.diagnostics
-    assert found.code == "MC290"
-    assert TWO_LINKS.splitlines()[found.span.line - 1].strip() == MADE
-    assert found.help.startswith("`Twin` makes another one: let it call no `super()` here")
+        lower(load_spec_file(path, {}, shown="talk.py"), "Variant")
+    (result,) = raised.value.diagnostics
+    assert result.code == "MC290"
+    assert TWO_LINKS.splitlines()[result.span.line - 1].strip() == MADE
+    assert result.help.startswith("`Variant` makes another one: let it call no `super()` here")
 
 
-def test_a_component_of_the_library_whose_bounds_are_open_is_refused(tmp_path: Path) -> None:
-    found = finding(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks"))
-    assert found.code == "MC293"
-    assert found.message == "`FifoLinks` leaves the bounds of `queues` to those who use it"
+def test_a_library_component_without_bounds_is_rejected(tmp_path: Path) -> None:
+    result = finding(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks"))
+    assert result.code == "MC293"
+    assert result.message == "`FifoLinks` leaves the bounds of `queues` to those who use it"
 
 
 OWN = '''
@@ -376,13 +378,13 @@ class Talk(Spec):
         ("        self.there.add(p)\n", "        self.there.append(p)\n", "MC139"),
     ],
 )
-def test_a_wrong_component_is_refused(tmp_path: Path, old: str, new: str, code: str) -> None:
+def test_an_invalid_component_is_rejected(tmp_path: Path, old: str, new: str, code: str) -> None:
     assert lowered(tmp_path, OWN).module.actions
     assert old in OWN
     assert finding(tmp_path, OWN.replace(old, new)).code == code
 
 
-def test_the_steps_of_components_that_no_design_wants_are_faults(tmp_path: Path) -> None:
+def test_the_loss_actions_of_components_are_faults(tmp_path: Path) -> None:
     module = lowered(tmp_path, TWO_LINKS.replace("PerfectLinks", "FairLossLinks")).module
     lossy = ["questions.lose", "answers.lose"]
     assert [each.name for each in module.actions if each.fault] == lossy
