@@ -1,4 +1,4 @@
-"""`from modelcheck import check`: a check for programs."""
+"""The Python API: `from modelcheck import check`."""
 
 from __future__ import annotations
 
@@ -65,34 +65,34 @@ CELLS = [
 ]
 
 
-def asked(question: WorkerRequest) -> CheckResult:
-    found = handle_request(question)
-    assert isinstance(found, CheckResult)
-    return found
+def asked(request: WorkerRequest) -> CheckResult:
+    result = handle_request(request)
+    assert isinstance(result, CheckResult)
+    return result
 
 
-def sent(thing: Any) -> Any:
-    return pickle.loads(pickle.dumps(thing))  # noqa: S301  # our own
+def sent(value: Any) -> Any:
+    return pickle.loads(pickle.dumps(value))  # noqa: S301  # trusted input
 
 
 def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
-    found = asked(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
-    assert found
-    assert (found.verdict, found.exit_code, found.complete) == ("holds", 0, True)
-    assert found.claims["charged_at_most_once"].verdict == "holds"
-    assert found.covers["told_again"].reached
-    assert found.parameters["Order"] == 2
-    assert found.figures == Figures(64, 273, 6)  # as its manifest says
-    found.must_hold()
+    result = asked(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
+    assert result
+    assert (result.verdict, result.exit_code, result.complete) == ("holds", 0, True)
+    assert result.claims["charged_at_most_once"].verdict == "holds"
+    assert result.covers["told_again"].reached
+    assert result.parameters["Order"] == 2
+    assert result.figures == Figures(64, 273, 6)  # as its manifest says
+    result.must_hold()
 
 
-def test_a_run_has_values_as_python_has_them() -> None:
-    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
-    run = found.claims["total_order"].run
-    assert run is not None
-    assert run.depth == 12
-    assert run.steps[0].action is None
-    third = run.steps[3]
+def test_a_trace_has_plain_python_values() -> None:
+    result = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    trace = result.claims["total_order"].run
+    assert trace is not None
+    assert trace.depth == 12
+    assert trace.steps[0].action is None
+    third = trace.steps[3]
     assert (third.action, third.arguments["m"]) == ("propose", "Message1")
     assert third.state is not None
     queue = third.state["queue"]["Receiver1"]
@@ -100,15 +100,15 @@ def test_a_run_has_values_as_python_has_them() -> None:
     assert queue["Message1"]["priority"]["number"] == 1
 
 
-def test_a_result_that_is_not_well_is_false_and_raises_its_report() -> None:
-    found = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
-    assert not found
-    assert repr(found) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
+def test_a_failing_result_is_falsy_and_must_hold_raises_its_report() -> None:
+    result = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    assert not result
+    assert repr(result) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
     with pytest.raises(AssertionError, match=r"12 steps \(shortest trace\)"):
-        found.must_hold()
+        result.must_hold()
 
 
-def test_a_twin_is_checked_beside_its_spec_or_alone() -> None:
+def test_a_variant_is_checked_with_its_spec_or_alone() -> None:
     both = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory"))
     alone = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True))
     assert both.twins == (alone,)
@@ -119,28 +119,28 @@ def test_a_twin_is_checked_beside_its_spec_or_alone() -> None:
     )
 
 
-def test_a_result_is_frozen_compares_without_its_time_and_can_be_sent() -> None:
-    found = asked(WorkerRequest(f"{SPECS}/outbox.py"))
-    assert found == sent(found) == asked(WorkerRequest(f"{SPECS}/outbox.py"))
+def test_a_result_is_frozen_picklable_and_compares_without_its_timings() -> None:
+    result = asked(WorkerRequest(f"{SPECS}/outbox.py"))
+    assert result == sent(result) == asked(WorkerRequest(f"{SPECS}/outbox.py"))
     with pytest.raises(FrozenInstanceError):
-        found.verdict = "violated"
+        result.verdict = "violated"
 
 
-def test_a_notebook_shows_the_page_of_the_report_in_a_frame() -> None:
+def test_a_notebook_shows_the_html_report_in_an_iframe() -> None:
     shown = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
     assert shown.startswith('<iframe srcdoc="&lt;!doctype html&gt;')
-    assert shown.count('"') == 8  # nothing of the page ends an attribute
+    assert shown.count('"') == 8  # every quote in the page is escaped
 
 
-def test_an_option_of_the_command_is_an_argument() -> None:
+def test_every_command_line_option_has_an_api_argument() -> None:
     renamed = {"given": "parameters", "properties": "claims", "seconds": "time"}
-    of_reports = {"form", "path", "as_json", "quiet", "color", "full"}
-    options = {str(each.name) for each in command.params} - of_reports
+    report_options = {"form", "path", "as_json", "quiet", "color", "full"}
+    options = {str(each.name) for each in command.params} - report_options
     arguments = {*signature(modelcheck.check).parameters}
     assert {renamed.get(each, each) for each in options} == arguments
 
 
-def test_a_check_has_a_process_of_its_own_and_prints_nothing(
+def test_a_check_runs_in_its_own_process_and_prints_nothing(
     capfd: pytest.CaptureFixture[str],
 ) -> None:
     loaded = {*sys.modules}
@@ -151,13 +151,13 @@ def test_a_check_has_a_process_of_its_own_and_prints_nothing(
             )
             for size in (1, 2)
         ]
-        found = [each.result().figures.distinct for each in calls]
-    assert found == [8, 64]
+        result = [each.result().figures.distinct for each in calls]
+    assert result == [8, 64]
     assert capfd.readouterr() == ("", "")
     assert not {each for each in {*sys.modules} - loaded if "outbox" in each}
 
 
-def test_what_is_wrong_with_a_spec_is_one_exception_with_its_place(tmp_path: Path) -> None:
+def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
     path.write_text("from modelcheck.lang import Spec\nclass Empty(Spec):\n    n: float\n")
     with pytest.raises(CheckError) as raised:
@@ -190,7 +190,9 @@ def test_what_is_wrong_with_a_spec_is_one_exception_with_its_place(tmp_path: Pat
         ({"spec": 3}, "`spec` is 3, and must be a spec class or a path"),
     ],
 )
-def test_an_argument_that_is_never_right_is_refused_at_once(arguments: dict, says: str) -> None:
+def test_an_invalid_argument_is_rejected_before_loading_the_spec(
+    arguments: dict, says: str
+) -> None:
     with pytest.raises(ValueError, match=says):
         modelcheck.check(**{"spec": "no_such_file.py", **arguments})
 
@@ -199,11 +201,11 @@ def test_none_turns_a_flag_off() -> None:
     flags: dict[str, Any] = dict.fromkeys(
         ("keep_going", "regardless", "needs_fairness", "symmetry")
     )
-    found = modelcheck.check(SPECS / "outbox.py", engine="python", **flags)
-    assert (found.verdict, found.figures) == ("holds", Figures(64, 273, 6))
+    result = modelcheck.check(SPECS / "outbox.py", engine="python", **flags)
+    assert (result.verdict, result.figures) == ("holds", Figures(64, 273, 6))
 
 
-def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_need(
+def test_notebook_cells_become_a_module_with_only_what_the_class_needs(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     notebook = ModuleType("notebook")
@@ -217,7 +219,7 @@ def test_the_cells_of_a_notebook_are_a_module_without_what_the_class_does_not_ne
     assert asked(WorkerRequest(f"{tmp_path}/{name}")).verdict == "holds"
 
 
-def test_what_was_typed_at_the_prompt_counts_in_its_order(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_repl_inputs_are_read_in_numerical_order(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "__main__", ModuleType("__main__"))
     for number, text in ((10, "SIZE = 3"), (9, "SIZE = 2"), (11, LAMP)):
         lines = text.splitlines(keepends=True)
@@ -229,15 +231,15 @@ def test_what_was_typed_at_the_prompt_counts_in_its_order(monkeypatch: pytest.Mo
     assert "SIZE = 3\n\nclass Lamp" in text
 
 
-def test_the_twins_of_a_class_are_taken_from_the_cells_where_they_are_asked_for() -> None:
-    twin = '@variant(breaks="few")\nclass Bright(Room):\n    "Brighter."'
-    other = twin.replace("Room", "Other")
-    cells = [*CELLS, twin, other.replace("Bright", "Far")]
+def test_variants_are_taken_from_the_cells_only_on_request() -> None:
+    variant = '@variant(breaks="few")\nclass Bright(Room):\n    "Brighter."'
+    other = variant.replace("Room", "Other")
+    cells = [*CELLS, variant, other.replace("Bright", "Far")]
     assert "class Bright" not in assemble_module("Room", cells)
     assert assemble_module("Room", cells, with_twins=True).count("@variant") == 1
 
 
-def test_what_a_cell_changes_counts_and_what_it_defines_anew_after_its_use_is_refused() -> None:
+def test_cell_updates_are_kept_and_a_redefinition_after_use_is_rejected() -> None:
     assert "SIZE = 2\n\nSIZE += 1\n\n" in assemble_module("Lamp", ["SIZE = 2", "SIZE += 1", LAMP])
     with pytest.raises(ValueError, match="run the cells below that of `SIZE` again"):
         assemble_module("Lamp", ["SIZE = 2", LAMP, "SIZE = 3"])
@@ -245,7 +247,7 @@ def test_what_a_cell_changes_counts_and_what_it_defines_anew_after_its_use_is_re
         assemble_module("Room", ["SIZE = 2", LAMP, ROOM, LAMP.replace("A lamp", "Another")])
 
 
-def test_a_class_without_a_source_of_its_own_is_refused() -> None:
+def test_a_class_without_retrievable_source_is_rejected() -> None:
     class Inner(Spec):
         pass
 

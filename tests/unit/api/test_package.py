@@ -1,4 +1,4 @@
-"""What `import modelcheck` gives, and what it leaves for later."""
+"""What `import modelcheck` exports, and what it imports lazily."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ import modelcheck
 from modelcheck import components, lang
 
 
-def test_the_package_has_the_words_of_the_language() -> None:
+def test_the_package_exports_the_names_of_the_language() -> None:
     assert modelcheck.__all__ == lang.__all__
     assert all(getattr(modelcheck, name) is getattr(lang, name) for name in lang.__all__)
 
 
-def test_its_parts_are_not_those_of_the_language() -> None:
+def test_submodules_of_the_language_are_not_attributes_of_the_package() -> None:
     assert modelcheck.components is components
     with pytest.raises(AttributeError, match="'modelcheck' has no attribute 'marks'"):
         modelcheck.marks  # noqa: B018
@@ -32,7 +32,7 @@ FRONT_END = ("modelcheck.lang", "modelcheck.frontend", "modelcheck.passes", "llv
 
 
 @pytest.mark.parametrize("words", [["--help"], ["--version"], ["check", "--help"]])
-def test_who_asks_for_help_waits_for_nothing_else(words: list[str]) -> None:
+def test_help_and_version_import_no_heavy_modules(words: list[str]) -> None:
     code = LIGHT.format(words=words)
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     loaded = done.stdout.splitlines()[-1].split()

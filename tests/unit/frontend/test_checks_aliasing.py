@@ -89,7 +89,7 @@ AGREE = {
     "the outer dict changes, the name is for an inner value": (
         "seen = self.dd[p]\nself.dd[p] = {}\nself.n = len(seen)"
     ),
-    "a new object in each iteration": "for x in P:\n    new = {x}\n    new.add(p)\n    self.d[x] = new",
+    "a new object per pass": "for x in P:\n    new = {x}\n    new.add(p)\n    self.d[x] = new",
     "what is changed in each iteration is read again": (
         "for x in P:\n    seen = self.d[x]\n    self.n = len(seen)\n    self.d[x].add(p)"
     ),

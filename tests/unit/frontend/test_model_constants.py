@@ -1,4 +1,4 @@
-"""What a spec depends on, as the `model` line shows it, and how each of it is set."""
+"""The constants that a spec depends on, as the `model` line shows them, and how each is set."""
 
 from __future__ import annotations
 
@@ -100,20 +100,20 @@ STEP = """
         pytest.param(STEP + CLAIM.format("switches.LEAST"), {"switches.LEAST": 0}, id="no Final"),
     ],
 )
-def test_the_model_has_all_that_the_states_depend_on(
+def test_the_model_lists_every_constant_that_the_states_depend_on(
     body: str, shown: dict[str, object], tmp_path: Path
 ) -> None:
-    # The `N` of the file was shown, which sizes nothing; there are three processes.
+    # The file's own `N` sizes nothing and must not be shown; there are three processes.
     assert model(typed(tmp_path, body)) == SIZES | shown
 
 
 @pytest.mark.parametrize("name", ["switches__N", "Process", "switches__Process"])
 def test_a_size_is_set_by_each_of_its_names(name: str, tmp_path: Path) -> None:
-    found = model(typed(tmp_path, STEP, **{name: "2"}))
-    assert found == {"switches.N": 2, "Process": 2}
+    constants = model(typed(tmp_path, STEP, **{name: "2"}))
+    assert constants == {"switches.N": 2, "Process": 2}
 
 
-def test_parameters_of_two_modules_follow_each_other(tmp_path: Path) -> None:
+def test_parameters_of_two_modules_may_refer_to_each_other(tmp_path: Path) -> None:
     body = STEP + CLAIM.format("N")
     one = model(typed(tmp_path, body, N="4", switches__N="N + 1"))
     assert (one["N"], one["switches.N"], one["Process"]) == (4, 5, 5)
@@ -121,14 +121,14 @@ def test_parameters_of_two_modules_follow_each_other(tmp_path: Path) -> None:
     assert (other["N"], other["switches.N"]) == (5, 3)
 
 
-def test_a_mode_of_another_module_is_set_as_one_of_the_file(tmp_path: Path) -> None:
+def test_an_enum_parameter_of_another_module_is_set_like_a_local_one(tmp_path: Path) -> None:
     body = STEP + CLAIM.format("(3 if switches.MODE == switches.Mode.SLOW else 2)")
     for text in ("FAST", "Mode.FAST"):
         module = typed(tmp_path, body, switches__MODE=text)
         assert getattr(model(module)["switches.MODE"], "name", None) == "FAST"
 
 
-def test_a_constant_from_a_file_is_shown_and_what_follows_a_parameter_is_not(
+def test_a_constant_read_from_a_file_is_shown_and_a_derived_one_is_not(
     tmp_path: Path,
 ) -> None:
     (tmp_path / "most.txt").write_text("7", "utf-8")
@@ -145,7 +145,7 @@ def test_a_constant_from_a_file_is_shown_and_what_follows_a_parameter_is_not(
     assert model(module) == SIZES | {"N": 2, "MOST": 7}
 
 
-def test_a_parameter_on_which_nothing_depends_is_accepted_with_a_note(
+def test_an_unused_parameter_is_accepted_with_a_note(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     typed(tmp_path, STEP)
@@ -155,7 +155,7 @@ def test_a_parameter_on_which_nothing_depends_is_accepted_with_a_note(
     assert "model      switches.N=2  Process=2; no assumptions\n" in captured.out
 
 
-def test_a_saved_run_is_taken_under_the_sizes_of_other_modules(
+def test_a_saved_trace_is_replayed_with_the_sizes_of_other_modules(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     typed(tmp_path, STEP + CLAIM.format(3))
@@ -166,10 +166,10 @@ def test_a_saved_run_is_taken_under_the_sizes_of_other_modules(
     assert "allowed    4 steps" in capsys.readouterr().out
 
 
-def test_a_saved_run_says_which_constants_have_changed_elsewhere(
+def test_replay_notes_external_constants_that_have_changed(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # The hash is that of the spec's folder, where nothing has changed.
+    # The hash covers only the spec's folder, where nothing has changed.
     folder, rules = tmp_path / "specs", tmp_path / "src" / "rules.py"
     folder.mkdir()
     rules.parent.mkdir()
@@ -181,34 +181,34 @@ def test_a_saved_run_says_which_constants_have_changed_elsewhere(
     spec.write_text(text + CLAIM.format("rules.MOST"), "utf-8")
     assert run(["check", str(spec), "--report", "json", "-o", str(saved)]) == 12
     capsys.readouterr()
-    for most, note in (
+    for limit, note in (
         ("2", ""),
         ("10", "note: the trace was saved with rules.MOST=2, but is replayed with rules.MOST=10\n"),
     ):
-        rules.write_text(f"MOST = {most}\n", "utf-8")
+        rules.write_text(f"MOST = {limit}\n", "utf-8")
         assert run(["replay", str(spec), str(saved)]) == 0
         assert capsys.readouterr().err == note
 
 
-def test_no_parameter_is_set_by_two_names(
+def test_setting_a_parameter_by_two_names_is_an_error(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     typed(tmp_path, STEP)
     spec = str(tmp_path / "both.py")
     assert run(["check", spec, "-p", "Process=2", "-p", "switches.N=3"]) == 2
-    said = "error[MC117]: `switches.N` is given twice: `Process=2` and `switches.N=3`\n"
-    assert capsys.readouterr().err.startswith(said)
-    # What the call says counts more than what a manifest has.
+    expected = "error[MC117]: `switches.N` is given twice: `Process=2` and `switches.N=3`\n"
+    assert capsys.readouterr().err.startswith(expected)
+    # The command line overrides the manifest.
     target = Target(Path(spec), "Both")
     merged = (("Process", "4"), ("switches.N", "2"))
     file, _ = load_target(target, merged, merged[1:])
     assert model(lower(file, "Both").module) == {"switches.N": 2, "Process": 2}
 
 
-def test_one_spec_leaves_the_modules_that_it_changes_as_they_are_for_the_next(
+def test_a_specs_change_to_an_external_module_is_not_seen_by_the_next_spec(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Modules from elsewhere stayed loaded, with what one spec had made of their constants.
+    # The second spec must not see the constant that the first one assigns.
     folder, elsewhere = tmp_path / "specs", tmp_path / "src"
     folder.mkdir()
     elsewhere.mkdir()
@@ -218,7 +218,7 @@ def test_one_spec_leaves_the_modules_that_it_changes_as_they_are_for_the_next(
     text = SWITCHES.replace("N: Final[int] = 3", "import settings\nN: Final = settings.LEAST + 3")
     one.write_text(text.replace("N: Final", "settings.LEAST = 9\nN: Final"), "utf-8")
     other.write_text(text, "utf-8")
-    found = [
+    constants = [
         dict(lower(load_spec_file(each, {}), "Switches").module.fixed) for each in (one, other)
     ]
-    assert [each["N"] for each in found] == [12, 3]
+    assert [each["N"] for each in constants] == [12, 3]

@@ -1,4 +1,4 @@
-"""What newer Pythons write, and what ruff writes for them, means what older forms mean."""
+"""The syntax of newer Python versions, which ruff's fixes also emit, means the same as the old."""
 
 from __future__ import annotations
 
@@ -37,15 +37,15 @@ plain = Small.__value__
     ],
     ids=[*"abcdefghi"],
 )
-def test_the_name_of_a_type_stands_for_the_type(written, meant) -> None:
+def test_a_type_alias_resolves_to_its_value(written, meant) -> None:
     assert evaluate_annotation(written, {"Small": Small, "Smaller": Smaller}) == meant
 
 
-def test_a_type_that_is_made_of_itself_is_broken() -> None:
+def test_a_recursive_type_alias_is_invalid() -> None:
     if sys.version_info >= (3, 12):
-        space = {}
-        exec("type Tree = list[Tree]", space)  # noqa: S102  # no syntax of 3.11
-        tree = space["Tree"]
+        namespace = {}
+        exec("type Tree = list[Tree]", namespace)  # noqa: S102  # a syntax error in 3.11
+        tree = namespace["Tree"]
     else:
         tree = TypeAliasType("Tree", None)
         tree.__value__ = list[tree]
@@ -117,7 +117,9 @@ class Counting(Spec):
 
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="Python has this syntax since 3.12")
 @pytest.mark.parametrize("future", ["", "\nfrom __future__ import annotations\n"])
-def test_type_statements_and_type_parameters(future, tmp_path, monkeypatch, capsys) -> None:
+def test_type_statements_and_type_parameters_are_supported(
+    future, tmp_path, monkeypatch, capsys
+) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "counting.py").write_text(SPEC.format(title="Nodes count.", future=future))
     assert run(["check", "counting.py", "--symmetry", "off"]) == 0, capsys.readouterr().err

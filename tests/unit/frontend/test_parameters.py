@@ -1,4 +1,4 @@
-"""`-p NAME=VALUE`: what can be set, to what, and what is said otherwise."""
+"""`-p NAME=VALUE`: what can be set, the accepted values, and the diagnostics."""
 
 from __future__ import annotations
 
@@ -156,14 +156,14 @@ def test_a_parameters_span_is_its_literal(spec: Path) -> None:
         ({"Slot": "4096"}, {"Slot": 4096}),
     ],
 )
-def test_texts_are_values_of_the_parameters_type(
+def test_a_value_is_parsed_as_the_type_of_its_parameter(
     spec: Path, given: dict[str, str], expected: dict[str, object]
 ) -> None:
-    now = values(load_spec_file(spec, given))
-    assert {name: now[name] for name in expected} == expected
+    actual = values(load_spec_file(spec, given))
+    assert {name: actual[name] for name in expected} == expected
 
 
-def test_what_is_computed_follows_the_parameters_and_defaults_stay_known(spec: Path) -> None:
+def test_derived_constants_follow_the_parameters_and_defaults_are_kept(spec: Path) -> None:
     loaded = load_spec_file(spec, {"N": "8", "Process": "4", "K": "1,2,3,4", "RULE": "ALL"})
     assert loaded.namespace["QUORUM"] == 5
     assert len(list(loaded.namespace["Correct"])) == 7  # type: ignore[call-overload]  # a sort
@@ -171,7 +171,7 @@ def test_what_is_computed_follows_the_parameters_and_defaults_stay_known(spec: P
     assert str(loaded.namespace["RULE"]) == "Rule.ALL"
 
 
-def test_every_call_executes_the_module_anew(spec: Path) -> None:
+def test_every_load_re_executes_the_module(spec: Path) -> None:
     one, other = load_spec_file(spec, {}), load_spec_file(spec, {"Process": "2", "K": "0,0"})
     assert one.namespace["Process"] is not other.namespace["Process"]
     assert len(list(one.namespace["Process"])) == 3  # type: ignore[call-overload]  # a sort
@@ -185,32 +185,32 @@ def test_the_tree_keeps_the_literals_as_written(spec: Path) -> None:
     ("name", "value"),
     [("N", 3), ("LOW", -2), ("FAST", True), ("LOSSY", False), ("PLAIN", (1, 2)), ("PLAIN", (4,))],
 )
-def test_a_value_has_a_text_that_gives_it_again(spec: Path, name: str, value: object) -> None:
+def test_a_formatted_value_parses_back_to_itself(spec: Path, name: str, value: object) -> None:
     assert values(load_spec_file(spec, {name: format_override(value)}))[name] == value
 
 
-def test_a_member_has_a_text_that_gives_it_again(spec: Path) -> None:
+def test_an_enum_member_is_formatted_as_its_name(spec: Path) -> None:
     member = load_spec_file(spec, {"RULE": "ALL"}).parameters[5].value
     assert format_override(member) == "ALL"
 
 
-def test_an_unknown_parameter_is_refused_with_the_closest_known_one(spec: Path) -> None:
-    (finding,) = findings(spec, Proces="3")
-    assert isinstance(finding, UnknownParameter)
-    assert finding.code == "MC111"
-    assert finding.help == "did you mean `Process`?"
-    assert "`Process`" in finding.message
+def test_an_unknown_parameter_is_reported_with_the_closest_one(spec: Path) -> None:
+    (diagnostic,) = findings(spec, Proces="3")
+    assert isinstance(diagnostic, UnknownParameter)
+    assert diagnostic.code == "MC111"
+    assert diagnostic.help == "did you mean `Process`?"
+    assert "`Process`" in diagnostic.message
 
 
-def test_an_unknown_parameter_is_met_with_what_a_parameter_is(spec: Path) -> None:
-    (finding,) = findings(spec, zzz="3")
-    assert finding.help.startswith("parameters are the sizes of sorts")
+def test_an_unknown_parameter_without_a_close_match_gets_a_definition_as_help(spec: Path) -> None:
+    (diagnostic,) = findings(spec, zzz="3")
+    assert diagnostic.help.startswith("parameters are the sizes of sorts")
 
 
-def test_a_constant_that_is_not_final_is_no_parameter(spec: Path) -> None:
-    (finding,) = findings(spec, loose="3")
-    assert isinstance(finding, UnknownParameter)
-    assert "loose: Final" in finding.help
+def test_a_constant_that_is_not_final_is_not_a_parameter(spec: Path) -> None:
+    (diagnostic,) = findings(spec, loose="3")
+    assert isinstance(diagnostic, UnknownParameter)
+    assert "loose: Final" in diagnostic.help
 
 
 DECLARED = {
@@ -254,58 +254,58 @@ DECLARED = {
         ("Process", "1.0"),
     ],
 )
-def test_a_value_of_another_type_is_refused_at_the_declaration(
+def test_a_value_of_the_wrong_type_is_reported_at_the_declaration(
     spec: Path, name: str, text: str
 ) -> None:
-    (finding,) = findings(spec, **{name: text})
-    assert isinstance(finding, ParameterTypeMismatch)
-    assert finding.code == "MC112"
-    assert finding.name == name
-    assert len(finding.message) < 200
-    assert finding.span == DECLARED[name]
+    (diagnostic,) = findings(spec, **{name: text})
+    assert isinstance(diagnostic, ParameterTypeMismatch)
+    assert diagnostic.code == "MC112"
+    assert diagnostic.name == name
+    assert len(diagnostic.message) < 200
+    assert diagnostic.span == DECLARED[name]
 
 
-def test_a_member_that_is_close_is_proposed(spec: Path) -> None:
-    (finding,) = findings(spec, RULE="MAJORTY")
-    assert finding.message == "`MAJORTY` is not a value for `RULE`, which is a member of `Rule`"
-    assert finding.help == "did you mean `MAJORITY`?"
+def test_a_close_enum_member_is_suggested(spec: Path) -> None:
+    (diagnostic,) = findings(spec, RULE="MAJORTY")
+    assert diagnostic.message == "`MAJORTY` is not a value for `RULE`, which is a member of `Rule`"
+    assert diagnostic.help == "did you mean `MAJORITY`?"
 
 
-def test_a_name_in_a_value_that_is_no_parameter_is_refused(spec: Path) -> None:
-    (finding,) = findings(spec, N="QUORUM + 1")
-    assert finding.message == "`QUORUM + 1` is not a value for `N`, which is an integer"
-    assert "over numbers and integer parameters" in finding.help
+def test_a_value_may_refer_only_to_parameters(spec: Path) -> None:
+    (diagnostic,) = findings(spec, N="QUORUM + 1")
+    assert diagnostic.message == "`QUORUM + 1` is not a value for `N`, which is an integer"
+    assert "over numbers and integer parameters" in diagnostic.help
 
 
-def test_a_parameter_that_is_close_is_proposed(spec: Path) -> None:
-    (finding,) = findings(spec, N="Proces")
-    assert finding.help == "did you mean `Process`?"
+def test_a_close_parameter_is_suggested(spec: Path) -> None:
+    (diagnostic,) = findings(spec, N="Proces")
+    assert diagnostic.help == "did you mean `Process`?"
 
 
-def test_a_text_that_is_missing_is_called_nothing(spec: Path) -> None:
-    (finding,) = findings(spec, FAST="")
-    assert finding.message == "nothing is not a value for `FAST`, which is a bool"
+def test_an_empty_value_is_reported_as_nothing(spec: Path) -> None:
+    (diagnostic,) = findings(spec, FAST="")
+    assert diagnostic.message == "nothing is not a value for `FAST`, which is a bool"
 
 
 @pytest.mark.parametrize("size", ["0", "-1", "4097", "100000000000"])
-def test_a_size_of_no_elements_or_of_too_many_is_refused(spec: Path, size: str) -> None:
-    (finding,) = findings(spec, Process=size)
-    assert isinstance(finding, InvalidSortSize)
-    assert finding.code == "MC113"
-    assert finding.message == f"`Process` cannot have {size} elements"
-    assert "from 1 to 4096" in finding.help
-    assert (finding.span.line, finding.span.column) == (31, 31)
+def test_a_sort_size_out_of_range_is_rejected(spec: Path, size: str) -> None:
+    (diagnostic,) = findings(spec, Process=size)
+    assert isinstance(diagnostic, InvalidSortSize)
+    assert diagnostic.code == "MC113"
+    assert diagnostic.message == f"`Process` cannot have {size} elements"
+    assert "from 1 to 4096" in diagnostic.help
+    assert (diagnostic.span.line, diagnostic.span.column) == (31, 31)
 
 
 @pytest.mark.parametrize("n", ["1", "-5", "1000000000"])
-def test_a_computed_size_that_cannot_be_is_the_calls_fault(spec: Path, n: str) -> None:
-    (finding,) = findings(spec, N=n)
-    assert isinstance(finding, InvalidSortSize)
-    assert finding.name == "Correct"
-    assert (finding.span.line, finding.span.column) == (38, 29)
+def test_an_invalid_computed_size_is_a_usage_error(spec: Path, n: str) -> None:
+    (diagnostic,) = findings(spec, N=n)
+    assert isinstance(diagnostic, InvalidSortSize)
+    assert diagnostic.name == "Correct"
+    assert (diagnostic.span.line, diagnostic.span.column) == (38, 29)
 
 
-def test_a_literal_size_that_cannot_be_is_the_specs_fault(spec: Path) -> None:
+def test_an_invalid_literal_size_is_a_spec_error(spec: Path) -> None:
     spec.write_text(SPEC.replace("size=2", "size=0"))
     with pytest.raises(SpecError) as caught:
         load_spec_file(spec, {})
@@ -323,35 +323,36 @@ def test_a_literal_size_that_cannot_be_is_the_specs_fault(spec: Path) -> None:
 def test_a_constant_per_element_needs_a_value_per_element(
     spec: Path, given: dict[str, str], message: str
 ) -> None:
-    (finding,) = findings(spec, **given)
-    assert isinstance(finding, WrongLength)
-    assert finding.message == message
-    assert (finding.span.line, finding.span.column) == (42, 26)
+    (diagnostic,) = findings(spec, **given)
+    assert isinstance(diagnostic, WrongLength)
+    assert diagnostic.message == message
+    assert (diagnostic.span.line, diagnostic.span.column) == (42, 26)
 
 
-def test_lengths_that_differ_in_the_file_are_the_specs_fault(spec: Path) -> None:
+def test_a_length_mismatch_in_the_file_is_a_spec_error(spec: Path) -> None:
     spec.write_text(SPEC.replace("each(Process, (2, 1, 0))", "each(Process,\n  (2, 1))"))
     with pytest.raises(SpecError) as caught:
         load_spec_file(spec, {})
-    (finding,) = caught.value.diagnostics
-    assert finding.message == "`K` has 2 values for the 3 elements of `Process`"
-    assert finding.span.line == 43
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.message == "`K` has 2 values for the 3 elements of `Process`"
+    assert diagnostic.span.line == 43
 
 
-def test_a_length_that_follows_a_computed_size_is_checked_when_it_is_known(spec: Path) -> None:
+def test_a_length_is_checked_against_a_computed_size(spec: Path) -> None:
     spec.write_text(SPEC.replace("each(Process, (2, 1, 0))", "each(Correct, (2, 1))"))
-    (finding,) = findings(spec, N="4")
-    assert finding.message == "`K` has 2 values for the 3 elements of `Correct`"
+    (diagnostic,) = findings(spec, N="4")
+    assert diagnostic.message == "`K` has 2 values for the 3 elements of `Correct`"
 
 
-def test_an_imported_constant_that_is_no_parameter_is_refused_with_where_it_lives(
+def test_an_imported_constant_that_is_not_a_parameter_is_rejected_with_its_module(
     spec: Path,
 ) -> None:
     spec.with_name("helper.py").write_text("LIMIT = 2\n")
-    (finding,) = findings(spec, LIMIT="3")
-    assert isinstance(finding, ImportedParameter)
+    (diagnostic,) = findings(spec, LIMIT="3")
+    assert isinstance(diagnostic, ImportedParameter)
     assert (
-        finding.message == "`LIMIT` is not a parameter of this spec: it is imported from `helper`"
+        diagnostic.message
+        == "`LIMIT` is not a parameter of this spec: it is imported from `helper`"
     )
 
 
@@ -364,12 +365,10 @@ def test_an_imported_constant_that_is_no_parameter_is_refused_with_where_it_live
         ({"PLAIN": "K", "K": "PLAIN"}, "K = PLAIN = K"),
     ],
 )
-def test_parameters_that_wait_for_each_other_are_refused_once(
-    spec: Path, given: dict[str, str], path: str
-) -> None:
-    (finding,) = findings(spec, **given)
-    assert isinstance(finding, CyclicParameters)
-    assert finding.path == path
+def test_cyclic_parameters_are_reported_once(spec: Path, given: dict[str, str], path: str) -> None:
+    (diagnostic,) = findings(spec, **given)
+    assert isinstance(diagnostic, CyclicParameters)
+    assert diagnostic.path == path
 
 
 @pytest.mark.parametrize(
@@ -381,27 +380,27 @@ def test_parameters_that_wait_for_each_other_are_refused_once(
         ("SENDER", "one(Process)", "set `Process` instead"),
     ],
 )
-def test_a_computed_constant_is_refused_with_what_it_is_computed_of(
+def test_a_computed_constant_is_rejected_with_the_parameters_it_depends_on(
     spec: Path, name: str, expression: str, advice: str
 ) -> None:
-    (finding,) = findings(spec, **{name: "3"})
-    assert isinstance(finding, ComputedConstant)
-    assert finding.expression == expression
-    assert finding.help == advice
+    (diagnostic,) = findings(spec, **{name: "3"})
+    assert isinstance(diagnostic, ComputedConstant)
+    assert diagnostic.expression == expression
+    assert diagnostic.help == advice
 
 
-def test_a_literal_of_another_type_is_no_parameter(spec: Path) -> None:
-    (finding,) = findings(spec, NAME="y")
-    assert isinstance(finding, ComputedConstant)
-    assert finding.help.startswith("what can be set are literals")
+def test_a_literal_of_an_unsupported_type_is_not_a_parameter(spec: Path) -> None:
+    (diagnostic,) = findings(spec, NAME="y")
+    assert isinstance(diagnostic, ComputedConstant)
+    assert diagnostic.help.startswith("what can be set are literals")
 
 
-def test_all_findings_about_parameters_are_told_together(spec: Path) -> None:
+def test_all_parameter_errors_are_reported_together(spec: Path) -> None:
     codes = [each.code for each in findings(spec, N="x y", Process="0", zzz="1", QUORUM="2")]
     assert codes == ["MC112", "MC113", "MC111", "MC118"]
 
 
-def test_a_parameter_that_is_given_twice_is_refused() -> None:
+def test_a_parameter_given_twice_is_rejected() -> None:
     assert index_overrides([("N", "1"), ("F", "2")]) == {"N": "1", "F": "2"}
     with pytest.raises(ConfigError) as caught:
         index_overrides([("N", "1"), ("N", "2")])
@@ -453,27 +452,29 @@ def graph(tmp_path: Path) -> Path:
         ("KINDS", "(7, (true, SHUT)),", ((7, (True, "SHUT")),)),
     ],
 )
-def test_a_graph_is_set_by_its_parts(graph: Path, name: str, text: str, expected: object) -> None:
+def test_a_nested_tuple_parameter_can_be_set(
+    graph: Path, name: str, text: str, expected: object
+) -> None:
     def plain(value: object) -> object:
         if isinstance(value, tuple):
-            return tuple(map(plain, value))  # type: ignore[misc]  # parts of any type
+            return tuple(map(plain, value))  # type: ignore[misc]  # items of any type
         return value.name if isinstance(value, Enum) else value
 
-    (found,) = [
+    (parameter,) = [
         each for each in load_spec_file(graph, {name: text}).parameters if each.name == name
     ]
-    assert plain(found.value) == expected
-    again = load_spec_file(graph, {name: format_override(found.value)})
-    assert plain(again.namespace[name]) == expected
+    assert plain(parameter.value) == expected
+    reloaded = load_spec_file(graph, {name: format_override(parameter.value)})
+    assert plain(reloaded.namespace[name]) == expected
 
 
 @pytest.mark.parametrize("text", ["()", "1", "(1,2,3)", "(1,true)", "(1,2),3"])
-def test_what_is_no_graph_is_refused_with_one(graph: Path, text: str) -> None:
-    (finding,) = findings(graph, EDGES=text)
-    assert isinstance(finding, ParameterTypeMismatch)
-    assert "-p EDGES=(1,2),(2,3)" in finding.help
+def test_a_tuple_of_the_wrong_shape_is_rejected_with_an_example(graph: Path, text: str) -> None:
+    (diagnostic,) = findings(graph, EDGES=text)
+    assert isinstance(diagnostic, ParameterTypeMismatch)
+    assert "-p EDGES=(1,2),(2,3)" in diagnostic.help
 
 
-def test_tuples_of_several_lengths_are_no_parameter(graph: Path) -> None:
-    (finding,) = findings(graph, MIXED="(1,2)")
-    assert isinstance(finding, ComputedConstant)
+def test_tuples_of_mixed_lengths_are_not_a_parameter(graph: Path) -> None:
+    (diagnostic,) = findings(graph, MIXED="(1,2)")
+    assert isinstance(diagnostic, ComputedConstant)

@@ -1,4 +1,4 @@
-"""Which files define the same whenever they are read."""
+"""Hermetic modules: those whose definitions depend only on their source text."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.span import SourceFile
 
 ROOT = Path(__file__).parents[3]
-assert annotated_types.__all__, "a package that a spec uses is loaded when it is looked at"
+assert annotated_types.__all__, "the analysis needs the packages that a spec uses to be loaded"
 SPEC = """\
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def closed(more: str, sizes: str = "LARGEST = 1\n") -> bool:
         ),
     ],
 )
-def test_what_follows_from_the_text_is_closed(more: str) -> None:
+def test_a_module_of_pure_definitions_is_hermetic(more: str) -> None:
     assert closed(more)
 
 
@@ -123,19 +123,19 @@ def test_what_follows_from_the_text_is_closed(more: str) -> None:
         "import sizes as max\nM: Final = max(1)",
     ],
 )
-def test_whatever_else_runs_is_not(more: str) -> None:
+def test_a_module_that_runs_other_code_is_not_hermetic(more: str) -> None:
     assert not closed(more)
 
 
-def test_a_module_beside_it_counts() -> None:
+def test_an_imported_module_must_be_hermetic_too() -> None:
     assert not closed("", "import os\nLARGEST = len(os.sep)\n")
 
 
-def test_a_name_of_a_function_that_is_given_a_meaning_is_no_longer_known() -> None:
+def test_a_rebound_builtin_is_not_trusted() -> None:
     assert not closed("M: Final = max(2, 1)", "LARGEST = 1\nmax = min\nN = max(1, 2)\n")
 
 
 @pytest.mark.parametrize("name", ["isis", "paxos", "two_phase_commit", "eager_reliable_broadcast"])
-def test_the_specs_of_the_catalogue_are_closed(name: str) -> None:
+def test_the_shipped_specs_are_hermetic(name: str) -> None:
     loaded = load_spec_file(ROOT / f"specs/{name}.py", {})
     assert is_hermetic(loaded.modules())

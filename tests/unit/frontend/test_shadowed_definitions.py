@@ -1,4 +1,4 @@
-"""Definitions that Python drops, or that no check would look at, are refused."""
+"""Definitions that Python would shadow, or that no check would see, are rejected."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ TWIN = SPEC[SPEC.index("@variant") :]
 HELPER = "def is_one(n: int) -> bool:\n    return n == 1\n\n\n"
 
 
-def findings(text: str, folder: Path, **beside: str) -> list[tuple[str, str]]:
-    for name, other in beside.items():
+def findings(text: str, folder: Path, **modules: str) -> list[tuple[str, str]]:
+    for name, other in modules.items():
         (folder / f"{name}.py").write_text(other, encoding="utf-8")
     (folder / "room.py").write_text(text, encoding="utf-8")
     try:
@@ -28,7 +28,7 @@ def findings(text: str, folder: Path, **beside: str) -> list[tuple[str, str]]:
 @pytest.mark.parametrize(
     ("before", "after", "line"),
     [
-        pytest.param("@variant", f"{TWIN}\n\n@variant", "class Bright(Room):", id="twin"),
+        pytest.param("@variant", f"{TWIN}\n\n@variant", "class Bright(Room):", id="variant"),
         pytest.param(
             "class Room", f"{HELPER}{HELPER}class Room", "def is_one(n: int) -> bool:", id="helper"
         ),
@@ -59,7 +59,9 @@ def findings(text: str, folder: Path, **beside: str) -> list[tuple[str, str]]:
         ),
     ],
 )
-def test_two_of_a_name_are_refused(before: str, after: str, line: str, tmp_path: Path) -> None:
+def test_a_duplicate_definition_is_rejected(
+    before: str, after: str, line: str, tmp_path: Path
+) -> None:
     head = "from modelcheck.lang import Spec, "
     text = changed(SPEC, head, f"from typing import Final, NamedTuple\n\n{head}")
     assert findings(changed(text, before, after), tmp_path) == [("MC178", line)]
@@ -75,28 +77,28 @@ def test_two_of_a_name_are_refused(before: str, after: str, line: str, tmp_path:
         "a: int = 1\na = 2\n",
     ],
 )
-def test_what_python_keeps_is_no_finding(text: str, tmp_path: Path) -> None:
+def test_an_intentional_redefinition_is_accepted(text: str, tmp_path: Path) -> None:
     assert findings(f"import other\n{SPEC.partition('annotations')[2]}", tmp_path, other=text) == []
 
 
-def test_a_claim_outside_of_a_class_is_refused(tmp_path: Path) -> None:
+def test_a_claim_outside_a_class_is_rejected(tmp_path: Path) -> None:
     claim = "@invariant\ndef dark(self) -> bool:\n    return True\n\n\n@variant"
     line = "def dark(self) -> bool:"
     assert findings(changed(SPEC, "@variant", claim), tmp_path) == [("MC370", line)]
 
 
-def test_a_spec_that_no_call_can_name_is_refused(tmp_path: Path) -> None:
-    made = (
+def test_a_spec_class_nested_in_a_function_or_class_is_rejected(tmp_path: Path) -> None:
+    factory = (
         "def make():\n    class Hall(Spec): ...\n    return Hall\n\n\nHall = make()\n\n\n@variant"
     )
-    found = findings(changed(SPEC, "@variant", made), tmp_path)
-    assert found == [("MC369", "    class Hall(Spec): ...")]
+    errors = findings(changed(SPEC, "@variant", factory), tmp_path)
+    assert errors == [("MC369", "    class Hall(Spec): ...")]
     inside = "class Group:\n    class Hall(Spec): ...\n\n\n@variant"
-    found = findings(changed(SPEC, "@variant", inside), tmp_path)
-    assert found == [("MC369", "    class Hall(Spec): ...")]
+    errors = findings(changed(SPEC, "@variant", inside), tmp_path)
+    assert errors == [("MC369", "    class Hall(Spec): ...")]
 
 
-def test_a_spec_may_stand_in_a_block(tmp_path: Path) -> None:
+def test_a_spec_may_be_defined_under_an_if(tmp_path: Path) -> None:
     head, body = SPEC.split("class Room", maxsplit=1)
     inner = "".join(f"    {line}" for line in f"class Room{body}".splitlines(keepends=True))
     (tmp_path / "room.py").write_text(f"{head}if len(Lamp) > 1:\n{inner}", encoding="utf-8")

@@ -1,4 +1,4 @@
-"""`--for-all`: what of a spec follows from constants that stand for any integer; what may not."""
+"""`--for-all`: which definitions and bounds may depend on symbolic parameters."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ class Tally(Spec):
 
 
 @variant(breaks="few", parameters={"N": 5})
-class Twin(Tally):
+class Variant(Tally):
     """It counts on."""
 
     more: Annotated[int, Interval(ge=0, le=MOST)]
@@ -144,7 +144,7 @@ def found(folder: Path, text: str = SPEC, names: str = "N,T") -> SymbolicParamet
 
 
 def refused(folder: Path, old: str, new: str, names: str = "N,T") -> tuple[Diagnostic, ...]:
-    """Give what is found where `new` stands instead of `old`."""
+    """Return the diagnostics for the spec with `old` replaced by `new`."""
     assert SPEC.count(old) == 1
     with pytest.raises(ConfigError) as caught:
         found(folder, SPEC.replace(old, new), names)
@@ -152,9 +152,9 @@ def refused(folder: Path, old: str, new: str, names: str = "N,T") -> tuple[Diagn
 
 
 def value(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Expr]) -> int:
-    """Give what an expression comes to where the unknowns have these values."""
+    """Evaluate `expr` with these values for the symbolic parameters."""
 
-    def known(each: Expr) -> Expr:
+    def substitute(each: Expr) -> Expr:
         if not isinstance(each, Constant):
             return each
         if each.name in definitions:
@@ -165,13 +165,13 @@ def value(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Ex
             return each
         return Literal(number, IntType(number, number))
 
-    result = evaluate(rewrite(expr, known), Env({}, {}))
+    result = evaluate(rewrite(expr, substitute), Env({}, {}))
     assert isinstance(result, int)
     return result
 
 
 def agrees(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
-    """Tell whether bounds are those of a type; `number` gives what an expression comes to."""
+    """Return whether `bounds`, evaluated by `number`, are those of `type_`."""
     match bounds:
         case IntBounds(low, high):
             ends = [None if each is None else number(each) for each in (low, high)]
@@ -190,19 +190,21 @@ def agrees(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
 
 @pytest.mark.parametrize(("n", "t"), [(7, 2), (4, 1), (30, 9), (12, 0), (5, 3)])
 def test_bounds_and_definitions_follow_the_parameters(n: int, t: int, tmp_path: Path) -> None:
-    of_all = found(tmp_path)
-    definitions = dict(of_all.definitions)
+    symbolic = found(tmp_path)
+    definitions = dict(symbolic.definitions)
     assert [*definitions] == ["MOST", "LEFT"]
     file, spec = opened(tmp_path, SPEC, {"N": str(n), "T": str(t)})
     constants = {"N": n, "T": t}
     for name, expr in definitions.items():
         assert value(expr, constants, definitions) == file.namespace[name]
-    for (name, bounds), field in zip(of_all.bounds, spec.module.fields, strict=True):
+    for (name, bounds), field in zip(symbolic.bounds, spec.module.fields, strict=True):
         assert name == field.name
         assert agrees(bounds, field.type, lambda each: value(each, constants, definitions))
 
 
-def test_what_does_not_depend_on_an_unknown_keeps_its_value(tmp_path: Path) -> None:
+def test_a_bound_that_does_not_depend_on_a_symbolic_parameter_stays_concrete(
+    tmp_path: Path,
+) -> None:
     bounds = dict(found(tmp_path, names="T").bounds)
     assert bounds["fixed"] == IntBounds(Literal(0, IntType(0, 0)), Literal(3, IntType(3, 3)))
     assert bounds["flag"] == bounds["nodes"] == bounds["log"] == NoSymbolicBounds()
@@ -214,20 +216,20 @@ def test_what_does_not_depend_on_an_unknown_keeps_its_value(tmp_path: Path) -> N
     )
 
 
-def test_a_twin_has_the_fields_of_its_base_and_its_own(tmp_path: Path) -> None:
+def test_a_variant_has_the_bounds_of_its_base_and_its_own(tmp_path: Path) -> None:
     file, _ = opened(tmp_path, SPEC, {})
-    bounds = dict(analyse_symbolic_parameters(file, lower(file, "Twin"), ("N", "T")).bounds)
+    bounds = dict(analyse_symbolic_parameters(file, lower(file, "Variant"), ("N", "T")).bounds)
     most = Constant("MOST", 5, INT)
     assert bounds["more"] == IntBounds(Literal(0, IntType(0, 0)), most)
     assert bounds["votes"] == dict(found(tmp_path).bounds)["votes"]
 
 
-def test_a_name_given_twice_is_one_unknown(tmp_path: Path) -> None:
+def test_a_name_given_twice_is_one_symbolic_parameter(tmp_path: Path) -> None:
     assert found(tmp_path, names="N,T,N") == found(tmp_path)
 
 
 @pytest.mark.parametrize(
-    ("names", "code", "said"),
+    ("names", "code", "expected"),
     [
         ("M", "MC340", "it may name `N`, `T`, `SPARE`"),
         ("SPAR", "MC340", "did you mean `SPARE`?"),
@@ -240,25 +242,25 @@ def test_a_name_given_twice_is_one_unknown(tmp_path: Path) -> None:
         ("SPARE", "MC342", "`Node` has `SPARE` elements"),
     ],
 )
-def test_only_integer_parameters_stand_for_any_integer(
-    names: str, code: str, said: str, tmp_path: Path
+def test_only_integer_parameters_can_be_symbolic(
+    names: str, code: str, expected: str, tmp_path: Path
 ) -> None:
     with pytest.raises(ConfigError) as caught:
         found(tmp_path, names=names)
     first = caught.value.diagnostics[0]
     assert first.code == code
-    assert said in f"{first.message}; {first.help}"
+    assert expected in f"{first.message}; {first.help}"
 
 
-def test_a_parameter_of_another_file_is_refused_with_where_it_is(tmp_path: Path) -> None:
+def test_a_parameter_of_another_file_is_rejected_with_its_module(tmp_path: Path) -> None:
     (tmp_path / "sizes.py").write_text("from typing import Final\nV: Final = 3\n", "utf-8")
     text = SPEC.replace("import annotated_types\n", "import annotated_types\nfrom sizes import V\n")
     for name in ("sizes.V", "V"):
         with pytest.raises(ConfigError) as caught:
             found(tmp_path, text, name)
-        (finding,) = caught.value.diagnostics
-        assert finding.code == "MC341"
-        assert "`sizes` defines it, and this is `tally`" in finding.message
+        (diagnostic,) = caught.value.diagnostics
+        assert diagnostic.code == "MC341"
+        assert "`sizes` defines it, and this is `tally`" in diagnostic.message
 
 
 MOST = "MOST: Final[int] = (N + T) // 2 + 1"
@@ -288,7 +290,7 @@ WIDE = "WIDE: Final = True"
         ('parameters={"N": 5}', 'parameters={"N": N}'),
     ],
 )
-def test_what_depends_on_an_unknown_otherwise_is_refused(
+def test_an_unsupported_use_of_a_symbolic_parameter_is_rejected(
     old: str, new: str, tmp_path: Path
 ) -> None:
     assert "MC343" in [each.code for each in refused(tmp_path, old, new)]
@@ -308,7 +310,7 @@ def test_what_depends_on_an_unknown_otherwise_is_refused(
         ("seen: dict[Side, 'set[Count]']", "`set[Count]` depends on `N`, `T`"),
     ],
 )
-def test_a_field_that_is_no_counter_is_named_with_the_reason(
+def test_an_unsupported_field_type_is_rejected_with_the_reason(
     new: str, why: str, tmp_path: Path
 ) -> None:
     old = "seen: Ghost[Annotated[int, annotated_types.Interval(ge=-MOST, le=SPARE + N)]]"
@@ -316,15 +318,15 @@ def test_a_field_that_is_no_counter_is_named_with_the_reason(
     assert text.count(old) == 1
     with pytest.raises(ConfigError) as caught:
         found(tmp_path, text.replace(old, new))
-    (finding,) = caught.value.diagnostics
-    assert finding.code == "MC344"
-    assert finding.message.startswith("the field `seen` does not count: ")
-    assert why in finding.message
-    line = text.replace(old, new).splitlines()[finding.span.line - 1]
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.code == "MC344"
+    assert diagnostic.message.startswith("the field `seen` does not count: ")
+    assert why in diagnostic.message
+    line = text.replace(old, new).splitlines()[diagnostic.span.line - 1]
     assert line.strip() == new
 
 
-def test_a_component_is_refused_whatever_it_is_given(tmp_path: Path) -> None:
+def test_a_component_field_is_rejected(tmp_path: Path) -> None:
     text = SPEC.replace("    flag: bool\n", "    flag: bool\n    faults: CrashFaults[Node]\n")
     text = text.replace(
         "        self.flag = WIDE\n",
@@ -341,28 +343,30 @@ def test_a_component_is_refused_whatever_it_is_given(tmp_path: Path) -> None:
     )
     with pytest.raises(ConfigError) as caught:
         found(tmp_path, text)
-    (finding,) = caught.value.diagnostics
-    assert finding.code == "MC344"
-    assert "the field `faults` does not count: it is a `CrashFaults`" in finding.message
-    assert text.splitlines()[finding.span.line - 1] == "    faults: CrashFaults[Node]"
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.code == "MC344"
+    assert "the field `faults` does not count: it is a `CrashFaults`" in diagnostic.message
+    assert text.splitlines()[diagnostic.span.line - 1] == "    faults: CrashFaults[Node]"
 
 
 def start(annotation: str) -> str:
-    """Give a value to begin with for a field of this type."""
+    """Return the source of an initial value for a field of this type."""
     if "set[" in annotation and "dict" not in annotation:
         return "set()"
     return "[]" if "list[" in annotation else "{}" if "dict[" in annotation else "4"
 
 
-def test_choices_of_an_action_have_known_bounds(tmp_path: Path) -> None:
+def test_action_parameters_need_concrete_bounds(tmp_path: Path) -> None:
     old = "(self, side: Side) -> None:\n        require"
     new = "(self, side: Side, more: Count) -> None:\n        require"
-    (finding,) = refused(tmp_path, old, new)
-    assert finding.code == "MC345"
-    assert "`more` of `count`" in finding.message
+    (diagnostic,) = refused(tmp_path, old, new)
+    assert diagnostic.code == "MC345"
+    assert "`more` of `count`" in diagnostic.message
 
 
-def test_a_constant_of_another_file_is_not_taken_for_the_unknown(tmp_path: Path) -> None:
+def test_a_constant_of_another_file_is_not_confused_with_the_symbolic_parameter(
+    tmp_path: Path,
+) -> None:
     other = "from typing import Final\n\nN: Final[int] = 7\n\ndef most() -> int:\n    return N\n"
     (tmp_path / "other.py").write_text(other, encoding="utf-8")
     text = SPEC.replace("import annotated_types\n", "import annotated_types\nimport other\n")
@@ -373,7 +377,7 @@ def test_a_constant_of_another_file_is_not_taken_for_the_unknown(tmp_path: Path)
     assert found(tmp_path, used, names="T").names == ("T",)
 
 
-def test_a_division_by_a_constant_stays_since_that_may_be_zero() -> None:
+def test_a_division_by_a_constant_is_kept_since_it_may_be_zero() -> None:
     expr = Conditional(
         Compare(
             Relation.GT,
@@ -387,7 +391,7 @@ def test_a_division_by_a_constant_stays_since_that_may_be_zero() -> None:
     assert simplify(expr) == expr
 
 
-def test_findings_are_told_with_their_places(tmp_path: Path) -> None:
+def test_diagnostics_are_rendered_with_their_source_lines(tmp_path: Path) -> None:
     file, spec = opened(tmp_path, SPEC, {})
     with pytest.raises(ConfigError) as caught:
         analyse_symbolic_parameters(file, spec, ("SPARE",))

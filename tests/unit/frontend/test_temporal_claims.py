@@ -1,4 +1,4 @@
-"""Claims about whole runs and fair sets are read as they are written; `mc dump` shows them."""
+"""Lowering of temporal properties and fairness constraints, as `mc dump` prints them."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ class World(Spec):
 
 
 def read(folder: Path, body: str) -> LoadedSpec:
-    """Give the spec with the methods of `body`."""
+    """Lower the sample spec with the methods in `body` added."""
     path = folder / "spec.py"
     lines = (f"    {line}" if line else "" for line in body.strip().splitlines())
     path.write_text(SPEC + "\n".join(lines) + "\n", encoding="utf-8")
@@ -102,14 +102,14 @@ def read(folder: Path, body: str) -> LoadedSpec:
 
 
 def shown(folder: Path, body: str) -> str:
-    """Give the first claim about whole runs in `body` in one line, without its head."""
+    """Return the formula of the first temporal property in `body`, on one line."""
     claim, *_ = read(folder, body).module.temporal
     text = " ".join(line.strip() for line in temporal_lines(claim)[1:])
     return text.replace("( ", "(").replace(" )", ")")
 
 
 def refused(folder: Path, body: str) -> list[Diagnostic]:
-    """Give the findings in `body`."""
+    """Return the diagnostics for `body`."""
     with pytest.raises(SpecError) as caught:
         read(folder, body)
     return list(caught.value.diagnostics)
@@ -193,7 +193,7 @@ def decided(self) -> Formula:
         ),
     ],
 )
-def test_a_formula_is_shown_in_the_words_that_wrote_it(
+def test_a_formula_prints_with_the_operators_it_was_written_with(
     tmp_path: Path, body: str, formula: str
 ) -> None:
     assert shown(tmp_path, body) == formula
@@ -269,15 +269,19 @@ def at_first(self) -> Formula:
     return all_of(self.in_sync, lambda: len(self.sent) == 0)
 """,
             "all_of(in_sync(), len(sent) == 0)",
-            id="conditions on the first moment",
+            id="predicates on the initial state",
         ),
     ],
 )
-def test_what_makes_formulas_is_unfolded(tmp_path: Path, body: str, formula: str) -> None:
+def test_formula_helpers_and_comprehensions_are_inlined(
+    tmp_path: Path, body: str, formula: str
+) -> None:
     assert shown(tmp_path, body) == formula
 
 
-def test_a_dump_has_claims_about_runs_and_fair_sets_and_the_helpers_of_both(tmp_path: Path) -> None:
+def test_a_dump_has_temporal_properties_fairness_constraints_and_their_helpers(
+    tmp_path: Path,
+) -> None:
     body = """
 @temporal
 def served(self, c: Client, r: Resource) -> Formula:
@@ -316,17 +320,17 @@ def at_least(self, c: Client, count: int) -> Formula:
     assert read(tmp_path, body).module.temporal[0].name == "many"
 
 
-def test_a_fair_set_of_a_message_is_one_for_each_value_of_its_parts(tmp_path: Path) -> None:
+def test_a_fairness_constraint_may_have_a_record_parameter(tmp_path: Path) -> None:
     body = """
 @fair("weak")
 def gives(self, request: Request) -> bool:
     return happened(self.give, request)
 """
-    (found,) = read(tmp_path, body).module.fair
-    assert [each.name for each in found.function.parameters] == ["request"]
+    (constraint,) = read(tmp_path, body).module.fair
+    assert [each.name for each in constraint.function.parameters] == ["request"]
 
 
-def test_the_parts_of_a_message_in_a_fair_set_have_values_to_try(tmp_path: Path) -> None:
+def test_a_record_parameter_of_a_fairness_constraint_must_be_enumerable(tmp_path: Path) -> None:
     body = """
 @fair("weak")
 def gives(self, bundle: Bundle) -> bool:
@@ -342,8 +346,8 @@ def gives(self, bundle: Bundle) -> bool:
     assert [each.code for each in caught.value.diagnostics] == ["MC223"]
 
 
-def test_an_action_cannot_ask_what_is_possible_through_a_helper(tmp_path: Path) -> None:
-    # In an action itself, `possible` is found where it stands: see `tests/errors/cases/MC244.py`.
+def test_an_action_cannot_call_possible_through_a_helper(tmp_path: Path) -> None:
+    # For `possible` directly in an action, see `tests/errors/cases/MC244.py`.
     body = """
 @action
 def wait(self, c: Client) -> None:
@@ -357,12 +361,12 @@ def can_gossip(self) -> bool:
 def somebody_talks(self) -> bool:
     return self.can_gossip()
 """
-    (finding,) = refused(tmp_path, body)
-    assert finding.message == "`possible` cannot be used in a helper that `wait` calls"
-    assert finding.span.line == SPEC.count("\n") + 3
+    (diagnostic,) = refused(tmp_path, body)
+    assert diagnostic.message == "`possible` cannot be used in a helper that `wait` calls"
+    assert diagnostic.span.line == SPEC.count("\n") + 3
 
 
-def test_a_cover_that_asks_what_happened_is_looked_for_in_steps(tmp_path: Path) -> None:
+def test_a_cover_that_uses_happened_is_a_step_cover(tmp_path: Path) -> None:
     body = """
 @cover
 def given(self, c: Client) -> bool:
@@ -379,11 +383,11 @@ def was_asked(self) -> bool:
     assert covers == {"all_in_sync": False, "given": True, "asked": True}
 
 
-def test_an_assumption_cannot_ask_what_is_possible(tmp_path: Path) -> None:
+def test_an_assumption_cannot_use_possible(tmp_path: Path) -> None:
     body = """
 @assume
 def enough(self) -> bool:
     return len(Client) > 1 and possible(self.gossip)
 """
-    (finding,) = refused(tmp_path, body)
-    assert finding.message == "`possible` cannot be used in an @assume, which is about no state"
+    (diagnostic,) = refused(tmp_path, body)
+    assert diagnostic.message == "`possible` cannot be used in an @assume, which is about no state"

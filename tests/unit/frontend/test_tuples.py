@@ -1,4 +1,4 @@
-"""A module's tuple reads like a list; CPython neither equals the two nor joins them."""
+"""A tuple constant can be read like a list, but as in CPython not equated or joined with one."""
 
 from __future__ import annotations
 
@@ -45,6 +45,6 @@ class Queue(Spec):
 """
 
 
-def test_a_tuple_is_refused_where_cpython_needs_a_list(tmp_path: Path) -> None:
-    found, expected = compare(_SPEC, tmp_path)
-    assert found == expected
+def test_a_tuple_is_rejected_where_cpython_needs_a_list(tmp_path: Path) -> None:
+    actual, expected = compare(_SPEC, tmp_path)
+    assert actual == expected

@@ -1,4 +1,4 @@
-"""`while` across classes: what a method of the parent does to the number that is compared."""
+"""The termination check of `while` loops follows calls into base classes."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Forgetful(Counting):
 '''
 
 
-def test_a_method_of_the_parent_may_undo_what_a_round_does(tmp_path: Path) -> None:
+def test_a_loop_whose_counter_a_base_method_resets_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "counting.py"
     path.write_text(SPEC, encoding="utf-8")
     with pytest.raises(SpecError, match="nothing shows that this `while` ends"):

@@ -1,4 +1,4 @@
-"""Ctrl-C is noted at whatever moment it comes, also where its exception is lost."""
+"""Ctrl-C is latched whenever it arrives, even where its exception is swallowed."""
 
 from __future__ import annotations
 
@@ -19,34 +19,34 @@ from modelcheck.symbolic.smt.terms import Term, z3
 
 
 class Freed:
-    """Gets Ctrl-C as it is freed, as terms of z3 may."""
+    """Receives Ctrl-C in its finaliser, as z3 terms may."""
 
     def __del__(self) -> None:
         signal.raise_signal(signal.SIGINT)
 
 
-def pigeons(many: int) -> list[Term]:
-    """Give that so many pigeons and one more have holes of their own, which z3 refutes slowly."""
-    sits = [[z3.Bool(f"{bird} in {hole}") for hole in range(many)] for bird in range(many + 1)]
+def pigeons(holes: int) -> list[Term]:
+    """Return the pigeonhole formula for `holes` holes, which z3 refutes slowly."""
+    sits = [[z3.Bool(f"{bird} in {hole}") for hole in range(holes)] for bird in range(holes + 1)]
     alone = [
         z3.Or(z3.Not(sits[one][hole]), z3.Not(sits[other][hole]))
-        for hole in range(many)
-        for one in range(many + 1)
+        for hole in range(holes)
+        for one in range(holes + 1)
         for other in range(one)
     ]
     return [*map(z3.Or, sits), *alone]
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_an_interrupt_whose_exception_is_lost_ends_the_search_all_the_same() -> None:
+def test_an_interrupt_whose_exception_is_swallowed_still_stops_the_search() -> None:
     with latch_interrupts():
-        watch = LimitMonitor(NO_LIMITS, None)
+        monitor = LimitMonitor(NO_LIMITS, None)
         freed = Freed()
-        del freed  # Python prints the exception, and goes on
-        assert watch.reached(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
+        del freed  # Python prints the exception and continues
+        assert monitor.reached(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
 
 
-def test_who_notes_interrupts_is_asked_by_those_inside() -> None:
+def test_nested_latches_share_one_state() -> None:
     with latch_interrupts() as outer, latch_interrupts() as inner:
         assert inner is outer is current_latch()
         with pytest.raises(KeyboardInterrupt):
@@ -57,10 +57,10 @@ def test_who_notes_interrupts_is_asked_by_those_inside() -> None:
 
 
 @pytest.mark.parametrize("answer", [signal.default_int_handler, signal.SIG_IGN])
-def test_a_call_to_end_interrupts_also_where_ctrl_c_is_ignored(
+def test_sigterm_interrupts_even_where_ctrl_c_is_ignored(
     answer: Callable[[int, FrameType | None], None] | signal.Handlers,
 ) -> None:
-    # What a shell runs in the background ignores Ctrl-C.
+    # A shell's background jobs ignore Ctrl-C.
     before = signal.signal(signal.SIGINT, answer)
     try:
         with latch_interrupts(), sigterm_as_interrupt(), pytest.raises(KeyboardInterrupt):
@@ -86,29 +86,29 @@ def ask_and_interrupt(solver: Solver, after_s: float) -> None:
     solver.check()
 
 
-# Where Python frees an object it cannot raise: then the interrupt is only noted.
+# An exception cannot propagate from a finaliser, so the interrupt is only latched.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 @pytest.mark.parametrize("finite", [True, False])
-def test_an_interrupt_that_comes_with_the_answer_is_not_forgotten(*, finite: bool) -> None:
-    # z3 had a handler of its own while it checked, and forgot it: a proof then ran to its end.
+def test_an_interrupt_that_arrives_with_the_answer_is_not_lost(*, finite: bool) -> None:
+    # z3's own SIGINT handler would swallow it, and the proof would run to its end.
     for _ in range(20):
         solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
-        with latch_interrupts() as noting, pytest.raises(KeyboardInterrupt):
-            ask_until_interrupted(solver, Deadline(None, noting.are_noted))
+        with latch_interrupts() as latch, pytest.raises(KeyboardInterrupt):
+            ask_until_interrupted(solver, Deadline(None, latch.are_noted))
 
 
-def test_z3_is_interrupted_in_the_middle_of_a_long_question() -> None:
+def test_z3_is_interrupted_during_a_long_query() -> None:
     solver = Solver(Deadline(None), finite=True)
     solver.add(*pigeons(14))
     with pytest.raises(KeyboardInterrupt):
         ask_and_interrupt(solver, after_s=0.2)
 
 
-def test_a_question_of_another_thread_is_answered() -> None:
-    found: list[Term] = []
-    asking = Thread(
-        target=lambda: found.append(interruptible_check(z3.Solver(ctx=z3.Context()), 60_000))
+def test_a_query_from_another_thread_is_answered() -> None:
+    answers: list[Term] = []
+    thread = Thread(
+        target=lambda: answers.append(interruptible_check(z3.Solver(ctx=z3.Context()), 60_000))
     )
-    asking.start()
-    asking.join()
-    assert found == [z3.sat]
+    thread.start()
+    thread.join()
+    assert answers == [z3.sat]

@@ -1,4 +1,4 @@
-"""The memory and processors of a process, read from files as the kernel writes them."""
+"""Available memory and CPUs, read from fake `/proc` and cgroup files."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TOTAL, AVAILABLE = 8192 * MIB, 4096 * MIB
 NEW = "30 23 0:26 {above} /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate"
 OLD = "3{n} 32 0:3{n} {above} /sys/fs/cgroup/{name} rw,relatime - cgroup cgroup rw,{name}"
 NO_LIMIT = 0x7FFFFFFFFFFFF000
-"""What version 1 says where there is none."""
+"""The limit that cgroup v1 reports for an unlimited group."""
 
 
 def machine(
@@ -35,22 +35,22 @@ def machine(
     rest = "23 1 0:5 / / rw - ext4 /dev/sda1 rw"
     (proc / "mountinfo").write_text("\n".join([rest, *mounts, ""]))
     for folder, each in files.items():
-        place = root / "sys/fs/cgroup" / folder.strip("_").replace("_", "/")
-        place.mkdir(parents=True, exist_ok=True)
-        for name, said in each.items():
-            (place / name.replace("__", ".")).write_text(f"{said}\n")
+        directory = root / "sys/fs/cgroup" / folder.strip("_").replace("_", "/")
+        directory.mkdir(parents=True, exist_ok=True)
+        for name, text in each.items():
+            (directory / name.replace("__", ".")).write_text(f"{text}\n")
     return root
 
 
-def new(most: object, used: int, *, cached: int = 0) -> dict[str, object]:
+def new(limit: object, used: int, *, cached: int = 0) -> dict[str, object]:
     stat = f"anon 1\ninactive_file {cached}\nactive_file 0\nfile {cached}"
-    return {"memory.max": most, "memory.current": used, "memory.stat": stat}
+    return {"memory.max": limit, "memory.current": used, "memory.stat": stat}
 
 
-def old(most: int, used: int, *, cached: int = 0) -> dict[str, object]:
+def old(limit: int, used: int, *, cached: int = 0) -> dict[str, object]:
     stat = f"inactive_file 0\nactive_file 7\ntotal_inactive_file {cached}\ntotal_active_file 0"
     return {
-        "memory.limit_in_bytes": most,
+        "memory.limit_in_bytes": limit,
         "memory.usage_in_bytes": used,
         "memory.stat": stat,
     }
@@ -60,20 +60,20 @@ def memory(root: Path) -> tuple[int, int]:
     return total_bytes(root), available_bytes(root)
 
 
-def test_without_groups_the_machine_counts(tmp_path: Path) -> None:
+def test_without_cgroups_the_machine_totals_apply(tmp_path: Path) -> None:
     root = machine(tmp_path)
     assert memory(root) == (TOTAL, AVAILABLE)
     assert resident_bytes(root) == 1000 * os.sysconf("SC_PAGE_SIZE")
     assert usable_cpus(root) == len(os.sched_getaffinity(0))
 
 
-def test_a_group_of_version_2_limits_memory_and_its_page_cache_is_free(tmp_path: Path) -> None:
+def test_cgroup_v2_limits_memory_and_its_page_cache_counts_as_free(tmp_path: Path) -> None:
     limits = new(512 * MIB, 500 * MIB, cached=300 * MIB)
     root = machine(tmp_path, "0::/\n", (NEW.format(above="/"),), _=limits)
     assert memory(root) == (512 * MIB, 312 * MIB)
 
 
-def test_the_least_limit_of_nested_groups_counts(tmp_path: Path) -> None:
+def test_the_smallest_limit_of_nested_cgroups_applies(tmp_path: Path) -> None:
     root = machine(
         tmp_path,
         "0::/user/job/step\n",
@@ -85,8 +85,8 @@ def test_the_least_limit_of_nested_groups_counts(tmp_path: Path) -> None:
     assert memory(root) == (300 * MIB, 100 * MIB)
 
 
-def test_a_container_may_see_only_its_own_groups(tmp_path: Path) -> None:
-    # The path is that of the machine, and the folder begins with the container.
+def test_a_container_may_mount_only_its_own_cgroup(tmp_path: Path) -> None:
+    # The cgroup path is the host's, while the mount starts at the container's cgroup.
     root = machine(
         tmp_path,
         "0::/docker/1f/inner\n",
@@ -98,13 +98,15 @@ def test_a_container_may_see_only_its_own_groups(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", ["/../other", "/docker/1fa"])
-def test_of_a_group_outside_of_the_folder_its_top_counts(tmp_path: Path, path: str) -> None:
+def test_a_cgroup_outside_the_mount_uses_the_limit_of_the_mount_root(
+    tmp_path: Path, path: str
+) -> None:
     mounts = (NEW.format(above="/" if ".." in path else "/docker/1f"),)
     root = machine(tmp_path, f"0::{path}\n", mounts, _=new(400 * MIB, 0))
     assert memory(root)[0] == 400 * MIB
 
 
-def test_a_group_of_version_1_limits_memory(tmp_path: Path) -> None:
+def test_cgroup_v1_limits_memory(tmp_path: Path) -> None:
     root = machine(
         tmp_path,
         "4:memory:/docker/1f\n2:cpu,cpuacct:/\n",
@@ -115,7 +117,7 @@ def test_a_group_of_version_1_limits_memory(tmp_path: Path) -> None:
     assert memory(root) == (512 * MIB, 312 * MIB)
 
 
-def test_of_both_versions_that_counts_which_has_a_limit(tmp_path: Path) -> None:
+def test_in_a_hybrid_hierarchy_the_version_with_a_limit_applies(tmp_path: Path) -> None:
     unified = "42 32 0:39 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw"
     root = machine(
         tmp_path,
@@ -127,12 +129,12 @@ def test_of_both_versions_that_counts_which_has_a_limit(tmp_path: Path) -> None:
     assert memory(root)[0] == 512 * MIB
 
 
-def test_more_used_than_allowed_leaves_nothing(tmp_path: Path) -> None:
+def test_usage_above_the_limit_leaves_nothing_available(tmp_path: Path) -> None:
     root = machine(tmp_path, "0::/\n", (NEW.format(above="/"),), _=new(10 * MIB, 20 * MIB))
     assert available_bytes(root) == 0
 
 
-def test_files_that_are_missing_or_cannot_be_read_limit_nothing(tmp_path: Path) -> None:
+def test_missing_or_unreadable_files_impose_no_limit(tmp_path: Path) -> None:
     root = machine(tmp_path, "0::/\nnonsense\n", (NEW.format(above="/"), "and - more"), _={})
     (root / "sys/fs/cgroup/memory.max").mkdir()
     (root / "sys/fs/cgroup/cpu.max").write_text("much\n")
@@ -140,31 +142,31 @@ def test_files_that_are_missing_or_cannot_be_read_limit_nothing(tmp_path: Path) 
     assert usable_cpus(root) == len(os.sched_getaffinity(0))
 
 
-def test_without_proc_another_library_tells(tmp_path: Path) -> None:
+def test_without_proc_psutil_is_used(tmp_path: Path) -> None:
     assert total_bytes(tmp_path) == psutil.virtual_memory().total
     assert available_bytes(tmp_path) > 0
     assert resident_bytes(tmp_path) > 0
 
 
 @pytest.mark.parametrize(
-    ("said", "count"),
+    ("text", "count"),
     [("200000 100000", 2), ("150000 100000", 2), ("10000 100000", 1), ("max 100000", 64)],
 )
-def test_a_group_gives_part_of_the_processors(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, said: str, count: int
+def test_a_cgroup_cpu_quota_limits_the_usable_cpus(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, text: str, count: int
 ) -> None:
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: set(range(64)))
     mounts = (NEW.format(above="/"),)
-    root = machine(tmp_path / "new", "0::/a/b\n", mounts, a={"cpu.max": said}, a_b={})
+    root = machine(tmp_path / "new", "0::/a/b\n", mounts, a={"cpu.max": text}, a_b={})
     assert usable_cpus(root) == count
-    quota, period = said.replace("max", "-1").split()
+    quota, period = text.replace("max", "-1").split()
     limits = {"cpu.cfs_quota_us": quota, "cpu.cfs_period_us": period}
     mounts = (OLD.format(n=1, above="/", name="cpu,cpuacct"),)
     root = machine(tmp_path / "old", "1:cpu,cpuacct:/a\n", mounts, **{"cpu,cpuacct_a": limits})
     assert usable_cpus(root) == count
 
 
-def test_a_system_that_pins_no_process_has_its_processors(
+def test_without_affinity_support_the_cpu_count_is_used(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(os, "sched_getaffinity")
@@ -172,10 +174,10 @@ def test_a_system_that_pins_no_process_has_its_processors(
     assert usable_cpus(tmp_path) == 10
 
 
-def test_linux_without_proc_has_memory_all_the_same(
+def test_linux_without_proc_still_reports_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A folder that is made the root of a process (`chroot`) may have none."""
+    """A `chroot` may have no `/proc`."""
     total = psutil.virtual_memory().total
     monkeypatch.setattr(psutil, "PROCFS_PATH", str(tmp_path), raising=False)
     assert total_bytes(tmp_path) == pytest.approx(total, rel=0.01)
