@@ -1,4 +1,4 @@
-"""Folders that are gone, files that the system has no more of, names that nobody expects."""
+"""Unusual environments: a deleted working directory, few file descriptors, odd names."""
 
 from __future__ import annotations
 
@@ -17,33 +17,33 @@ MC = str(Path(sys.executable).with_name("mc"))
 
 
 def in_shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
-    words = ["/bin/sh", "-c", command]
-    return subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
+    args = ["/bin/sh", "-c", command]
+    return subprocess.run(args, cwd=folder, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize("call", ["check room.py --json", "gate --json", "check ../room.py --json"])
-def test_a_working_folder_that_is_gone_is_said(call: str, tmp_path: Path) -> None:
+def test_a_deleted_working_directory_is_a_usage_error(call: str, tmp_path: Path) -> None:
     write_room(tmp_path)
-    found = in_shell(f"mkdir gone; cd gone; rmdir ../gone; {shlex.quote(MC)} {call}", tmp_path)
-    assert found.returncode == 2
-    assert "Traceback" not in found.stderr
-    assert json.loads(found.stdout)["reason"] == "refused"
+    process = in_shell(f"mkdir gone; cd gone; rmdir ../gone; {shlex.quote(MC)} {call}", tmp_path)
+    assert process.returncode == 2
+    assert "Traceback" not in process.stderr
+    assert json.loads(process.stdout)["reason"] == "refused"
 
 
-def test_a_spec_is_found_by_its_full_path_wherever_the_call_is_made(tmp_path: Path) -> None:
+def test_an_absolute_path_works_from_a_deleted_working_directory(tmp_path: Path) -> None:
     room = shlex.quote(str(write_room(tmp_path)))
     call = f"{shlex.quote(MC)} check {room}"
     assert in_shell(f"mkdir gone; cd gone; rmdir ../gone; {call}", tmp_path).returncode == 0
 
 
 @pytest.mark.parametrize("call", ["check .", "gate room.py --workers 2"])
-def test_a_few_open_files_are_enough(call: str, tmp_path: Path) -> None:
+def test_a_low_file_descriptor_limit_is_enough(call: str, tmp_path: Path) -> None:
     write_room(tmp_path)
-    found = in_shell(f"ulimit -n 8; exec {shlex.quote(MC)} {call}", tmp_path)
-    assert (found.returncode, found.stderr) == (0, "")
+    process = in_shell(f"ulimit -n 8; exec {shlex.quote(MC)} {call}", tmp_path)
+    assert (process.returncode, process.stderr) == (0, "")
 
 
-def test_a_summary_that_cannot_be_written_changes_no_result(
+def test_an_unwritable_job_summary_does_not_change_the_result(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "none" / "summary.md"))
@@ -53,7 +53,7 @@ def test_a_summary_that_cannot_be_written_changes_no_result(
     assert note.startswith("note: the summary of the job cannot be written to ")
 
 
-def test_names_stay_on_their_lines(
+def test_control_characters_in_names_are_escaped(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -71,7 +71,7 @@ def test_names_stay_on_their_lines(
     assert "\x1b" not in capsys.readouterr().err
 
 
-def test_standard_output_by_its_name_is_added_to(tmp_path: Path) -> None:
+def test_a_report_to_dev_stdout_is_appended(tmp_path: Path) -> None:
     write_room(tmp_path)
     log = tmp_path / "all.log"
     log.write_text("before\n", encoding="utf-8")
@@ -84,6 +84,6 @@ def test_standard_output_by_its_name_is_added_to(tmp_path: Path) -> None:
 def test_a_pipe_gets_one_report_and_no_other_text(tmp_path: Path) -> None:
     write_room(tmp_path)
     call = f"mkfifo pipe; cat pipe > read & {shlex.quote(MC)} check room.py --json -o pipe; wait"
-    found = in_shell(call, tmp_path)
-    assert found.returncode == 0
-    assert (tmp_path / "read").read_text(encoding="utf-8") == found.stdout
+    process = in_shell(call, tmp_path)
+    assert process.returncode == 0
+    assert (tmp_path / "read").read_text(encoding="utf-8") == process.stdout

@@ -1,4 +1,4 @@
-"""Ctrl-C ends every command with what was found until then, at whatever moment it comes."""
+"""Ctrl-C at any moment ends every command with its partial results."""
 
 from __future__ import annotations
 
@@ -53,10 +53,10 @@ def ring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
 
 
 def calls_of(words: list[str], interrupted_at: int = 0) -> int:
-    """Run `mc`, with Ctrl-C at a call of a function, if any; count the calls until then."""
+    """Run `mc`, raising SIGINT at profiler event `interrupted_at`; return the event count."""
     calls = 0
 
-    def count(frame: FrameType, event: str, arg: object) -> None:  # noqa: ARG001  # Python's signature
+    def count(frame: FrameType, event: str, arg: object) -> None:  # noqa: ARG001  # the profiler's signature
         nonlocal calls
         calls += 1
         if calls == interrupted_at:
@@ -71,9 +71,9 @@ def calls_of(words: list[str], interrupted_at: int = 0) -> int:
     return calls
 
 
-# Where Python lists a folder at that moment, it says that it did not come to the end.
+# An interrupt during a directory listing leaves its iterator unclosed.
 @pytest.mark.filterwarnings("ignore:unclosed scandir iterator:ResourceWarning")
-# And where it ends a generator that was left early, it drops the exception: the interrupt is noted.
+# An interrupt while a generator is finalised is swallowed, and only latched.
 @pytest.mark.filterwarnings(
     "ignore:Exception ignored in. <generator:pytest.PytestUnraisableExceptionWarning"
 )
@@ -89,18 +89,18 @@ def calls_of(words: list[str], interrupted_at: int = 0) -> int:
     ],
     ids=["python", "native", "simulate", "sweep", "prove", "bmc"],
 )
-def test_an_interrupt_at_any_call_is_told(
+def test_an_interrupt_at_any_call_is_reported(
     ring: str, words: Callable[[str], list[str]], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    called = words(ring)
-    for _ in range(3):  # what is loaded or looked at once is not counted
-        run(called)
-    calls = calls_of(called)
+    args = words(ring)
+    for _ in range(3):  # warm up, so that one-time work is not counted
+        run(args)
+    calls = calls_of(args)
     capsys.readouterr()
-    for part in (0.1, 0.35, 0.6, 0.85):
-        calls_of(called, interrupted_at=int(calls * part))
-        shown = capsys.readouterr()
-        assert "interrupted" in shown.out + shown.err, part
+    for fraction in (0.1, 0.35, 0.6, 0.85):
+        calls_of(args, interrupted_at=int(calls * fraction))
+        output = capsys.readouterr()
+        assert "interrupted" in output.out + output.err, fraction
 
 
 HOLES = """\
@@ -130,20 +130,18 @@ class Holes(Spec):
     def some_meet(self) -> bool:
         return any(self.hole[a] == self.hole[b] for a in Pigeon for b in Pigeon if a < b)
 """
-"""Its formulas are soon made, and no solver comes to an end with them."""
+"""A pigeonhole problem: quick to encode, and too hard for any solver."""
 
 
 @pytest.mark.parametrize(
     ("after_s", "words"),
     [
         (0.0, ["specs/isis.py", "-p", "Receiver=3"]),
-        (0.4, ["specs/isis.py", "-p", "Receiver=3"]),  # while formulas are made
-        (1.2, ["holes.py"]),  # while z3 looks for an answer
+        (0.4, ["specs/isis.py", "-p", "Receiver=3"]),  # during encoding
+        (1.2, ["holes.py"]),  # during solving
     ],
 )
-def test_an_interrupt_of_a_long_proof_ends_it(
-    after_s: float, words: list[str], tmp_path: Path
-) -> None:
+def test_an_interrupt_ends_a_long_proof(after_s: float, words: list[str], tmp_path: Path) -> None:
     (tmp_path / "specs").symlink_to(ROOT / "specs")
     (tmp_path / "holes.py").write_text(HOLES, encoding="utf-8")
     program = (

@@ -1,4 +1,4 @@
-"""What only a process of its own shows: pipes, terminals, Ctrl-C, the debugger."""
+"""Behaviour that needs a real process: pipes, terminals, Ctrl-C and the debugger."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def ended(child: pexpect.spawn[str]) -> int | None:
     return child.exitstatus
 
 
-def test_a_reader_that_goes_away_is_no_error() -> None:
+def test_a_closed_output_pipe_is_not_an_error() -> None:
     with subprocess.Popen(
         [MC, "check", ISIS, "--json"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     ) as process:
@@ -45,7 +45,7 @@ def test_a_reader_that_goes_away_is_no_error() -> None:
         assert process.wait() == 0
 
 
-def test_ctrl_c_while_a_class_is_made_is_no_bug(
+def test_ctrl_c_during_class_creation_is_not_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Interrupting:
@@ -55,15 +55,15 @@ def test_ctrl_c_while_a_class_is_made_is_no_bug(
     def load(_: str) -> None:
         type("Node", (), {"field": Interrupting()})
 
-    # An earlier test may have loaded the command, which is then not loaded again.
+    # An earlier test may have imported the subcommand already.
     monkeypatch.delitem(sys.modules, "modelcheck.cli.subcommands.check", raising=False)
     monkeypatch.setattr("modelcheck.cli.app.import_module", load)
     assert run(["check", ISIS]) == 20
     assert capsys.readouterr().err == "interrupted: nothing was established\n"
 
 
-def test_ctrl_c_while_the_commands_are_loaded_is_told_as_one() -> None:
-    held = (
+def test_ctrl_c_during_start_up_imports_is_reported_as_an_interrupt() -> None:
+    script = (
         "import sys, modelcheck.cli.main as mc\n"
         "class Held:\n"
         "    def find_spec(self, name, *_):\n"
@@ -71,28 +71,32 @@ def test_ctrl_c_while_the_commands_are_loaded_is_told_as_one() -> None:
         "sys.meta_path.insert(0, Held())\n"
         "mc.main()\n"
     )
-    done = subprocess.run([sys.executable, "-c", held], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-c", script], capture_output=True, text=True, check=False
+    )
     assert (done.returncode, done.stderr) == (20, "interrupted: nothing was established\n")
 
 
 def test_a_report_can_be_written_to_a_pipe() -> None:
-    # Its name leads to one that does not exist: `pipe:[1234]`.
+    # `/dev/stdout` resolves to a name that does not exist, such as `pipe:[1234]`.
     if not Path("/dev/stdout").exists():
         pytest.skip("this system has no /dev/stdout")
     command = [MC, "check", ISIS, "--report", "json", "-o", "/dev/stdout"]
-    found = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
-    assert (found.returncode, found.stderr) == (0, b"")
-    assert b'"schema": "modelcheck/1"' in found.stdout
+    completed = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
+    assert (completed.returncode, completed.stderr) == (0, b"")
+    assert b'"schema": "modelcheck/1"' in completed.stdout
 
 
-def test_a_full_disk_is_said() -> None:
+def test_a_full_disk_is_reported() -> None:
     if not Path("/dev/full").exists():
         pytest.skip("this system has no /dev/full")
     with Path("/dev/full").open("w") as full:
         command = [MC, "check", ISIS]
-        ended_ = subprocess.run(command, cwd=ROOT, stdout=full, stderr=subprocess.PIPE, check=False)
-    assert b"error[MC306]" in ended_.stderr
-    assert ended_.returncode == 2
+        completed = subprocess.run(
+            command, cwd=ROOT, stdout=full, stderr=subprocess.PIPE, check=False
+        )
+    assert b"error[MC306]" in completed.stderr
+    assert completed.returncode == 2
 
 
 @pytest.mark.parametrize(
@@ -103,12 +107,12 @@ def test_closed_and_full_streams_change_no_exit_code(
     words: tuple[str, ...], code: int, closed: str
 ) -> None:
     command = shlex.join([MC, *words])
-    found = subprocess.run(
+    completed = subprocess.run(
         ["/bin/sh", "-c", f"{command} {closed}"], cwd=ROOT, capture_output=True, check=False
     )
-    assert found.returncode == code
-    assert b"Traceback" not in found.stderr + found.stdout
-    assert b"error" not in found.stdout
+    assert completed.returncode == code
+    assert b"Traceback" not in completed.stderr + completed.stdout
+    assert b"error" not in completed.stdout
 
 
 @pytest.mark.parametrize(
@@ -118,23 +122,25 @@ def test_closed_and_full_streams_change_no_exit_code(
         (500_000, ISIS),  # which needs a larger table
     ],
 )
-def test_a_machine_that_runs_short_of_memory_ends_no_check_with_a_traceback(
-    kilobytes: int, spec: str
-) -> None:
-    # Such limits made LLVM abort, threads fail to begin, and the table have no room.
+def test_a_low_address_space_limit_never_causes_a_traceback(kilobytes: int, spec: str) -> None:
+    # Such limits can make LLVM abort, threads fail to start and the hash table fail to grow.
     command = f"ulimit -v {kilobytes}; exec {shlex.quote(MC)} check {spec}"
-    found = subprocess.run(["/bin/sh", "-c", command], cwd=ROOT, capture_output=True, check=False)
-    assert found.returncode in {0, 20}, found.stderr
-    assert not found.stderr or found.stderr.startswith(b"note: the python engine explores: ")
+    completed = subprocess.run(
+        ["/bin/sh", "-c", command], cwd=ROOT, capture_output=True, check=False
+    )
+    assert completed.returncode in {0, 20}, completed.stderr
+    assert not completed.stderr or completed.stderr.startswith(
+        b"note: the python engine explores: "
+    )
 
 
-def test_without_llvmlite_the_python_engine_explores_and_says_so_once(tmp_path: Path) -> None:
+def test_without_llvmlite_the_python_engine_runs_with_one_note(tmp_path: Path) -> None:
     hidden = tmp_path / "llvmlite"
     hidden.mkdir()
     (hidden / "__init__.py").write_text(
         "raise ImportError('no such processor')\n", encoding="utf-8"
     )
-    found = subprocess.run(
+    completed = subprocess.run(
         [MC, "check", "specs/two_phase_commit.py", "--variant", "all"],
         cwd=ROOT,
         capture_output=True,
@@ -143,19 +149,19 @@ def test_without_llvmlite_the_python_engine_explores_and_says_so_once(tmp_path: 
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
     )
     why = "llvmlite cannot be used here: no such processor"
-    assert found.stderr == f"note: the python engine explores: {why}\n"
-    assert found.returncode == 0
+    assert completed.stderr == f"note: the python engine explores: {why}\n"
+    assert completed.returncode == 0
 
 
-def test_nothing_is_drawn_and_nothing_coloured_where_there_is_no_terminal() -> None:
+def test_there_is_no_progress_or_colour_without_a_terminal() -> None:
     command = [MC, "check", ISIS]
-    found = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
-    assert found.returncode == 0
-    assert found.stderr == b""
-    assert b"\x1b" not in found.stdout
+    completed = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
+    assert completed.returncode == 0
+    assert completed.stderr == b""
+    assert b"\x1b" not in completed.stdout
 
 
-def test_a_terminal_gets_progress_and_ctrl_c_ends_with_the_figures_so_far() -> None:
+def test_a_terminal_gets_progress_and_ctrl_c_reports_the_statistics_so_far() -> None:
     child = terminal("check", ISIS, "-p", "Receiver=4", "--engine", "python")
     child.expect(r"\d states, [\d,]+ in the frontier, [\d,]+ generated/s, depth \d+, \d+ s")
     child.kill(signal.SIGINT)
@@ -164,7 +170,7 @@ def test_a_terminal_gets_progress_and_ctrl_c_ends_with_the_figures_so_far() -> N
     assert ended(child) == 20
 
 
-def test_a_report_in_a_pipe_is_as_wide_as_columns_says(
+def test_a_piped_report_respects_the_columns_variable(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
@@ -173,8 +179,8 @@ def test_a_report_in_a_pipe_is_as_wide_as_columns_says(
         monkeypatch.setenv("COLUMNS", columns)
         assert run(["check", f"{ISIS}::WithoutTieBreak"]) == 12
         lines = capsys.readouterr().out.splitlines()
-        copied_as_one = "look"
-        widest.append(max(len(line) for line in lines if not line.startswith(copied_as_one)))
+        unwrapped_label = "look"
+        widest.append(max(len(line) for line in lines if not line.startswith(unwrapped_label)))
     assert widest[0] <= 80 < widest[1] <= 100
 
 
@@ -203,7 +209,7 @@ def test_help_fits_eighty_columns(
     assert [line for line in lines if len(line) > 80 or re.search(r"\w-$", line)] == []
 
 
-def test_a_time_that_is_no_time_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_invalid_duration_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     for time in ("nan", "0", "-1", "soon"):
         assert run(["check", ISIS, "--time", time]) == 2
         assert f"'{time}' is not a time (e.g. 30" in capsys.readouterr().err
@@ -215,7 +221,7 @@ def test_a_terminal_gets_colour() -> None:
     assert ended(child) == 0
 
 
-def test_the_debugger_stops_inside_the_chosen_step_in_the_source_of_its_author() -> None:
+def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
     child = terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
     child.expect(r"step 12 of 12 for total_order: Receiver2 learn")
     child.expect(r"state before the step:")
@@ -234,7 +240,7 @@ def test_the_debugger_stops_inside_the_chosen_step_in_the_source_of_its_author()
 
 
 def debugged(spec: str, *words: str, lines: str) -> str:
-    """Give what the debugger prints when these lines are typed."""
+    """Return the debugger's output when `lines` are typed."""
     printed = io.StringIO()
     with (
         contextlib.chdir(ROOT),
@@ -245,12 +251,12 @@ def debugged(spec: str, *words: str, lines: str) -> str:
     return printed.getvalue()
 
 
-def test_stepping_and_the_stack_keep_to_the_code_of_the_author() -> None:
+def test_stepping_and_the_stack_show_only_user_code() -> None:
     printed = debugged(
         f"{ISIS}::WithoutTieBreak", "--property", "total_order", lines="w\n" + "s\n" * 6 + "w\nq\n"
     )
-    places = re.findall(r"^[> ] (.*)\(\d+\)\w+\(\)", printed, re.MULTILINE)
-    assert {Path(each).name for each in places} == {"isis.py"}
+    frames = re.findall(r"^[> ] (.*)\(\d+\)\w+\(\)", printed, re.MULTILINE)
+    assert {Path(each).name for each in frames} == {"isis.py"}
     assert "isis.py(166)drain()" in printed
 
 
@@ -289,16 +295,16 @@ class AtOnce(Counts):
 """
 
 
-def test_where_a_claim_raises_the_debugger_opens_in_the_claim(tmp_path: Path) -> None:
+def test_the_debugger_opens_in_a_claim_that_raises(tmp_path: Path) -> None:
     spec = tmp_path / "counts.py"
     spec.write_text(f"from __future__ import annotations\n{RAISING}")
-    asked = ("--property", "evaluation")
-    printed = debugged(f"{spec}::Counts", *asked, "--step", "2", lines="p old(self).n\nc\n")
+    selection = ("--property", "evaluation")
+    printed = debugged(f"{spec}::Counts", *selection, "--step", "2", lines="p old(self).n\nc\n")
     assert "grows, with q = P1, after step 2 of 2\nstate:\n  n  {P1: 0, P2: 2}" in printed
     assert "grows()" in printed
     assert "{P1: 0, P2: 1}" in printed
     assert "the claim raised ZeroDivisionError: " in printed
-    printed = debugged(f"{spec}::AtOnce", *asked, lines="c\n")
+    printed = debugged(f"{spec}::AtOnce", *selection, lines="c\n")
     assert "never, with q = P1, after step 0 of 0\n" in printed
     saved = tmp_path / "run.json"
     assert run(["check", f"{spec}::Counts", "--report", "json", "-o", str(saved)]) == 75
@@ -328,7 +334,7 @@ def test_the_hash_seed_changes_no_byte_of_the_report() -> None:
     assert reports[0]
 
 
-def test_the_first_step_that_is_not_allowed_is_named(
+def test_replay_names_the_first_step_that_is_not_allowed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
@@ -346,7 +352,7 @@ def test_the_first_step_that_is_not_allowed_is_named(
 
 
 @pytest.mark.parametrize("stage", ["typed", "normal"])
-def test_a_stage_can_be_read(
+def test_dump_prints_a_stage(
     stage: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
@@ -354,7 +360,7 @@ def test_a_stage_can_be_read(
     assert capsys.readouterr().out.startswith("spec Isis\n")
 
 
-def test_garbage_is_collected_again_once_a_command_is_loaded() -> None:
+def test_garbage_collection_is_re_enabled_after_a_command_is_loaded() -> None:
     program = """
 import gc, sys
 from modelcheck.cli.main import run

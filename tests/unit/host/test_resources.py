@@ -26,7 +26,10 @@ NO_LIMIT = 0x7FFFFFFFFFFFF000
 def machine(
     root: Path, groups: str = "", mounts: tuple[str, ...] = (), **files: dict[str, object]
 ) -> Path:
-    """Write the files of a machine; those of groups by folder, with `_` for `/`."""
+    """Write a fake machine under `root`.
+
+    The keys of `files` are cgroup folders, with `_` for `/`.
+    """
     proc = root / "proc/self"
     proc.mkdir(parents=True)
     (root / "proc/meminfo").write_text(MEMINFO)
