@@ -89,7 +89,7 @@ def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFix
 
 @pytest.fixture
 def variant_with_parameters() -> None:
-    """Give the room's variant its own value of `Lamp`."""
+    """Make the room's variant set its own value of `Lamp`."""
     text = changed(SPEC, 'breaks="one_lamp")', 'breaks="one_lamp", parameters={"Lamp": 2})')
     Path("room.py").write_text(text, encoding="utf-8")
 

@@ -57,7 +57,7 @@ class Service(Spec):
 
 
 class Fair(Service):
-    """Puts nothing off for ever."""
+    """Postpones nothing forever."""
 
     @action(fair="weak")
     def serve(self, c: Client) -> None:

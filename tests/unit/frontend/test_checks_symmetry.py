@@ -99,7 +99,7 @@ BLIND = {
         "found: set[S] = set()\nfor x in S:\n    if x != s:\n        found.add(x)\n"
         "self.view[s] = found"
     ),
-    "per-element guards": "for x in S:\n    require(x not in self.view[x])\n    self.view[x].add(x)",
+    "a guard per pass": "for x in S:\n    require(x not in self.view[x])\n    self.view[x].add(x)",
     "helpers that write and add": "for x in S:\n    self.clear(x)\n    self.send(s, x)",
     "nested loops": "for x in S:\n    for y in S:\n        self.grid[x][y] = True",
     "under a key that has its own in it": (

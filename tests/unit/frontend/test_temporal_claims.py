@@ -134,7 +134,7 @@ def nobody_starves(self, c: Client) -> Formula:
     return always(eventually(lambda: not self.hungry[c]))
 """,
             "always(eventually(not hungry[c]))",
-            id="nobody is hungry for ever",
+            id="nobody is hungry forever",
         ),
         pytest.param(
             """
@@ -150,7 +150,7 @@ def somebody_wins(self) -> Formula:
         pytest.param(
             """
 @temporal
-def lost_for_ever(self, c: Client) -> Formula:
+def lost_forever(self, c: Client) -> Formula:
     return always(
         implies(
             lambda: self.state[c] == State.LOST, always(lambda: self.state[c] == State.LOST)
@@ -158,7 +158,7 @@ def lost_for_ever(self, c: Client) -> Formula:
     )
 """,
             "always(implies(state[c] == LOST, always(state[c] == LOST)))",
-            id="who has lost has lost for ever",
+            id="a loss is permanent",
         ),
         pytest.param(
             """

@@ -77,7 +77,7 @@ def test_every_loop_position_is_in_the_future_of_every_other() -> None:
 SERVED = leads_to(p, q)
 NOBODY_STARVES = Always(Eventually(Implies(p, Disjunction(()))))
 SOMEBODY_WINS = Implies(p, Eventually(q))
-LOST_FOR_EVER = Always(Implies(p, Always(p)))
+LOST_FOREVER = Always(Implies(p, Always(p)))
 CONVERGENCE = Implies(Eventually(Always(p)), Always(Eventually(q)))
 DECIDED = Implies(Conjunction((p, Always(q), Eventually(Always(r)))), Eventually(Proposition(3)))
 
@@ -89,7 +89,7 @@ DECIDED = Implies(Conjunction((p, Always(q), Eventually(Always(r)))), Eventually
         (NOBODY_STARVES, "11(01)", "00(1)"),
         (SOMEBODY_WINS, "0(1)", "1(0)"),
         (SOMEBODY_WINS, "10(2)", "(1)"),
-        (LOST_FOR_EVER, "00(1)", "01(10)"),
+        (LOST_FOREVER, "00(1)", "01(10)"),
         (CONVERGENCE, "00(13)", "03(1)"),
         (CONVERGENCE, "11(01)", "22(1)"),
         (DECIDED, "32(e)", "3(6)"),

@@ -143,7 +143,7 @@ def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> No
 
 
 @pytest.mark.parametrize(
-    ("twin", "claims"),
+    ("variant", "claims"),
     [
         ("srikanth_toueg.py::EchoOfOne", ("unforgeability",)),
         ("srikanth_toueg.py::AcceptanceOfTwo", ("relay_when_quiet",)),
@@ -151,8 +151,10 @@ def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> No
         ("bracha.py::AmplificationOfOne", ("integrity", "totality_when_quiet")),
     ][: None if IS_FULL else 3],
 )
-def test_a_variant_yields_a_counterexample_that_replays(twin: str, claims: tuple[str, ...]) -> None:
-    verdicts, _ = found_for(twin, *claims)
+def test_a_variant_yields_a_counterexample_that_replays(
+    variant: str, claims: tuple[str, ...]
+) -> None:
+    verdicts, _ = found_for(variant, *claims)
     assert [type(each) for each in verdicts.values()] == [Violated] * len(claims)
 
 
@@ -169,7 +171,7 @@ def test_a_wrong_invariant_from_the_chc_solver_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fake_search(_query: Query, _clock: Deadline) -> Safe:
-        return Safe(wrong, "made up")
+        return Safe(wrong, "fake")
 
     monkeypatch.setattr(invariant_inference, "search", fake_search)
     verdicts, proofs = found_for("srikanth_toueg.py", "unforgeability")
