@@ -155,7 +155,7 @@ class BestEffortBroadcast(Spec):
 
     @temporal
     def validity(self, p: Process) -> Formula:
-        """If the sender broadcasts, any process delivers in the end, unless one of them crashes."""
+        """After the broadcast each process eventually delivers, unless it or the sender crashes."""
         return leads_to(
             lambda: self.broadcasted,
             lambda: (

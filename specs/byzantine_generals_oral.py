@@ -1,29 +1,29 @@
-"""Byzantine generals with oral messages, OM(m): three cannot outvote one traitor, four can.
+"""Byzantine generals with oral messages, OM(m): four generals tolerate a traitor, three cannot.
 
-A commander orders his lieutenants to attack or to retreat.  In OM(0) each lieutenant obeys what
-he is told.  In OM(1) each also tells all others what he was told, and does what most say, his
-own order included; on a tie he retreats.  In OM(2) he does not simply believe another lieutenant:
-all tell each other what that one has told them as well, and what most of them say it was, counts
-as his report.  Loyal lieutenants are to do the same (IC1), and what a loyal commander has ordered
-(IC2); traitors tell everybody what they like.
+A commander orders the lieutenants to attack or retreat. In OM(0) each lieutenant obeys
+the order received. In OM(1) each also relays that order to the others and decides by
+majority, including its own order; a tie means retreat. In OM(2) the relayed orders are
+relayed in turn, and the majority of the copies counts as a lieutenant's report. Loyal
+lieutenants must agree (IC1) and obey a loyal commander (IC2); traitors send arbitrary
+messages.
 
 Source: L. Lamport, R. Shostak and M. Pease, "The Byzantine generals problem", ACM TOPLAS 4(3),
 1982, algorithm OM(m).
 
-Assumptions: `N` generals, of whom up to `F` are traitors, where N > 3 F; M >= F rounds in which
-lieutenants tell each other, but no more than N > 2 F + M allows; rounds are synchronous, every
-message arrives, and its receiver knows from whom it is.  The spec goes up to OM(2), where what two
-traitors can tell is too much to visit it all: `mc bmc` decides that six generals fail, and that
-seven do not.
+Assumptions: `N` generals, of whom up to `F` are traitors, where N > 3 F; M relay rounds, where M >=
+F and N > 2 F + M; rounds are synchronous, every message arrives, and the receiver knows its sender.
+The spec goes up to OM(2), where two traitors have too many choices for explicit-state search: `mc
+bmc` shows that six generals fail and seven do not.
 
-The lecture notes say of one commander and two soldiers that agreement cannot be reached since
-"2 <= 3".  By their rule, N <= 3 f, that must read 3 <= 3: the commander is one of the N.
-`ThreeGenerals` shows what goes wrong then.  The lieutenants still do the same, since they retreat
-on a tie, and it is the loyal commander who is not obeyed.
+The lecture notes say that one commander and two soldiers cannot reach agreement since "2 <= 3". By
+their rule, N <= 3 f, this should read 3 <= 3: the commander is one of the N. `ThreeGenerals` shows
+the failure. The lieutenants still agree, because they retreat on a tie, but they disobey a loyal
+commander.
 
-The notes also say of four generals with a traitor P3 among the lieutenants that "everyone can
-verify that p3 fails".  Nobody can: a lieutenant who is outvoted may well be loyal, and have got
-another order from a commander who is a traitor; `outvoted_though_loyal` is such a run.
+The notes also say of four generals with a traitorous lieutenant P3 that "everyone can verify
+that p3 fails". They cannot: an outvoted lieutenant may be loyal and have received a
+different order from a traitorous commander. The cover `outvoted_though_loyal` gives such a
+trace.
 """
 
 from __future__ import annotations
@@ -49,13 +49,13 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 4
-"""How many generals there are, the commander included."""
+"""The number of generals, including the commander."""
 
 F: Final[int] = 1
-"""How many of them may be traitors."""
+"""The maximum number of traitors."""
 
 M: Final[int] = 1
-"""In how many rounds the lieutenants tell each other what they were told."""
+"""The number of relay rounds."""
 
 
 class General(Symmetric, size=N):
@@ -63,18 +63,18 @@ class General(Symmetric, size=N):
 
 
 COMMANDER: Final = one(General)
-"""The general who gives the order; the others are his lieutenants."""
+"""The general who gives the order; the others are lieutenants."""
 
 
 class Order(Enum):
-    """What to do."""
+    """The commander's order, or a lieutenant's decision."""
 
     RETREAT = "retreat"
     ATTACK = "attack"
 
 
 class Phase(Enum):
-    """What the generals have done."""
+    """The last completed round."""
 
     BEGINNING = "beginning"
     COMMANDED = "commanded"
@@ -84,21 +84,21 @@ class Phase(Enum):
 
 
 class ByzantineGeneralsOral(Spec):
-    """Loyal lieutenants do the same, and what a loyal commander has ordered."""
+    """Loyal lieutenants agree, and obey a loyal commander."""
 
     phase: Phase
     traitors: set[General]
     intended: Order
     heard: dict[General, Order]
     reported: dict[General, dict[General, Order]]
-    """By who hears it and who says it: what the commander has told him."""
+    """`reported[i][j]`: the order that `j` tells `i` it received from the commander."""
     confirmed: dict[General, dict[General, dict[General, Order]]]
-    """By who hears it, about whom, and who says it: what that one has reported to him."""
+    """`confirmed[i][j][k]`: the order that `k` tells `i` it received from `j`."""
     decision: dict[General, Order]
 
     @init
     def start(self) -> None:
-        """Any `F` generals, or fewer, are traitors; the commander intends to give any order."""
+        """Up to `F` generals are traitors, and the commander's intended order is arbitrary."""
         self.phase = Phase.BEGINNING
         self.traitors = set(oneof(subsets(General, max=F)))
         self.intended = oneof(Order)
@@ -109,9 +109,9 @@ class ByzantineGeneralsOral(Spec):
 
     @action
     def command(self) -> None:
-        """The commander tells each lieutenant his order, or whatever he likes if he is a traitor.
+        """The commander sends the order to each lieutenant; a traitor sends arbitrary orders.
 
-        What a traitor hears makes no difference, and is left out here and below.
+        Messages to traitors have no effect and are omitted, here and below.
         """
         require(self.phase == Phase.BEGINNING)
         self.phase = Phase.COMMANDED
@@ -121,7 +121,7 @@ class ByzantineGeneralsOral(Spec):
 
     @action
     def relay(self) -> None:
-        """Each lieutenant tells the others what he was told; a traitor, whatever he likes."""
+        """Each lieutenant relays the order received; a traitor sends arbitrary orders."""
         require(self.phase == Phase.COMMANDED)
         self.phase = Phase.RELAYED
         if M not in {0, 1, 2}:
@@ -139,7 +139,7 @@ class ByzantineGeneralsOral(Spec):
 
     @action
     def confirm(self) -> None:
-        """In OM(2), each lieutenant tells the others what every other one has reported to him."""
+        """In OM(2), each lieutenant relays the reports that it received from the others."""
         require(self.phase == Phase.RELAYED and M > 1)
         self.phase = Phase.CONFIRMED
         self.confirmed = {
@@ -158,7 +158,7 @@ class ByzantineGeneralsOral(Spec):
 
     @action
     def decide(self) -> None:
-        """Each lieutenant does what he is told most often; on a tie he retreats."""
+        """Each lieutenant decides by majority, and retreats on a tie."""
         require(self.phase == (Phase.CONFIRMED if M > 1 else Phase.RELAYED))
         self.phase = Phase.DECIDED
         self.decision = {
@@ -168,28 +168,28 @@ class ByzantineGeneralsOral(Spec):
         }
 
     def told(self, teller: General, truth: Order) -> Order:
-        """Give what `teller` says when `truth` is what he should say."""
+        """Return the order that `teller` sends: `truth` if loyal, otherwise any."""
         return oneof(Order) if teller in self.traitors else truth
 
     def is_loyal_lieutenant(self, i: General) -> bool:
-        """Whether `i` is a lieutenant, and no traitor."""
+        """Whether `i` is a loyal lieutenant."""
         return i != COMMANDER and i not in self.traitors
 
     def most_say_attack(self, i: General) -> bool:
-        """Whether `i` was told to attack more than half of the times."""
+        """Whether a strict majority of the orders that `i` received is to attack."""
         return 2 * self.times_told_to_attack(i) > self.times_told(i)
 
     def times_told_to_attack(self, i: General) -> int:
-        """How often `i` was told to attack."""
+        """Return the number of orders to attack that `i` received."""
         by_commander = 1 if self.heard[i] == Order.ATTACK else 0
         return by_commander + sum(1 for j in General if self.report_of(i, j) == Order.ATTACK)
 
     def times_told(self, i: General) -> int:
-        """How often `i` was told anything."""
+        """Return the number of orders that `i` received."""
         return 1 + sum(1 for j in General if self.report_of(i, j) is not None)
 
     def report_of(self, i: General, j: General) -> Order | None:
-        """Give what `j` told `i`, if anything; in OM(2), what most say that it was."""
+        """Return the report of `j` to `i`, if any; in OM(2), the majority of its copies."""
         if i not in self.reported or j not in self.reported[i]:
             return None
         if i not in self.confirmed:
@@ -206,21 +206,21 @@ class ByzantineGeneralsOral(Spec):
 
     @assume
     def enough_rounds(self) -> bool:
-        """There are as many rounds of telling each other as there may be traitors."""
+        """There are at least as many relay rounds as possible traitors."""
         return M >= F
 
     @assume
     def not_too_many_rounds(self) -> bool:
-        """A round more asks for a general more: those who confirm a report are fewer each time.
+        """Each extra round needs an extra general, since each round has one fewer witness.
 
-        Lemma 1 of the paper.  Of four generals with one traitor, OM(1) is right and OM(2) is not:
-        a report has two witnesses then, and one of them may be the traitor.
+        This is Lemma 1 of the paper. With four generals and one traitor, OM(1) is correct and OM(2)
+        is not: a report then has two witnesses, and one may be the traitor.
         """
         return N > 2 * F + M
 
     @assume
     def no_more_rounds_than_modelled(self) -> bool:
-        """The spec goes up to OM(2); with more rounds, a run ends in an error."""
+        """The spec goes up to OM(2); more rounds cause an evaluation error."""
         return M in {0, 1, 2}
 
     @final
@@ -230,14 +230,14 @@ class ByzantineGeneralsOral(Spec):
 
     @invariant
     def ic1(self, i: General, j: General) -> bool:
-        """IC1: all loyal lieutenants decide the same."""
+        """IC1: all loyal lieutenants decide on the same order."""
         return (
             i not in self.decision or j not in self.decision or self.decision[i] == self.decision[j]
         )
 
     @invariant
     def ic2(self, i: General) -> bool:
-        """IC2: every loyal lieutenant decides what a loyal commander has ordered."""
+        """IC2: if the commander is loyal, every loyal lieutenant decides on its order."""
         return (
             COMMANDER in self.traitors
             or i not in self.decision
@@ -251,29 +251,29 @@ class ByzantineGeneralsOral(Spec):
 
     @cover
     def two_faced_commander(self, i: General, j: General) -> bool:
-        """The commander tells two lieutenants different orders."""
+        """The commander equivocates: two lieutenants receive different orders."""
         return i in self.heard and j in self.heard and self.heard[i] != self.heard[j]
 
     @cover
     def decided_to_attack(self) -> bool:
-        """Some lieutenant decides on the order that is not the one of a tie."""
+        """Some lieutenant decides to attack, which is not the default."""
         return any(order == Order.ATTACK for order in self.decision.values())
 
     @cover
     def outvoted_though_loyal(self, j: General) -> bool:
-        """Those who decide do so against the order that a loyal lieutenant has truly passed on."""
+        """A loyal lieutenant is outvoted: the decision differs from the order it relayed."""
         return j in self.decision and self.decision[j] != self.heard[j]
 
 
 @variant(breaks="ic2", parameters={"N": 3})
 class ThreeGenerals(ByzantineGeneralsOral):
-    """Tolerate a traitor among three, N = 3 F.
+    """One traitor among three generals, N = 3 F.
 
-    One who hears "attack" from the commander and "retreat" from the other lieutenant cannot know
-    which of the two lies.
+    A lieutenant who receives "attack" from the commander and "retreat" from the other lieutenant
+    cannot determine which of them is the traitor.
     """
 
 
 @variant(breaks="ic1", parameters={"M": 0})
 class WithoutRelay(ByzantineGeneralsOral):
-    """Obey without asking the others, as in OM(0): the commander may be a traitor."""
+    """OM(0): obey the commander, who may be a traitor, without relaying."""

@@ -1,24 +1,24 @@
-"""Byzantine generals with signed messages, SM(m): signatures make any number of generals enough.
+"""Byzantine generals with signed messages, SM(m): signatures tolerate any number of traitors.
 
-A commander signs an order and sends it to his lieutenants.  Whoever gets an order that he has not
-yet seen signs it as well and passes it on to the others.  After M + 1 rounds each lieutenant
-obeys the order that he has seen; if he has seen two then the commander is a traitor, and if he
-has seen none then, too, all retreat.  Loyal lieutenants are to do the same (IC1), and what a loyal
-commander has ordered (IC2).
+The commander signs an order and sends it to the lieutenants. A lieutenant who receives a new order
+countersigns and relays it. After M + 1 rounds, a lieutenant who has seen exactly one order obeys
+it; one who has seen two or none knows that the commander is a traitor, and retreats. Loyal
+lieutenants must agree (IC1) and obey a loyal commander (IC2).
 
 Source: L. Lamport, R. Shostak and M. Pease, "The Byzantine generals problem", ACM TOPLAS 4(3),
 1982, algorithm SM(m).
 
-Assumptions: `N` generals, of whom up to `F` are traitors, where N >= F + 2 (with fewer there is
-nothing to show) and M >= F; rounds are synchronous, every message arrives, and nobody can forge
-the signature of a loyal general.  A message counts in round r only if it has r different
-signatures, so what reaches a loyal lieutenant in round r is either passed on by a loyal one who
-saw it first in the round before, or signed by r traitors, the commander among them.  Only loyal
-lieutenants are modelled, and chains of signatures by what they allow.
+Assumptions: `N` generals, of whom up to `F` are traitors, where N >= F + 2 (with fewer
+the problem is vacuous) and M >= F; rounds are synchronous, every message arrives, and a
+loyal general's signature cannot be forged. A message is valid in round r only with r
+distinct signatures, so an order that a loyal lieutenant receives in round r was either
+first seen by a loyal one in the previous round, or signed by r traitors including the
+commander. Only loyal lieutenants are modelled, and signature chains are abstracted to
+their effect.
 
-The lecture notes name it as the trouble with oral messages that "everyone can falsify the
-commander's message".  `UnsignedMessages` is that; with signatures, three generals of whom one is
-a traitor come to an agreement, which in oral messages they cannot.
+The lecture notes say that the trouble with oral messages is that "everyone can falsify the
+commander's message". `UnsignedMessages` models this. With signatures, three generals with one
+traitor reach agreement, which is impossible with oral messages.
 """
 
 from __future__ import annotations
@@ -45,13 +45,13 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 3
-"""How many generals there are, the commander included."""
+"""The number of generals, including the commander."""
 
 F: Final[int] = 1
-"""How many of them may be traitors."""
+"""The maximum number of traitors."""
 
 M: Final[int] = 1
-"""In how many rounds the lieutenants pass orders on."""
+"""The number of relay rounds."""
 
 
 class General(Symmetric, size=N):
@@ -59,18 +59,18 @@ class General(Symmetric, size=N):
 
 
 COMMANDER: Final = one(General)
-"""The general who gives the order; the others are his lieutenants."""
+"""The general who gives the order; the others are lieutenants."""
 
 
 class Order(Enum):
-    """What to do."""
+    """The commander's order, or a lieutenant's decision."""
 
     RETREAT = "retreat"
     ATTACK = "attack"
 
 
 class ByzantineGeneralsSigned(Spec):
-    """Loyal lieutenants do the same, and what a loyal commander has ordered."""
+    """Loyal lieutenants agree, and obey a loyal commander."""
 
     round: Annotated[int, Interval(ge=0, le=M + 2)]
     traitors: set[General]
@@ -80,7 +80,7 @@ class ByzantineGeneralsSigned(Spec):
 
     @init
     def start(self) -> None:
-        """Any `F` generals, or fewer, are traitors; the commander intends to give any order."""
+        """Up to `F` generals are traitors, and the commander's intended order is arbitrary."""
         self.round = 0
         self.traitors = set(oneof(subsets(General, max=F)))
         self.intended = oneof(Order)
@@ -89,7 +89,7 @@ class ByzantineGeneralsSigned(Spec):
 
     @action
     def command(self) -> None:
-        """Round 1: the commander sends his order, or whatever he likes if he is a traitor."""
+        """Round 1: the commander sends the order; a traitor sends arbitrary orders."""
         require(self.round == 0)
         self.round = 1
         self.learn(
@@ -98,7 +98,7 @@ class ByzantineGeneralsSigned(Spec):
 
     @action
     def relay(self) -> None:
-        """Round r: loyal lieutenants pass on what they first saw in round r - 1."""
+        """Round r: loyal lieutenants relay the orders they first saw in round r - 1."""
         require(1 <= self.round <= M)
         self.round += 1
         self.learn(
@@ -111,58 +111,58 @@ class ByzantineGeneralsSigned(Spec):
 
     @action
     def decide(self) -> None:
-        """After round M + 1 all decide, and what was new is of no use any more."""
+        """After round M + 1 all decide, and nothing more is relayed."""
         require(self.round == M + 1)
         self.round = M + 2
         self.news = {i: set() for i in self.news}
 
     def learn(self, received: dict[General, frozenset[Order]]) -> None:
-        """Let each loyal lieutenant add what he receives to what he has seen."""
+        """Add the received orders to those that each loyal lieutenant has seen."""
         self.news = {i: set(received[i] - self.seen[i]) for i in self.seen}
         self.seen = {i: self.seen[i] | received[i] for i in self.seen}
 
     def commanded(self) -> frozenset[Order]:
-        """Give what a loyal commander sends to everyone."""
+        """Return the orders that a loyal commander broadcasts."""
         return frozenset() if COMMANDER in self.traitors else frozenset({self.intended})
 
     def passed_on_to(self, i: General) -> frozenset[Order]:
-        """Give the orders that other loyal lieutenants pass on to `i`."""
+        """Return the orders that other loyal lieutenants relay to `i`."""
         return frozenset(
             order for order in Order if any(order in self.news[j] for j in self.news if j != i)
         )
 
     def signed_by_traitors(self, signatures: int) -> frozenset[Order]:
-        """Give what traitors alone send to somebody: whatever so many of them can sign."""
+        """Choose orders for which traitors alone can supply `signatures` signatures."""
         if COMMANDER in self.traitors and signatures <= len(self.traitors):
             return oneof(subsets(Order))
         return frozenset()
 
     def is_loyal_lieutenant(self, i: General) -> bool:
-        """Whether `i` is a lieutenant, and no traitor."""
+        """Whether `i` is a loyal lieutenant."""
         return i != COMMANDER and i not in self.traitors
 
     def decision(self, i: General) -> Order:
-        """Give the only order that `i` has seen; if there are none or two, to retreat."""
+        """Return the only order that `i` has seen, or retreat if there are none or two."""
         return Order.ATTACK if self.seen[i] == {Order.ATTACK} else Order.RETREAT
 
     @assume
     def enough_generals(self) -> bool:
-        """Two generals at least may be loyal, or there is nothing to agree on."""
+        """At least two generals are loyal; otherwise agreement is vacuous."""
         return N >= F + 2
 
     @assume
     def enough_rounds(self) -> bool:
-        """There are as many rounds of passing on as there may be traitors."""
+        """There are at least as many relay rounds as possible traitors."""
         return M >= F
 
     @final
     def decided(self) -> bool:
-        """The rounds are over."""
+        """All rounds are complete."""
         return self.round == M + 2
 
     @invariant
     def ic1(self, i: General, j: General) -> bool:
-        """IC1: all loyal lieutenants decide the same."""
+        """IC1: all loyal lieutenants decide on the same order."""
         return (
             not self.decided()
             or i not in self.seen
@@ -172,7 +172,7 @@ class ByzantineGeneralsSigned(Spec):
 
     @invariant
     def ic2(self, i: General) -> bool:
-        """IC2: every loyal lieutenant decides what a loyal commander has ordered."""
+        """IC2: if the commander is loyal, every loyal lieutenant decides on its order."""
         return (
             not self.decided()
             or COMMANDER in self.traitors
@@ -182,31 +182,31 @@ class ByzantineGeneralsSigned(Spec):
 
     @invariant
     def nothing_to_pass_on_when_decided(self) -> bool:
-        """Once all have decided, no order is new to anybody."""
+        """After the decision, no order is left to relay."""
         return not self.decided() or all(len(self.news[i]) == 0 for i in self.news)
 
     @cover
     def commander_caught(self, i: General) -> bool:
-        """A lieutenant decides who has seen two orders with the commander's signature."""
+        """A lieutenant has seen two different orders signed by the commander."""
         return self.decided() and i in self.seen and len(self.seen[i]) == len(Order)
 
     @cover
     def decided_to_attack(self, i: General) -> bool:
-        """Some lieutenant decides on the order that is not the one of doubt."""
+        """Some lieutenant decides to attack, which is not the default."""
         return self.decided() and i in self.seen and self.decision(i) == Order.ATTACK
 
 
 @variant(breaks="ic1", parameters={"N": 4, "F": 2, "M": 1})
 class TooFewRounds(ByzantineGeneralsSigned):
-    """Stop a round early: traitors show an order to one loyal lieutenant in the last round."""
+    """One round too few: in the last round traitors send an order to only one loyal lieutenant."""
 
 
 @variant(breaks=("ic1", "ic2"), parameters={"N": 4})
 class UnsignedMessages(ByzantineGeneralsSigned):
-    """Let any traitor make up orders once lieutenants pass them on, as if nobody signed."""
+    """No signatures: any traitor can forge orders in the relay rounds."""
 
     def signed_by_traitors(self, signatures: int) -> frozenset[Order]:
-        """Give what traitors send to somebody."""
+        """Choose the orders that traitors send to one lieutenant."""
         if len(self.traitors) > 0 and (COMMANDER in self.traitors or signatures > 1):
             return oneof(subsets(Order))
         return frozenset()
@@ -214,7 +214,7 @@ class UnsignedMessages(ByzantineGeneralsSigned):
 
 @variant(breaks="ic1", parameters={"N": 4})
 class WithoutRelay(ByzantineGeneralsSigned):
-    """Keep orders to oneself: a traitor commander tells each lieutenant another one."""
+    """Lieutenants do not relay: a traitorous commander sends them different orders."""
 
     @action
     def relay(self) -> None:

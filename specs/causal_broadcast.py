@@ -1,27 +1,27 @@
-"""Causal broadcast: whoever delivers a message has delivered all that happened before it.
+"""Causal broadcast with vector clocks.
 
-A message carries, for every process, how many of its messages the broadcaster had delivered, and
-for itself how many it had broadcast.  A receiver keeps the message in a buffer until it has
-delivered as many.  Messages neither of which happened before the other may be delivered in
-different orders by different processes.
+A message carries a vector clock: for each other process, the number of its messages that the sender
+had delivered, and for the sender, the number it had broadcast. A receiver buffers the message until
+it has delivered at least as many. Different processes may deliver concurrent messages in different
+orders.
 
 Source: K. Birman, A. Schiper and P. Stephenson, "Lightweight causal and atomic group multicast",
 ACM TOCS 9(3), 1991; C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.15 (waiting causal broadcast).
 
-What a message carries is kept once, beside the copies that are in flight, for as long as there
-are any.
+A message's vector clock is stored once, separately from its copies in transit, until every process
+has delivered it.
 
-Assumptions: links lose and repeat nothing, and may reorder; nobody crashes; a process sends to
-itself through the network as well.  Of several messages that can be delivered, a process takes
-the one of the least source first: identifiers matter, and processes are not interchangeable.
+Assumptions: links are perfect and may reorder; no process crashes; messages to oneself also go
+through the network. Among deliverable messages a process takes the one with the smallest source
+first, so processes are not symmetric.
 
-The lecture notes set the sender's own entry of the dependencies, and never copy the others from
-what has been delivered: a reply may then overtake what it replies to (`WithoutDependencies`).
-The own entry must be the number of earlier messages, before it is incremented: otherwise the
-message waits for itself (`DependingOnItself`).  In their example A broadcasts m1, B delivers it and
-broadcasts m2, and C broadcasts m3 without having delivered m1.  They claim that m1 comes before
-m3; it does not, both orders are causal (`concurrent_different_order` shows such a run).
+The lecture notes set the sender's own entry of the vector but never copy the others from what has
+been delivered, so a reply can overtake the message it answers (`WithoutDependencies`). The own
+entry must be read before it is incremented, or the message waits for itself (`DependingOnItself`).
+In their example A broadcasts m1, B delivers it and broadcasts m2, and C broadcasts m3 without
+having delivered m1. They claim that m1 precedes m3, but the two are concurrent and both orders are
+causal (see the cover `concurrent_different_order`).
 """
 
 from __future__ import annotations
@@ -51,17 +51,17 @@ from modelcheck.lang import (
 
 
 class Process(Ordered, size=3):
-    """A process.  Its identifier decides what is delivered first."""
+    """A process.  Identifiers break ties between deliverable messages."""
 
 
 K: Final = each(Process, (1, 1, 1))
-"""How many messages each process broadcasts."""
+"""The number of messages that each process broadcasts."""
 
 LIMIT: Final[int] = max(K.values())
-"""The most messages that one process broadcasts."""
+"""The maximum number of messages from one process."""
 
 TOTAL: Final[int] = sum(K.values())
-"""How many messages there are."""
+"""The total number of messages."""
 
 Count: TypeAlias = Annotated[int, Interval(ge=0, le=LIMIT)]
 
@@ -69,7 +69,7 @@ Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
 
 
 class Message(NamedTuple):
-    """A message: the first, second, ... that its source broadcasts."""
+    """A message, identified by its source and sequence number."""
 
     source: Process
     ordinal: Ordinal
@@ -84,11 +84,11 @@ class CausalBroadcast(Spec):
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
     happened_before: Ghost[dict[Message, frozenset[Message]]]
     links: PerfectLinks[Process, Ordinal]
-    """Of a message, its ordinal is on its way: the link tells the source."""
+    """Links carry only the sequence number; the link itself identifies the source."""
 
     @init
     def start(self) -> None:
-        """Nothing is broadcast."""
+        """No message has been broadcast."""
         self.broadcasts = {p: 0 for p in Process}
         self.dependencies = {}
         self.buffer = {p: set() for p in Process}
@@ -98,7 +98,7 @@ class CausalBroadcast(Spec):
 
     @action
     def broadcast(self, p: Process) -> None:
-        """A process sends its next message to everyone, with what it depends on."""
+        """A process broadcasts its next message with its vector clock."""
         require(self.broadcasts[p] < K[p])
         m = Message(p, self.broadcasts[p] + 1)
         self.dependencies[m] = {q: self.dependency(p, q) for q in Process}
@@ -107,11 +107,11 @@ class CausalBroadcast(Spec):
         self.broadcasts[p] += 1
 
     def dependency(self, p: Process, q: Process) -> int:
-        """Give how many messages of `q` the next one of `p` depends on."""
+        """Return entry `q` of the vector clock of the next message of `p`."""
         return self.broadcasts[p] if p == q else self.delivered(p, q)
 
     def receive(self, p: Process, source: Process, ordinal: int) -> None:
-        """Keep the message, and deliver from the buffer for as long as it has one that can be."""
+        """Buffer the message, then deliver buffered messages until none is deliverable."""
         self.buffer[p].add(Message(source, ordinal))
         for _ in range(TOTAL):
             ready = {kept for kept in self.buffer[p] if self.can_deliver(p, kept)}
@@ -122,27 +122,27 @@ class CausalBroadcast(Spec):
             self.deliver(p, first)
 
     def deliver(self, p: Process, m: Message) -> None:
-        """Hand the message over to the application; the last copy takes what it carried along."""
+        """Deliver `m` to the application; the last delivery discards its vector clock."""
         self.log[p].append(m)
         if all(m in self.log[q] for q in Process):
             del self.dependencies[m]
 
     def can_deliver(self, p: Process, m: Message) -> bool:
-        """Whether `p` has delivered all that the message depends on."""
+        """Whether `p` has delivered all dependencies of `m`."""
         return all(self.dependencies[m][q] <= self.delivered(p, q) for q in Process)
 
     def delivered(self, p: Process, source: Process) -> int:
-        """Give how many messages of `source` the process has delivered."""
+        """Return the number of messages from `source` that `p` has delivered."""
         return len(self.ordinals(p, source))
 
     def ordinals(self, p: Process, source: Process) -> list[int]:
-        """Give the messages of `source` that `p` has delivered, in its order."""
+        """Return the sequence numbers from `source` that `p` has delivered, in order."""
         return [m.ordinal for m in self.log[p] if m.source == source]
 
     def past(self, p: Process) -> frozenset[Message]:
-        """Give what happened before the next message of `p`.
+        """Return the causal past of the next message of `p`.
 
-        That is all that it has delivered or broadcast, and whatever happened before these.
+        This is the transitive closure of the messages that `p` has delivered or broadcast.
         """
         direct = {m for m in self.happened_before if m in self.log[p] or m.source == p}
         return frozenset(with_causes(direct, self.happened_before))
@@ -154,12 +154,12 @@ class CausalBroadcast(Spec):
 
     @invariant
     def causal_order(self, p: Process) -> bool:
-        """Whoever delivers a message has delivered all that happened before it."""
+        """A message is delivered only after all messages that happened before it."""
         return respects(self.log[p], self.happened_before)
 
     @invariant
     def fifo_order(self, p: Process, source: Process) -> bool:
-        """Whoever delivers a message has delivered all earlier ones of its source."""
+        """A message is delivered only after all earlier messages from its source."""
         return has_no_gap(self.ordinals(p, source))
 
     @invariant
@@ -169,12 +169,12 @@ class CausalBroadcast(Spec):
 
     @invariant
     def all_delivered_when_quiet(self, p: Process, source: Process) -> bool:
-        """Once nothing is in flight, every process has delivered whatever was broadcast."""
+        """At quiescence, every process has delivered every broadcast message."""
         return not self.quiet() or self.delivered(p, source) == self.broadcasts[source]
 
     @invariant(lemma=True)
     def each_copy_is_somewhere(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
-        """What was broadcast is on its way to a process, waits there or is delivered, just once."""
+        """Each copy of a broadcast message is exactly one of: in transit, buffered, delivered."""
         m = Message(source, ordinal)
         places = (
             (1 if ordinal in self.links.net[source][p] else 0)
@@ -187,7 +187,7 @@ class CausalBroadcast(Spec):
 
     @invariant(lemma=True)
     def past_is_own_or_delivered(self, source: Process, ordinal: Ordinal) -> bool:
-        """Before a message happened all earlier ones of its source, and some that this has got."""
+        """A causal past is the source's earlier messages plus some that it has delivered."""
         m = Message(source, ordinal)
         if m not in self.happened_before:
             return ordinal > self.broadcasts[source]
@@ -203,7 +203,7 @@ class CausalBroadcast(Spec):
 
     @invariant(lemma=True)
     def dependencies_say_the_past(self, source: Process, ordinal: Ordinal, q: Process) -> bool:
-        """Until all have a message, it depends on those that happened before it."""
+        """Until a message is delivered everywhere, its vector clock encodes its causal past."""
         m = Message(source, ordinal)
         if m not in self.dependencies:
             return ordinal > self.broadcasts[source] or all(m in self.log[p] for p in Process)
@@ -219,12 +219,12 @@ class CausalBroadcast(Spec):
 
     @invariant(lemma=True)
     def nothing_ready_waits(self, p: Process) -> bool:
-        """What a process keeps depends on what it has not delivered."""
+        """No buffered message is deliverable."""
         return not any(self.can_deliver(p, kept) for kept in self.buffer[p])
 
     @temporal
     def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Whatever is broadcast is delivered by everybody in the end."""
+        """Every broadcast message is eventually delivered by every process."""
         return leads_to(
             lambda: ordinal <= self.broadcasts[source],
             lambda: Message(source, ordinal) in self.log[p],
@@ -237,12 +237,12 @@ class CausalBroadcast(Spec):
 
     @cover
     def buffered(self, p: Process) -> bool:
-        """A message comes too early, and waits."""
+        """A message arrives early and is buffered."""
         return len(self.buffer[p]) > 0
 
     @cover
     def concurrent_different_order(self, p: Process, q: Process) -> bool:
-        """Two processes deliver the same messages in different orders: it is not a total order."""
+        """Two processes deliver the same messages in different orders: the order is not total."""
         return set(self.log[p]) == set(self.log[q]) and self.log[p] != self.log[q]
 
     @cover
@@ -253,7 +253,7 @@ class CausalBroadcast(Spec):
 
 @variant(breaks="causal_order")
 class WithoutDependencies(CausalBroadcast):
-    """Copy nothing from what was delivered into the dependencies, as the lecture notes do."""
+    """Omit delivered messages from the vector clock, as the lecture notes do."""
 
     def dependency(self, p: Process, q: Process) -> int:
         """Depend on one's own messages only: this is FIFO broadcast."""
@@ -262,16 +262,16 @@ class WithoutDependencies(CausalBroadcast):
 
 @variant(breaks=("causal_order", "fifo_order"), parameters={"K": (2, 1, 0)})
 class DependingOnOwnDeliveries(CausalBroadcast):
-    """Depend on those of one's own messages that one has delivered, not on all of them."""
+    """The sender's own entry counts its delivered messages instead of its broadcasts."""
 
     def dependency(self, p: Process, q: Process) -> int:
-        """Treat oneself like everybody else."""
+        """Use the delivery count for every entry."""
         return self.delivered(p, q)
 
 
 @variant(breaks=("all_delivered_when_quiet", "delivery"))
 class DependingOnItself(CausalBroadcast):
-    """Count the message itself among those that it depends on."""
+    """The vector clock counts the message itself as a dependency."""
 
     def dependency(self, p: Process, q: Process) -> int:
         """Depend on one message too many."""
@@ -280,8 +280,8 @@ class DependingOnItself(CausalBroadcast):
 
 @variant(breaks="causal_order")
 class WithoutBuffer(CausalBroadcast):
-    """Deliver every message as it comes."""
+    """Deliver every message on arrival."""
 
     def receive(self, p: Process, source: Process, ordinal: int) -> None:
-        """Deliver at once."""
+        """Deliver immediately."""
         self.deliver(p, Message(source, ordinal))

@@ -1,26 +1,26 @@
-"""Snapshots: the state of a running system, recorded by its own processes.
+"""The Chandy-Lamport distributed snapshot algorithm.
 
-A process records its state whenever it likes, and sends a marker on every channel from it, before
-any other message. Whom a first marker reaches does the same. The state of a channel is what
-arrives on it between the recording of its receiver and the marker.
+An initiator records its state and sends a marker on every outgoing channel, before any other
+message. A process does the same when it receives its first marker. The state of a channel is the
+messages that arrive between the receiver's recording and the marker.
 
 Source: Chandy and Lamport, *Distributed Snapshots: Determining Global States of Distributed
 Systems*, TOCS 3(1), 1985.
 
-Assumptions: channels are reliable, and deliver in the order of sending; processes do not fail.
+Assumptions: channels are reliable and FIFO; processes do not fail.
 
-Modelled: the paper's system of tokens, which are sent around and neither made nor lost, with a
-channel between any two processes; any number of processes may begin the one snapshot. How many
-times tokens are sent is bounded, so that each run comes to an end. "Each channel is recorded in
-the end" is a claim about that end, as claims are about states here.
+Modelled: the paper's token system, in which tokens are passed around but neither created nor
+destroyed, with a channel between every two processes; any number of processes may initiate the one
+snapshot. The number of sends is bounded, so every execution terminates. "Every channel is
+eventually recorded" is stated as an invariant of the final states.
 
-That the recorded state is one which could have been has two halves in the paper's theorem. The
-*early* steps of a process are those before it recorded its state, the *late* ones those after.
-The early steps alone, in the order of the run, lead from the start to the recorded state: no
-early step receives what a late step sent (`consistent_cut`), and they leave on the channels what
-was recorded (`recorded_is_reachable`). The late steps, taken from there, lead to the end: what
-they receive is next in the recorded state of the channel, until that is used up by the time of
-the marker (`end_is_reachable`).
+The paper's theorem that the snapshot is a possible global state has two parts. A process's *early*
+(prerecording) steps precede its recording, and its *late* (postrecording) steps follow it. The
+early steps alone, in their original order, lead from the initial state to the snapshot: no early
+step receives a message from a late step (`consistent_cut`), and they leave the recorded messages on
+the channels (`recorded_is_reachable`). From there the late steps lead to the final state: they
+consume each recorded channel state in order, and exhaust it by the time the marker arrives
+(`end_is_reachable`).
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ from modelcheck.lang import (
 )
 
 SENDS: Final[int] = 3
-"""How many times tokens are sent."""
+"""The total number of token transfers."""
 
 
 class Process(Symmetric, size=3):
@@ -56,11 +56,11 @@ class Process(Symmetric, size=3):
 
 
 class Token(Symmetric, size=1):
-    """What processes send to each other."""
+    """An application message."""
 
 
 class Signal(Enum):
-    """What else is on a channel."""
+    """A control message."""
 
     MARKER = "marker"
 
@@ -70,13 +70,13 @@ Sequence: TypeAlias = Annotated[list[Token], MaxLen(SENDS)]
 
 
 class Channels(FifoLinks[Process, Message]):
-    """Channels with room for whatever is sent, and a marker."""
+    """FIFO channels with capacity for all tokens sent and a marker."""
 
     queues: dict[Process, dict[Process, Annotated[list[Message], MaxLen(SENDS + 1)]]]
 
 
 class Snapshot(Spec):
-    """The recorded state could have been between the start of the snapshot and its end."""
+    """The snapshot is a global state that could have occurred while it was being taken."""
 
     tokens: dict[Process, set[Token]]
     channels: Channels
@@ -89,12 +89,12 @@ class Snapshot(Spec):
 
     @init
     def start(self) -> None:
-        """The tokens are anywhere; nothing is recorded."""
+        """Tokens are placed arbitrarily, and nothing is recorded."""
         self.place_tokens()
         self.channels = Channels(Process, deliver=self.arrived)
 
     def place_tokens(self) -> None:
-        """Every process has some of the tokens, and has recorded nothing."""
+        """Assign each token to an arbitrary process, and clear the snapshot."""
         owner = {t: oneof(Process) for t in Token}
         self.tokens = {p: {t for t in Token if owner[t] == p} for p in Process}
         self.left = SENDS
@@ -106,7 +106,7 @@ class Snapshot(Spec):
 
     @action
     def give(self, p: Process, q: Process, t: Token) -> None:
-        """A process sends a token that it has to another one."""
+        """A process sends one of its tokens to another process."""
         require(p != q and t in self.tokens[p] and self.left > 0)
         self.left -= 1
         self.tokens[p].remove(t)
@@ -116,13 +116,13 @@ class Snapshot(Spec):
 
     @action
     def begin(self, p: Process) -> None:
-        """A process records its state on its own."""
+        """A process initiates the snapshot."""
         require(self.recorded[p] is None)
         self.record(p)
         self.send_markers(p)
 
     def arrived(self, p: Process, q: Process, m: Message) -> None:
-        """A message arrives at `p`, from `q`."""
+        """`p` receives a message from `q`."""
         if isinstance(m, Token):
             self.take(p, q, m)
         else:
@@ -132,7 +132,7 @@ class Snapshot(Spec):
             self.marked[p].add(q)
 
     def take(self, p: Process, q: Process, t: Token) -> None:
-        """A process receives a token; of a channel that is being recorded, it is noted."""
+        """A process receives a token, and logs it if the channel is being recorded."""
         self.tokens[p].add(t)
         if self.recorded[p] is not None:
             if self.is_recording(p, q):
@@ -143,7 +143,7 @@ class Snapshot(Spec):
             self.too_early.add(t)
 
     def is_recording(self, p: Process, q: Process) -> bool:
-        """`p`, which has recorded its state, records that of the channel from `q`."""
+        """Whether `p`, having recorded its state, is still recording the channel from `q`."""
         return q not in self.marked[p]
 
     def record(self, p: Process) -> None:
@@ -151,18 +151,18 @@ class Snapshot(Spec):
         self.recorded[p] = frozenset(self.tokens[p])
 
     def send_on(self, p: Process) -> None:
-        """A process that was reached by a marker sends markers, too."""
+        """A process that receives its first marker propagates it."""
         self.send_markers(p)
 
     def send_markers(self, p: Process) -> None:
-        """A process sends a marker on every channel from it."""
+        """A process sends a marker on every outgoing channel."""
         for q in Process:
             if q != p:
                 self.channels.send(p, q, Signal.MARKER)
 
     @final
     def quiet(self) -> bool:
-        """Everybody has recorded its state, and no message is under way."""
+        """Every process has recorded its state, and no message is in transit."""
         return all(self.recorded[p] is not None and self.channels.is_idle(p) for p in Process)
 
     def is_complete(self) -> bool:
@@ -173,18 +173,18 @@ class Snapshot(Spec):
         )
 
     def owns(self, p: Process, t: Token) -> bool:
-        """In the recorded state, the process has the token."""
+        """Whether `p` holds `t` in the snapshot."""
         state = self.recorded[p]
         return state is not None and t in state
 
     def places(self, t: Token) -> int:
-        """How often a token is in the recorded state."""
+        """Return the number of occurrences of `t` in the snapshot."""
         return len({p for p in Process if self.owns(p, t)}) + sum(
             self.recorded_channel[p][q].count(t) for p in Process for q in Process
         )
 
     def ahead(self, p: Process, q: Process) -> list[Token]:
-        """The tokens on a channel, up to the marker."""
+        """Return the tokens on a channel that are ahead of the marker."""
         tokens: list[Token] = []
         for m in self.channels.queues[p][q]:
             if not isinstance(m, Token):
@@ -194,34 +194,34 @@ class Snapshot(Spec):
 
     @invariant
     def conservation(self, t: Token) -> bool:
-        """In the recorded state, each token is at one place."""
+        """Each token occurs exactly once in a complete snapshot."""
         return not self.is_complete() or self.places(t) == 1
 
     @invariant
     def consistent_cut(self) -> bool:
-        """Nobody receives a token before recording which was sent after recording."""
+        """No token is sent after the sender's recording and received before the receiver's."""
         return len(self.too_early) == 0
 
     @invariant
     def recorded_is_reachable(self, p: Process, q: Process) -> bool:
-        """What is recorded of a channel is what the early steps left on it."""
+        """A channel's recorded state is what the early steps left on it."""
         return p not in self.marked[q] or self.recorded_channel[p][q] == self.crossing[p][q]
 
     @invariant
     def end_is_reachable(self, p: Process, q: Process) -> bool:
-        """Until the marker, late steps receive what the early ones left, in its order."""
+        """Before the marker, late steps receive the tokens left by early steps, in order."""
         return p in self.marked[q] or (
             self.recorded_channel[p][q] + self.ahead(p, q) == self.crossing[p][q]
         )
 
     @invariant
     def complete_when_quiet(self) -> bool:
-        """In the end, every process and every channel is recorded."""
+        """At quiescence, every process and every channel is recorded."""
         return not self.quiet() or self.is_complete()
 
     @invariant(lemma=True)
     def one_marker_a_channel(self, p: Process, q: Process) -> bool:
-        """A marker is on each channel from who has recorded its state, until it arrives."""
+        """A channel holds one marker from its sender's recording until the marker arrives."""
         is_sent = p != q and self.recorded[p] is not None
         is_there = p in self.marked[q]
         return self.channels.queues[p][q].count(Signal.MARKER) == (
@@ -230,12 +230,12 @@ class Snapshot(Spec):
 
     @invariant(lemma=True)
     def channels_are_recorded_late(self, p: Process, q: Process) -> bool:
-        """Nothing is recorded of a channel before its receiver has recorded its own state."""
+        """A channel is not recorded before its receiver has recorded its own state."""
         return self.recorded[q] is not None or len(self.recorded_channel[p][q]) == 0
 
     @invariant(lemma=True)
     def early_steps_keep_tokens(self, t: Token) -> bool:
-        """After the early steps alone, each token is at one place."""
+        """After the early steps alone, each token is in exactly one place."""
         owners = {
             p
             for p in Process
@@ -247,7 +247,7 @@ class Snapshot(Spec):
 
     @invariant(lemma=True)
     def channels_have_room(self, p: Process, q: Process) -> bool:
-        """A channel never has more tokens than were sent on it, and nobody sends to itself."""
+        """A channel holds no more tokens than were sent, and no process sends to itself."""
         sent = SENDS - self.left if p != q else 0
         return len(self.crossing[p][q]) <= sent and (
             len(self.channels.queues[p][q])
@@ -256,7 +256,7 @@ class Snapshot(Spec):
 
     @step_invariant
     def gifts_are_counted(self) -> bool:
-        """Each token that leaves a process is one of those that may be sent."""
+        """Every token transfer is counted against the bound."""
         given = sum(len(old(self).tokens[p] - self.tokens[p]) for p in Process)
         return self.left == old(self).left - given
 
@@ -267,12 +267,12 @@ class Snapshot(Spec):
 
     @cover
     def moved_on(self, p: Process, t: Token) -> bool:
-        """When the snapshot is complete, a token has long left the place where it is recorded."""
+        """When the snapshot completes, a token has left the process at which it is recorded."""
         return self.is_complete() and self.owns(p, t) and t not in self.tokens[p]
 
     @cover
     def markers_meet(self, p: Process, q: Process) -> bool:
-        """Two processes began on their own, and their markers pass each other."""
+        """Two processes initiate concurrently, and their markers cross."""
         return (
             Signal.MARKER in self.channels.queues[p][q]
             and Signal.MARKER in self.channels.queues[q][p]
@@ -280,7 +280,7 @@ class Snapshot(Spec):
 
     @cover
     def behind_the_marker(self, p: Process, q: Process, t: Token) -> bool:
-        """A late token waits behind the marker, for a process that has not recorded its state."""
+        """A late token is queued behind the marker for a process that has not yet recorded."""
         return (
             self.recorded[q] is None
             and Signal.MARKER in self.channels.queues[p][q]
@@ -290,11 +290,11 @@ class Snapshot(Spec):
 
 
 class Overtaking(Channels):
-    """Channels on which messages overtake each other."""
+    """Channels that reorder messages."""
 
     @action
     def receive(self, target: Process, source: Process) -> None:
-        """Any of the messages arrives."""
+        """Any queued message arrives."""
         place = oneof(range(len(self.queues[source][target])))
         message = self.queues[source][target].pop(place)
         self.deliver(target, source, message)
@@ -302,11 +302,11 @@ class Overtaking(Channels):
 
 @variant(breaks=("conservation", "consistent_cut", "recorded_is_reachable", "end_is_reachable"))
 class Unordered(Snapshot):
-    """Channels do not keep the order of messages."""
+    """Channels are not FIFO."""
 
     @init
     def start(self) -> None:
-        """With such channels."""
+        """Use reordering channels."""
         self.place_tokens()
         self.channels = Overtaking(Process, deliver=self.arrived)
 
@@ -319,32 +319,32 @@ class LateMarkers(Snapshot):
 
     @init
     def start(self) -> None:
-        """Nobody has markers to send."""
+        """No process has markers to send."""
         super().start()
         self.waiting = set()
 
     def send_markers(self, p: Process) -> None:
-        """Not now."""
+        """Defer the markers."""
         self.waiting.add(p)
 
     @action
     def send_late(self, p: Process) -> None:
-        """A process sends its markers at last."""
+        """A process sends its deferred markers."""
         require(p in self.waiting)
         self.waiting.remove(p)
         super().send_markers(p)
 
     @final
     def quiet(self) -> bool:
-        """No markers are to be sent, either."""
+        """Quiescence also requires that no markers are deferred."""
         return len(self.waiting) == 0 and super().quiet()
 
 
 @variant(breaks=("conservation", "recorded_is_reachable", "end_is_reachable"))
 class EmptyChannels(Snapshot):
-    """Processes record their own states, and take the channels to be empty."""
+    """Processes record only their own states and assume that the channels are empty."""
 
-    def is_recording(self, p: Process, q: Process) -> bool:  # all alike
+    def is_recording(self, p: Process, q: Process) -> bool:  # same for all
         """No channel is recorded."""
         return False
 
@@ -353,14 +353,14 @@ class EmptyChannels(Snapshot):
 class PastTheMarker(Snapshot):
     """A channel is recorded beyond its marker."""
 
-    def is_recording(self, p: Process, q: Process) -> bool:  # all alike
-        """Every channel is recorded for ever."""
+    def is_recording(self, p: Process, q: Process) -> bool:  # same for all
+        """Recording never stops."""
         return True
 
 
 @variant(breaks=("consistent_cut", "end_is_reachable", "complete_when_quiet"))
 class NotSentOn(Snapshot):
-    """Only who begins sends markers."""
+    """Only initiators send markers."""
 
     def send_on(self, p: Process) -> None:
-        """Nothing is sent."""
+        """Do not propagate the marker."""

@@ -1,16 +1,16 @@
-"""Chang and Roberts: processes on a ring elect the one with the largest number.
+"""Chang-Roberts leader election on a unidirectional ring.
 
-Whoever wants an election sends its number to the next process.  A process passes on what is larger
-than its own number; in place of a smaller one it sends its own, if it has not done so before.  A
-number that comes back to its process has passed all others.  That process leads, and tells all.
+An initiator sends its number to its successor. A process forwards a number larger than its own; it
+replaces a smaller one with its own, unless it is already a participant. A number that returns to
+its owner has passed all others, so that process is the leader and announces it.
 
 Source: E. Chang and R. Roberts, "An improved algorithm for decentralized extrema-finding in
 circular configurations of processes", CACM 22(5), 1979.
 
-Assumptions: no process stops, and no message is lost; messages may overtake each other.
+Assumptions: no process crashes and no message is lost; messages may be reordered.
 
-Modelled: the processes sit on the ring in any order.  The first has the first seat, as turning the
-ring changes nothing.
+Modelled: every arrangement of the processes on the ring. The smallest has the first position, since
+rotating the ring changes nothing.
 """
 
 from __future__ import annotations
@@ -40,24 +40,24 @@ from modelcheck.lang import (
 )
 
 N: Final[int] = 3
-"""So many processes are on the ring."""
+"""The number of processes on the ring."""
 
 Seat: TypeAlias = Annotated[int, Interval(ge=0, le=N - 1)]
 
 
 class Process(Ordered, size=N):
-    """A process; the later of two has the larger number."""
+    """A process; its number is its position in the sort."""
 
 
 class Kind(Enum):
-    """What a message is about."""
+    """The type of a message."""
 
     CANDIDATE = "candidate"
     LEADER = "leader"
 
 
 class Message(NamedTuple):
-    """A process on the ring is told of another one."""
+    """An election or leader message about one process, addressed to another."""
 
     kind: Kind
     about: Process
@@ -65,7 +65,7 @@ class Message(NamedTuple):
 
 
 class ChangRoberts(Spec):
-    """All processes get to know the same leader, who has the largest number."""
+    """All processes learn the same leader: the one with the largest number."""
 
     seat: dict[Process, Seat]
     network: set[Message]
@@ -74,7 +74,7 @@ class ChangRoberts(Spec):
 
     @init
     def start(self) -> None:
-        """The processes sit on the ring in some order, and there is no leader."""
+        """The ring has an arbitrary order, and there is no leader."""
         self.seat = {p: oneof(range(N)) for p in Process}
         require(set(self.seat.values()) == set(range(N)) and self.seat[min(Process)] == 0)
         self.network = set()
@@ -83,7 +83,7 @@ class ChangRoberts(Spec):
 
     @action
     def stand(self, p: Process) -> None:
-        """A process wants an election."""
+        """A process initiates an election."""
         require(p not in self.took_part)
         self.tell_next(p, Kind.CANDIDATE, p)
 
@@ -101,14 +101,14 @@ class ChangRoberts(Spec):
 
     @action(fair="weak")
     def learn(self, p: Process, leader: Process) -> None:
-        """A process hears who leads, and passes it on, but for the leader."""
+        """A process learns the leader and, unless it is the leader, forwards the announcement."""
         self.receive(Message(Kind.LEADER, leader, p))
         if leader != p:
             self.leader[p] = leader
             self.tell_next(p, Kind.LEADER, leader)
 
     def passes_on(self, p: Process, candidate: Process) -> bool:
-        """Return whether a process passes on the number of a candidate."""
+        """Return whether `p` forwards the candidate's number."""
         return candidate > p
 
     def tell_next(self, p: Process, kind: Kind, about: Process) -> None:
@@ -118,45 +118,45 @@ class ChangRoberts(Spec):
         self.took_part.add(p)
 
     def receive(self, m: Message) -> None:
-        """Take a message that has come."""
+        """Remove `m` from the network; it must be in transit."""
         require(m in self.network)
         self.network.remove(m)
 
     @final
     def quiet(self) -> bool:
-        """All know the leader, and no message is on its way."""
+        """All processes know the leader, and no message is in transit."""
         return None not in self.leader.values() and len(self.network) == 0
 
     @invariant
     def largest_leads(self, p: Process) -> bool:
-        """Only the process with the largest number is taken for the leader."""
+        """Only the process with the largest number is ever recognised as leader."""
         return self.leader[p] is None or self.leader[p] == max(Process)
 
     @invariant(lemma=True)
     def one_process_each_seat(self, p: Process, q: Process) -> bool:
-        """No two processes share a seat, and the smallest has the first."""
+        """No two processes share a position, and the smallest has the first."""
         return (p == q or self.seat[p] != self.seat[q]) and self.seat[min(Process)] == 0
 
     @invariant(lemma=True)
     def passed_on_by_smaller_ones(self, p: Process, to: Process, q: Process) -> bool:
-        """Who is between a candidate and where its number has come has a smaller one."""
+        """Every process that a candidate's message has passed has a smaller number."""
         passed = (self.seat[q] - self.seat[p]) % N
         distance = (self.seat[to] - self.seat[p] - 1) % N + 1
         return Message(Kind.CANDIDATE, p, to) not in self.network or passed >= distance or q <= p
 
     @invariant(lemma=True)
     def only_the_largest_is_told(self, p: Process, to: Process) -> bool:
-        """Nobody but the process with the largest number is told to lead."""
+        """Only the process with the largest number is announced as leader."""
         return Message(Kind.LEADER, p, to) not in self.network or p == max(Process)
 
     @invariant
     def candidates_take_part(self) -> bool:
-        """Whose number is on its way has taken part."""
+        """A process whose number is in transit is a participant."""
         return all(each.about in self.took_part for each in self.network)
 
     @step_invariant
     def stands_once(self, p: Process) -> bool:
-        """A process that has taken part does not send its own number to the next one."""
+        """A participant does not send its own number again."""
         return p not in old(self).took_part or all(
             each.kind != Kind.CANDIDATE
             or each.about != p
@@ -166,12 +166,12 @@ class ChangRoberts(Spec):
 
     @temporal
     def elected(self, p: Process) -> Formula:
-        """Once somebody wants an election, every process gets to know a leader."""
+        """Once an election starts, every process eventually learns a leader."""
         return leads_to(lambda: len(self.took_part) > 0, lambda: self.leader[p] is not None)
 
     @cover
     def against_the_order(self) -> bool:
-        """All know the leader on a ring on which the numbers fall."""
+        """The election completes on a ring with decreasing numbers."""
         return self.quiet() and all(
             self.seat[p] > self.seat[q] for p in Process for q in Process if min(Process) < p < q
         )
@@ -188,16 +188,16 @@ class PassingOnEverything(ChangRoberts):
 
 @variant(breaks=("elected", "deadlock"))
 class OnlyOneself(ChangRoberts):
-    """A process that has sent its own number passes on no other: none comes back."""
+    """Participants forward no other numbers, so no number may return to its owner."""
 
     def passes_on(self, p: Process, candidate: Process) -> bool:
-        """Pass on a larger number, unless the process has taken part."""
+        """Forward a larger number, unless the process is a participant."""
         return candidate > p and p not in self.took_part
 
 
 @variant(breaks=("elected", "deadlock"))
 class LosingMessages(ChangRoberts):
-    """A message may be lost, and nobody sends it again."""
+    """Messages may be lost, and are not retransmitted."""
 
     @action(fault=True)
     def lose(self, m: Message) -> None:

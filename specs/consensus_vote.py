@@ -1,22 +1,22 @@
-"""Majority and unanimous consensus by voting: everyone sends its vote, and decides by a rule.
+"""Consensus by voting, with a majority rule or a unanimity rule.
 
-Each process has a vote, to proceed or to abort, and sends it to everyone.  By the rule of the
-majority a process decides for what more than half of all processes voted for, as soon as it has
-received so many equal votes.  By the rule of unanimity it waits for all votes, and decides to
-proceed if all are for it, and to abort otherwise.
+Each process broadcasts its vote: proceed or abort. Under the majority rule a process decides a
+value as soon as it has received votes for it from more than half of all processes. Under the
+unanimity rule it waits for all votes, and decides to proceed if all are in favour and to abort
+otherwise.
 
 Source: the lecture notes ("consensus: most processes agree on the result"); for unanimity, J. Gray,
 "Notes on data base operating systems", 1978.
 
-Assumptions: links lose and repeat nothing, and may reorder; a process sends to itself through the
-network as well.  Up to `F` processes crash before they have sent their votes: a vote arrives
-everywhere or nowhere.  Nobody lies, and no vote changes, so that what a message says is known by
-its source.
+Assumptions: links are perfect and may reorder; messages to oneself also go through the network.
+Up to `F` processes crash before sending their votes, so a vote reaches all processes or none.
+There are no Byzantine faults and votes never change, so a message's source determines its
+content.
 
 The lecture notes say of unanimity that it is "difficult, if some process doesn't respond, not gonna
-get all vote": one crash blocks everyone (`UnanimousVote`), which the majority survives.  Unanimity
-is also no kind of majority: one vote to abort is enough.  That a majority needs more than half
-shows with an even number of processes only (`HalfIsEnough`, where there are two).
+get all vote": one crash blocks every process (`UnanimousVote`), whereas the majority rule tolerates
+it. Unanimity is also not a special case of majority: one vote suffices to abort. The need for a
+strict majority shows only with an even number of processes (`HalfIsEnough` has two).
 """
 
 from __future__ import annotations
@@ -46,32 +46,32 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=3):
-    """A process with a vote: interchangeable."""
+    """A voter."""
 
 
 class Ballot(Enum):
-    """What can be voted for, and decided."""
+    """A vote, or a decision."""
 
     ABORT = "abort"
     PROCEED = "proceed"
 
 
 UNANIMOUS: Final[bool] = False
-"""Whether to decide by the rule of unanimity, not by that of the majority."""
+"""Whether to decide by unanimity instead of by majority."""
 
 F: Final[int] = 1
 """The maximum number of crashes."""
 
 
 class Copy(NamedTuple):
-    """A vote, on its way from one process to another, or to itself."""
+    """A vote in transit from one process to another, or to itself."""
 
     source: Process
     target: Process
 
 
 class ConsensusVote(Spec):
-    """All processes that stay up make the same decision."""
+    """All correct processes make the same decision."""
 
     vote: dict[Process, Ballot]
     sent: set[Process]
@@ -81,7 +81,7 @@ class ConsensusVote(Spec):
 
     @init
     def start(self) -> None:
-        """Everybody has made up its mind, in any way, and nothing is sent."""
+        """Each process has an arbitrary vote, and no message has been sent."""
         self.vote = {p: oneof(Ballot) for p in Process}
         self.sent = set()
         self.crashed = set()
@@ -90,26 +90,26 @@ class ConsensusVote(Spec):
 
     @action(fair="weak")
     def send(self, p: Process) -> None:
-        """A process sends its vote to everyone, itself included."""
+        """A process sends its vote to every process, including itself."""
         require(p not in self.sent and p not in self.crashed)
         self.sent.add(p)
         self.network |= {Copy(p, q) for q in Process}
 
     @action(fair="weak")
     def receive(self, p: Process, source: Process) -> None:
-        """A process takes a vote from the network."""
+        """A process receives a vote."""
         require(Copy(source, p) in self.network and p not in self.crashed)
         self.network.remove(Copy(source, p))
         self.received[p].add(source)
 
     @action(fault=True)
     def crash(self, p: Process) -> None:
-        """A process stops before it has sent its vote: it never responds."""
+        """A process crashes before sending its vote."""
         require(p not in self.sent and p not in self.crashed and len(self.crashed) < F)
         self.crashed.add(p)
 
     def decision(self, p: Process) -> Ballot | None:
-        """Give what `p` decides, if it can."""
+        """Return the decision of `p`, or `None` if it cannot decide yet."""
         if UNANIMOUS:
             if len(self.received[p]) < len(Process):
                 return None
@@ -122,11 +122,11 @@ class ConsensusVote(Spec):
         return None
 
     def is_enough(self, votes: int) -> bool:
-        """Whether so many votes are a majority."""
+        """Whether `votes` is a strict majority."""
         return 2 * votes > len(Process)
 
     def votes_for(self, ballot: Ballot, voters: AbstractSet[Process]) -> int:
-        """Give how many of the voters vote so."""
+        """Return the number of `voters` that vote for `ballot`."""
         return len({p for p in voters if self.vote[p] == ballot})
 
     @assume
@@ -136,7 +136,7 @@ class ConsensusVote(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Everybody who is up has sent its vote, and none is on its way to such a process."""
+        """Every correct process has voted, and no vote is in transit to a correct process."""
         return all(p in self.sent or p in self.crashed for p in Process) and all(
             copy.target in self.crashed for copy in self.network
         )
@@ -149,13 +149,13 @@ class ConsensusVote(Spec):
 
     @invariant
     def majority_validity(self, p: Process) -> bool:
-        """What is decided is the vote of more than half of all processes."""
+        """A decided value is the vote of a majority of all processes."""
         decided = self.decision(p)
         return decided is None or 2 * self.votes_for(decided, set(Process)) > len(Process)
 
     @invariant
     def termination_when_quiet(self, p: Process) -> bool:
-        """In the end, if more than half have sent equal votes, everybody who is up has decided."""
+        """At quiescence, if a majority has sent equal votes, every correct process has decided."""
         return (
             not self.quiet()
             or p in self.crashed
@@ -165,32 +165,32 @@ class ConsensusVote(Spec):
 
     @invariant(lemma=True)
     def no_vote_is_lost(self, p: Process, q: Process) -> bool:
-        """A vote that was sent is on its way to everybody, or was received."""
+        """A sent vote is in transit to, or received by, every process."""
         return p not in self.sent or Copy(p, q) in self.network or p in self.received[q]
 
     @invariant(lemma=True)
     def votes_come_from_senders(self, p: Process, q: Process) -> bool:
-        """Who has not sent its vote was heard by nobody, nor will be."""
+        """A vote is in transit or received only if it was sent."""
         return p in self.sent or not (p in self.received[q] or Copy(p, q) in self.network)
 
     @invariant
     def votes_are_sent_once(self) -> bool:
-        """No vote is on its way to a process that has it."""
+        """No vote is in transit to a process that has already received it."""
         return all(each.source not in self.received[each.target] for each in self.network)
 
     @invariant
     def crashed_without_a_vote(self, p: Process) -> bool:
-        """Nobody hears of a process that has crashed."""
+        """A crashed process has not sent its vote."""
         return p not in self.crashed or p not in self.sent
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed receives nothing."""
+        """A crashed process receives nothing."""
         return p not in old(self).crashed or self.received[p] == old(self).received[p]
 
     @temporal
     def termination(self, p: Process) -> Formula:
-        """If all vote to proceed, everybody decides in the end, or crashes."""
+        """If all vote to proceed, every process eventually decides or crashes."""
         return leads_to(
             lambda: all(self.vote[q] == Ballot.PROCEED for q in Process),
             lambda: p in self.crashed or self.decision(p) is not None,
@@ -198,7 +198,7 @@ class ConsensusVote(Spec):
 
     @cover
     def outvoted(self, p: Process) -> bool:
-        """A process that voted to abort has to proceed, as P3 in the lecture notes."""
+        """A process that voted to abort decides to proceed, like P3 in the lecture notes."""
         return self.vote[p] == Ballot.ABORT and self.decision(p) == Ballot.PROCEED
 
     @cover
@@ -210,7 +210,7 @@ class ConsensusVote(Spec):
 
     @cover
     def all_decided(self) -> bool:
-        """Everybody decides."""
+        """Every process decides."""
         return all(self.decision(p) is not None for p in Process)
 
 
@@ -219,23 +219,23 @@ class ConsensusVote(Spec):
     parameters={"UNANIMOUS": True},
 )
 class UnanimousVote(ConsensusVote):
-    """Decide by unanimity: one voter that does not respond blocks everyone."""
+    """Decide by unanimity: one unresponsive voter blocks every process."""
 
 
 @variant(breaks=("agreement", "majority_validity"), parameters={"Process": 2, "F": 0})
 class HalfIsEnough(ConsensusVote):
-    """Take half of the votes for a majority: two processes then decide for themselves."""
+    """Treat half of the votes as a majority: two processes can then decide independently."""
 
     def is_enough(self, votes: int) -> bool:
-        """Whether so many votes are half of all, or more."""
+        """Whether `votes` is at least half of all processes."""
         return 2 * votes >= len(Process)
 
 
 @variant(breaks="termination")
 class VotingAtWill(ConsensusVote):
-    """Nobody has to vote: who waits for a majority may wait for ever, without any crash."""
+    """Voting is not fair: a process may wait forever for a majority, even without crashes."""
 
     @action
     def send(self, p: Process) -> None:
-        """A process sends its vote to everyone, or never does."""
+        """A process may send its vote, but need not."""
         super().send(p)

@@ -1,15 +1,15 @@
-"""Eager reliable broadcast: whoever delivers a message relays it to everyone.
+"""Eager reliable broadcast: every process relays a message when it delivers it.
 
-The sender broadcasts one message.  If it crashes in the middle, only some copies arrive; the
-relays make sure that all processes that stay up deliver the message, or none of them does.
+The sender broadcasts one message. If it crashes during the broadcast, only some copies arrive;
+relaying ensures that either all correct processes deliver the message or none does.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.3 (fail-silent).
 
-Assumptions: up to `F` processes crash and stay down; links between processes that stay up lose
-nothing, repeat nothing and may reorder; of the copies that a process sent before its crash any
-may be lost.  No majority is needed.  A process may deliver alone and crash: the agreement is not
-uniform.
+Assumptions: up to `F` crash-stop failures; links between correct processes are perfect and
+may reorder; any message that a process sent before crashing may be lost. No correct
+majority is needed. A process may be the only one to deliver and then crash: agreement is
+not uniform.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class Message(Enum):
 
 
 class EagerReliableBroadcast(Spec):
-    """All processes that stay up deliver the message, or none of them."""
+    """Either all correct processes deliver the message, or none does."""
 
     broadcasted: bool
     deliveries: dict[Process, Annotated[int, Interval(ge=0, le=2)]]
@@ -82,18 +82,18 @@ class EagerReliableBroadcast(Spec):
         self.links.send_to_all(SENDER, Message.M)
 
     def receive(self, p: Process, source: Process, m: Message) -> None:
-        """A process delivers the first copy that it gets, and relays it."""
+        """A process delivers and relays the first copy that it receives."""
         require(self.faults.is_up(p))
         if not self.delivered(p):
             self.deliver(p)
             self.relay(p, source, m)
 
     def deliver(self, p: Process) -> None:
-        """Hand the message over to the application; twice or more often counts as twice."""
+        """Deliver the message to the application; the count saturates at two."""
         self.deliveries[p] = min(2, self.deliveries[p] + 1)
 
-    def relay(self, p: Process, source: Process, m: Message) -> None:  # to all alike
-        """Pass the message on to everyone."""
+    def relay(self, p: Process, source: Process, m: Message) -> None:  # to everyone
+        """Relay the message to every process."""
         self.links.send_to_all(p, m)
 
     def delivered(self, p: Process) -> bool:
@@ -126,7 +126,7 @@ class EagerReliableBroadcast(Spec):
 
     @invariant
     def validity_when_quiet(self) -> bool:
-        """In the end, a sender that broadcast and stays up has delivered its own message."""
+        """At quiescence, a correct sender has delivered its own broadcast."""
         return not self.is_over() or has_delivered(self.deliveries, self.faults.crashed, SENDER)
 
     @invariant
@@ -136,12 +136,12 @@ class EagerReliableBroadcast(Spec):
 
     @invariant(lemma=True)
     def no_copy_before_the_broadcast(self, p: Process, q: Process) -> bool:
-        """Nothing is on its way before the sender has broadcast."""
+        """No message is in transit before the broadcast."""
         return self.broadcasted or Message.M not in self.links.net[p][q]
 
     @invariant(lemma=True)
     def sender_hears_itself(self) -> bool:
-        """A sender that has broadcast and is up has delivered, or its own copy is on its way."""
+        """After broadcasting, a correct sender has delivered or its own copy is in transit."""
         return (
             not self.broadcasted
             or SENDER in self.faults.crashed
@@ -151,7 +151,7 @@ class EagerReliableBroadcast(Spec):
 
     @invariant(lemma=True)
     def delivered_and_relayed(self, p: Process, q: Process) -> bool:
-        """Whoever has delivered and is up has relayed: the others have delivered, or will."""
+        """If a correct process has delivered, all others have too or its relay is in transit."""
         return (
             not self.delivered(p)
             or p in self.faults.crashed
@@ -169,7 +169,7 @@ class EagerReliableBroadcast(Spec):
 
     @temporal
     def validity(self) -> Formula:
-        """A sender that broadcasts delivers its own message in the end, unless it crashes."""
+        """After broadcasting, the sender eventually delivers its own message or crashes."""
         return leads_to(
             lambda: self.broadcasted,
             lambda: has_delivered(self.deliveries, self.faults.crashed, SENDER),
@@ -203,10 +203,10 @@ class EagerReliableBroadcast(Spec):
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class WithoutRelay(EagerReliableBroadcast):
-    """Nobody relays: this is best-effort broadcast."""
+    """No process relays: this is best-effort broadcast."""
 
     def relay(self, p: Process, source: Process, m: Message) -> None:
-        """Keep the message to oneself."""
+        """Do not relay."""
 
 
 @variant(breaks="no_duplication")
@@ -214,7 +214,7 @@ class WithoutDuplicateTest(EagerReliableBroadcast):
     """Deliver and relay every copy, not only the first."""
 
     def receive(self, p: Process, source: Process, m: Message) -> None:
-        """A process delivers whatever it gets."""
+        """A process delivers every copy that it receives."""
         require(self.faults.is_up(p))
         self.deliver(p)
         self.relay(p, source, m)

@@ -1,19 +1,19 @@
-"""Election voter: votes are cast at replicas, each of which comes to the same tally.
+"""A replicated vote tally, built on a grow-only set (G-set) CRDT.
 
-A replica keeps the votes that it knows, each with its voter, as a G-set, and counts them.  It
-merges with another replica by taking the union.
+A replica stores the votes it has seen, each with its voter, in a G-set, and counts them. It merges
+with another replica by set union.
 
 Source: the lecture notes ("a distributed counter impl for voting"); M. Shapiro, N. Preguica, C.
 Baquero and M. Zawirski, "A comprehensive study of convergent and commutative replicated data
 types", INRIA RR-7506, 2011 (the G-set).
 
-Assumptions: two replicas can merge at any time, and one reads the other's state in the same step.
-A voter casts one vote, at one replica: somebody sees to that (admission control), as replicas
-that have not merged cannot (`VotingAgain`).
+Assumptions: any two replicas can merge at any time, and a merge reads the other replica's state
+atomically. Each voter casts one vote at one replica. This needs external admission control, because
+replicas that have not merged cannot enforce it (`VotingAgain`).
 
-The lecture notes call this a distributed counter.  A counter per candidate is not enough: merged by
-taking the larger number, two votes that were cast at two replicas count as one (`Counters`).  It
-is who voted that has to be kept.
+The lecture notes call this a distributed counter. One counter per candidate is not enough: when
+merged by maximum, two votes cast at different replicas count as one (`Counters`). Replicas must
+record who voted.
 """
 
 from __future__ import annotations
@@ -39,26 +39,26 @@ from modelcheck.lang import (
 
 
 class Replica(Symmetric, size=2):
-    """Where votes are cast and counted: interchangeable."""
+    """A replica at which votes are cast and counted."""
 
 
 class Voter(Symmetric, size=3):
-    """Somebody with one vote: interchangeable."""
+    """A voter with one vote."""
 
 
 class Candidate(Symmetric, size=2):
-    """Somebody to vote for: interchangeable."""
+    """A candidate."""
 
 
 class Vote(NamedTuple):
-    """Who votes for whom."""
+    """A voter's vote for a candidate."""
 
     voter: Voter
     candidate: Candidate
 
 
 class ElectionVoter(Spec):
-    """Replicas that know all votes have the true tally."""
+    """Replicas that have seen all votes have the correct tally."""
 
     cast: set[Vote]
     votes: dict[Replica, set[Vote]]
@@ -66,7 +66,7 @@ class ElectionVoter(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody has voted."""
+        """No vote has been cast."""
         self.cast = set()
         self.votes = {r: set() for r in Replica}
         self.seen = {r: set() for r in Replica}
@@ -81,17 +81,17 @@ class ElectionVoter(Spec):
 
     @action(fair="weak")
     def merge(self, r: Replica, other: Replica) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another replica's state into its own."""
         require(r != other)
         self.seen[r] |= self.seen[other]
         self.join(r, other)
 
-    def may_vote(self, vote: Vote, r: Replica) -> bool:  # a twin looks at `r`
+    def may_vote(self, vote: Vote, r: Replica) -> bool:  # a variant uses `r`
         """Whether the voter has not voted anywhere."""
         return not any(earlier.voter == vote.voter for earlier in self.cast)
 
     def record(self, r: Replica, vote: Vote) -> None:
-        """Keep the vote."""
+        """Store the vote."""
         self.votes[r].add(vote)
 
     def join(self, r: Replica, other: Replica) -> None:
@@ -99,24 +99,24 @@ class ElectionVoter(Spec):
         self.votes[r] |= self.votes[other]
 
     def tally(self, r: Replica, c: Candidate) -> int:
-        """Give how many votes for `c` the replica counts."""
+        """Return the replica's count of votes for `c`."""
         return len({vote for vote in self.votes[r] if vote.candidate == c})
 
     @invariant
     def tally_faithful(self, r: Replica, c: Candidate) -> bool:
-        """Once every replica knows of every vote, each has the true tally."""
+        """Once every replica has seen every vote, each has the correct tally."""
         return not all(self.seen[other] == self.cast for other in Replica) or self.tally(
             r, c
         ) == len({vote for vote in self.cast if vote.candidate == c})
 
     @invariant
     def strong_eventual_consistency(self, a: Replica, b: Replica, c: Candidate) -> bool:
-        """Replicas that know the same votes have the same tallies."""
+        """Replicas that have seen the same votes have the same tallies."""
         return self.seen[a] != self.seen[b] or self.tally(a, c) == self.tally(b, c)
 
     @invariant
     def one_vote_per_voter(self, v: Voter) -> bool:
-        """Nobody casts two votes."""
+        """No voter casts two votes."""
         return len({vote for vote in self.cast if vote.voter == v}) <= 1
 
     @invariant
@@ -126,12 +126,12 @@ class ElectionVoter(Spec):
 
     @invariant(lemma=True)
     def votes_as_known(self, r: Replica) -> bool:
-        """A replica counts the votes that it knows of, all of which were cast."""
+        """A replica stores exactly the votes it has seen, all of which were cast."""
         return self.votes[r] == self.seen[r] and self.votes[r] <= self.cast
 
     @temporal
     def convergence(self, a: Replica, b: Replica) -> Formula:
-        """Once everybody has voted, any two replicas come to the same tally."""
+        """Once all votes are cast, any two replicas eventually have the same tally."""
         return leads_to(
             lambda: len(self.cast) == len(Voter),
             lambda: all(self.tally(a, c) == self.tally(b, c) for c in Candidate),
@@ -139,24 +139,24 @@ class ElectionVoter(Spec):
 
     @cover
     def all_voted_converged(self) -> bool:
-        """Everybody has voted, and every replica knows all votes."""
+        """All votes are cast, and every replica has seen them."""
         return len(self.cast) == len(Voter) and all(self.seen[r] == self.cast for r in Replica)
 
     @cover
     def tie(self, a: Candidate, b: Candidate) -> bool:
-        """Every replica counts as many votes, and some, for either of two candidates."""
+        """Every replica counts the same nonzero number of votes for two candidates."""
         return a != b and all(self.tally(r, a) == self.tally(r, b) > 0 for r in Replica)
 
 
 @variant(breaks="tally_faithful")
 class Counters(ElectionVoter):
-    """Count in one integer per candidate, and merge by taking the larger: votes are lost."""
+    """One counter per candidate, merged by maximum: votes are lost."""
 
     count: dict[Replica, dict[Candidate, Annotated[int, Interval(ge=0, le=len(Voter))]]]
 
     @init
     def start(self) -> None:
-        """Begin with all counters at 0."""
+        """All counters start at 0."""
         super().start()
         self.count = {r: {c: 0 for c in Candidate} for r in Replica}
 
@@ -165,20 +165,20 @@ class Counters(ElectionVoter):
         self.count[r][vote.candidate] += 1
 
     def join(self, r: Replica, other: Replica) -> None:
-        """Take the larger of every two numbers."""
+        """Take the pointwise maximum."""
         self.count[r] = {c: max(self.count[r][c], self.count[other][c]) for c in Candidate}
 
     def tally(self, r: Replica, c: Candidate) -> int:
-        """Give the counter."""
+        """Return the counter."""
         return self.count[r][c]
 
 
 @variant(breaks=("one_vote_per_voter", "never_overcount"))
 class VotingAgain(ElectionVoter):
-    """A voter may vote for another candidate, at a replica that does not know of the first vote."""
+    """A voter may vote for another candidate at a replica that has not seen the first vote."""
 
     def may_vote(self, vote: Vote, r: Replica) -> bool:
-        """Whether the replica, which knows its own votes only, lets the voter vote."""
+        """Whether the replica, using only its local state, admits the vote."""
         return vote not in self.cast and not any(
             earlier.voter == vote.voter for earlier in self.votes[r]
         )
@@ -186,9 +186,9 @@ class VotingAgain(ElectionVoter):
 
 @variant(breaks="convergence")
 class MergingAtWill(ElectionVoter):
-    """Replicas need not merge: two that never do keep different tallies."""
+    """Merging is not fair: replicas that never merge keep different tallies."""
 
     @action
     def merge(self, r: Replica, other: Replica) -> None:
-        """A replica takes in what another one knows, or never does."""
+        """A replica may merge another replica's state, but need not."""
         super().merge(r, other)

@@ -1,21 +1,21 @@
-"""FIFO broadcast: messages of one source are delivered in the order in which it broadcast them.
+"""FIFO broadcast with per-sender sequence numbers.
 
-Each process numbers its messages, 1, 2, 3 and so on.  A receiver keeps what comes too early in a
-buffer, and delivers a message once it has delivered all lower numbers of the same source.
-Messages of different sources may be delivered in different orders by different processes.
+Each process numbers its messages 1, 2, 3 and so on. A receiver buffers early messages, and delivers
+a message once it has delivered all lower numbers from the same source. Different processes may
+deliver messages from different sources in different orders.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure Distributed
 Programming", Springer 2011, algorithm 3.12 (broadcast with sequence number); V. Hadzilacos and S.
 Toueg, "Fault-tolerant broadcasts and related problems", 1993.
 
-Assumptions: links lose and repeat nothing, and may reorder; nobody crashes; a process sends to
-itself through the network as well.
+Assumptions: links are perfect and may reorder; no process crashes; messages to oneself also go
+through the network.
 
-The lecture notes (FIFO broadcast over gossip) differ in two places.  They increment the sequence
-number inside of the loop over the destinations, so that the copies of one message carry different
-numbers: all but the first destination wait for ever (`IncrementPerDestination`).  And they look at
-the message that has just come, and put it back if it is not the next one, but never look at the
-buffer again: what waits there stays there (`WithoutRescan`).
+The lecture notes (FIFO broadcast over gossip) differ in two places. They increment the sequence
+number inside the loop over destinations, so the copies of one message carry different numbers and
+all but the first destination wait forever (`IncrementPerDestination`). They also buffer an arriving
+message that is out of order but never rescan the buffer, so buffered messages are never delivered
+(`WithoutRescan`).
 """
 
 from __future__ import annotations
@@ -45,33 +45,33 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=3):
-    """A process; those that broadcast equally often are interchangeable."""
+    """A process; those that broadcast the same number of messages are interchangeable."""
 
 
 K: Final = each(Process, (2, 1, 0))
-"""How many messages each process broadcasts."""
+"""The number of messages that each process broadcasts."""
 
 LIMIT: Final[int] = max(K.values())
-"""The most messages that one process broadcasts."""
+"""The maximum number of messages from one process."""
 
 TOTAL: Final[int] = sum(K.values())
-"""How many messages there are."""
+"""The total number of messages."""
 
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
 
 Number: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT * len(Process))]
-"""A sequence number; above `LIMIT` only where there is one per destination, in a twin."""
+"""A sequence number; it exceeds `LIMIT` only in the variant `IncrementPerDestination`."""
 
 
 class Message(NamedTuple):
-    """A message: the first, second, ... that its source broadcasts."""
+    """A message, identified by its source and sequence number."""
 
     source: Process
     ordinal: Ordinal
 
 
 class Packet(NamedTuple):
-    """What carries a message: its sequence number is all that the protocol looks at."""
+    """A message on the wire; the protocol reads only its sequence number."""
 
     ordinal: Ordinal
     number: Number
@@ -82,13 +82,13 @@ class FifoBroadcast(Spec):
 
     broadcasts: dict[Process, Annotated[int, Interval(ge=0, le=LIMIT)]]
     buffer: dict[Process, dict[Process, set[Packet]]]
-    """What came too early to a process, by its source."""
+    """The out-of-order packets at each process, by source."""
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
     links: PerfectLinks[Process, Packet]
 
     @init
     def start(self) -> None:
-        """Nothing is broadcast."""
+        """No message has been broadcast."""
         self.broadcasts = {p: 0 for p in Process}
         self.buffer = {p: {q: set() for q in Process} for p in Process}
         self.log = {p: [] for p in Process}
@@ -96,17 +96,17 @@ class FifoBroadcast(Spec):
 
     @action
     def broadcast(self, p: Process) -> None:
-        """A process sends its next message to everyone."""
+        """A process broadcasts its next message."""
         require(self.broadcasts[p] < K[p])
         self.broadcasts[p] += 1
         self.send_to_all(p, self.broadcasts[p])
 
     def send_to_all(self, p: Process, ordinal: int) -> None:
-        """Send a message with one number to everyone, its source included."""
+        """Send a message to every process, including `p`, with a single sequence number."""
         self.links.send_to_all(p, Packet(ordinal, number=ordinal))
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
-        """Keep the packet, and deliver from the buffer for as long as it has one that is next."""
+        """Buffer the packet, then deliver buffered packets while one is next in sequence."""
         self.buffer[p][source].add(packet)
         for _ in range(LIMIT):
             waiting = self.buffer[p][source]
@@ -117,15 +117,15 @@ class FifoBroadcast(Spec):
             self.deliver(p, source, ready)
 
     def deliver(self, p: Process, source: Process, packet: Packet) -> None:
-        """Hand the message over to the application."""
+        """Deliver the message to the application."""
         self.log[p].append(Message(source, packet.ordinal))
 
     def is_next(self, p: Process, source: Process, packet: Packet) -> bool:
-        """Whether `p` has delivered as many messages of the source as there are lower numbers."""
+        """Whether the packet is the next one that `p` expects from `source`."""
         return packet.number == len(self.ordinals(p, source)) + 1
 
     def ordinals(self, p: Process, source: Process) -> list[int]:
-        """Give the messages of `source` that `p` has delivered, in its order."""
+        """Return the sequence numbers from `source` that `p` has delivered, in order."""
         return [m.ordinal for m in self.log[p] if m.source == source]
 
     @final
@@ -135,15 +135,15 @@ class FifoBroadcast(Spec):
 
     @invariant
     def fifo_order(self, p: Process, source: Process) -> bool:
-        """The messages of a source are delivered in the order in which they were broadcast.
+        """Messages from one source are delivered in the order in which they were broadcast.
 
-        This alone is weak: who leaves messages out for ever does not break it.
+        This alone is weak: a process that skips messages does not violate it.
         """
         return is_ascending(self.ordinals(p, source))
 
     @invariant
     def no_gap(self, p: Process, source: Process) -> bool:
-        """Whoever delivers a message has delivered all earlier ones of its source: strong FIFO."""
+        """Strong FIFO: a message is delivered only after all earlier ones from its source."""
         return has_no_gap(self.ordinals(p, source))
 
     @invariant
@@ -158,14 +158,14 @@ class FifoBroadcast(Spec):
 
     @invariant
     def all_delivered_when_quiet(self, p: Process) -> bool:
-        """Once nothing is in flight, every process has delivered whatever was broadcast."""
+        """At quiescence, every process has delivered every broadcast message."""
         return not self.quiet() or all(
             len(self.ordinals(p, source)) == self.broadcasts[source] for source in Process
         )
 
     @invariant(lemma=True)
     def each_copy_is_somewhere(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
-        """What was broadcast is on its way to a process, waits there or is delivered, just once."""
+        """Each copy of a broadcast message is exactly one of: in transit, buffered, delivered."""
         packet = Packet(ordinal, number=ordinal)
         places = (
             (1 if packet in self.links.net[source][p] else 0)
@@ -176,7 +176,7 @@ class FifoBroadcast(Spec):
 
     @invariant(lemma=True)
     def numbers_are_ordinals(self, p: Process, source: Process) -> bool:
-        """The sequence number of a packet says which message of its source it carries."""
+        """A packet's sequence number is the ordinal of the message that it carries."""
         return all(
             packet.number == packet.ordinal
             for packet in self.links.net[source][p] | self.buffer[p][source]
@@ -184,14 +184,14 @@ class FifoBroadcast(Spec):
 
     @invariant(lemma=True)
     def nothing_next_waits(self, p: Process, source: Process) -> bool:
-        """What a process keeps has come too early, and the source has no more than its messages."""
+        """No buffered packet is next in sequence, and no source exceeds its message count."""
         return self.broadcasts[source] <= K[source] and not any(
             self.is_next(p, source, kept) for kept in self.buffer[p][source]
         )
 
     @temporal
     def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Whatever is broadcast is delivered by everybody in the end."""
+        """Every broadcast message is eventually delivered by every process."""
         return leads_to(
             lambda: ordinal <= self.broadcasts[source],
             lambda: Message(source, ordinal) in self.log[p],
@@ -204,43 +204,43 @@ class FifoBroadcast(Spec):
 
     @cover
     def buffered(self, p: Process) -> bool:
-        """A message comes too early, and waits."""
+        """A message arrives early and is buffered."""
         return any(len(self.buffer[p][source]) > 0 for source in Process)
 
     @cover
     def different_orders(self, p: Process, q: Process) -> bool:
-        """Two processes deliver the same messages in different orders: it is not a total order."""
+        """Two processes deliver the same messages in different orders: the order is not total."""
         return set(self.log[p]) == set(self.log[q]) and self.log[p] != self.log[q]
 
 
 @variant(breaks=("fifo_order", "no_gap"))
 class WithoutBuffer(FifoBroadcast):
-    """Deliver every message as it comes."""
+    """Deliver every message on arrival."""
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
-        """Deliver at once."""
+        """Deliver immediately."""
         self.deliver(p, source, packet)
 
 
 @variant(breaks=("no_gap", "all_delivered_when_quiet", "delivery"))
 class SkippingGaps(FifoBroadcast):
-    """Deliver whatever is later than the last delivered of its source; discard the rest.
+    """Deliver any message newer than the last one from its source, and discard the rest.
 
-    `fifo_order` holds: ascending numbers say nothing of messages that are left out.
+    `fifo_order` holds: ascending sequence numbers do not rule out gaps.
     """
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
-        """Deliver a message that is late enough, and discard one that comes too late."""
+        """Deliver a newer message, and discard an older one."""
         if packet.ordinal > max(self.ordinals(p, source), default=0):
             self.deliver(p, source, packet)
 
 
 @variant(breaks=("all_delivered_when_quiet", "delivery"))
 class WithoutRescan(FifoBroadcast):
-    """Look at the packet that has just come only, as the lecture notes do."""
+    """Examine only the arriving packet, as the lecture notes do."""
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
-        """Deliver the packet if it is the next one; otherwise put it into the buffer, for ever."""
+        """Deliver the packet if it is next in sequence; otherwise buffer it forever."""
         if self.is_next(p, source, packet):
             self.deliver(p, source, packet)
         else:
@@ -251,17 +251,17 @@ class WithoutRescan(FifoBroadcast):
 class IncrementPerDestination(FifoBroadcast):
     """Increment the sequence number for every destination, as the lecture notes do.
 
-    The loop goes from the process that broadcasts most to the one that broadcasts least; those
-    that broadcast equally often are interchangeable, so that no loop can order them, and share
-    a number.
+    The loop visits processes in decreasing order of their message counts. Processes with equal
+    counts are symmetric, so a loop cannot order them, and they share a sequence number instead of
+    getting one each.
     """
 
     def send_to_all(self, p: Process, ordinal: int) -> None:
-        """Send the message with another number to each destination."""
+        """Send the message with a different sequence number to each destination."""
         before = (ordinal - 1) * len(Process)
         for q in Process:
             self.links.send(p, q, Packet(ordinal, number=before + self.place(q)))
 
     def place(self, q: Process) -> int:
-        """Give the place of a destination in the loop."""
+        """Return the position of a destination in the loop."""
         return 1 + sum(1 for p in Process if K[p] > K[q])

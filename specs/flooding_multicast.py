@@ -1,23 +1,23 @@
-"""Flooding reliable multicast: everyone relays the first copy to all who may not have it.
+"""Reliable multicast by flooding: every process relays the first copy that it receives.
 
-The sender delivers its message and sends it to the others.  Whoever gets it for the first time
-delivers it, and sends it to everybody but itself and the one it came from.  With n processes that
-makes (n - 1)^2 copies at most: n - 1 from the sender, and n - 2 from each of the n - 1 others.
+The sender delivers its message and sends it to the others. On first receipt a process delivers the
+message and relays it to all but itself and the source of that copy. With n processes at most (n -
+1)^2 copies are sent: n - 1 by the sender, and n - 2 by each of the n - 1 others.
 
 Source: V. Hadzilacos and S. Toueg, "Fault-tolerant broadcasts and related problems", in S.
 Mullender (ed.), "Distributed Systems", Addison-Wesley 1993; the naive algorithm of the lecture
 notes on reliable multicast.
 
-Assumptions: up to `F` processes crash and stay down; links are perfect between processes that
-stay up, and may reorder (one message needs no FIFO); of the copies that a process sent before its
-crash any may be lost.
+Assumptions: up to `F` crash-stop failures; links between correct processes are perfect and may
+reorder (a single message needs no FIFO order); any message that a process sent before crashing may
+be lost.
 
-The lecture notes say that "we either deliver a multicast to all or to none".  It is so among the
-processes that stay up, which is what they ask for further down; a sender may deliver, and crash
-alone (`ExpectingAllOrNone`).  They relay "every received message" and count O(n^2) copies, in
-another place m^2 for messages: it is n^2 for every message, if only its first copy is relayed
-(`RelayEveryCopy`); exactly (n - 1)^2 if "all other processes except the sender" leaves out the one
-that the copy came from (`RelayToSource`), and not only the sender of the multicast.
+The lecture notes say that "we either deliver a multicast to all or to none". This holds among
+correct processes, which is what they require later; a sender may be the only one to deliver and
+then crash (`ExpectingAllOrNone`). They relay "every received message" and count O(n^2) copies,
+elsewhere m^2 for messages. The cost is n^2 per message provided that only the first copy is relayed
+(`RelayEveryCopy`), and exactly (n - 1)^2 if "all other processes except the sender" excludes the
+source of the copy (`RelayToSource`), not just the original sender.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ SENDER: Final = one(Process)
 """The process that broadcasts."""
 
 MOST_COPIES: Final[int] = (len(Process) - 1) * (len(Process) - 1)
-"""How many copies are sent if nobody crashes."""
+"""The number of copies sent if no process crashes."""
 
 
 class Message(Enum):
@@ -71,7 +71,7 @@ class Message(Enum):
 
 
 class FloodingMulticast(Spec):
-    """All processes that stay up deliver the message, or none of them."""
+    """Either all correct processes deliver the message, or none does."""
 
     broadcasted: bool
     deliveries: dict[Process, Annotated[int, Interval(ge=0, le=2)]]
@@ -90,30 +90,30 @@ class FloodingMulticast(Spec):
 
     @action
     def broadcast(self) -> None:
-        """The sender delivers, and sends a copy to everyone else."""
+        """The sender delivers the message and sends it to every other process."""
         require(not self.broadcasted and self.faults.is_up(SENDER))
         self.broadcasted = True
         self.deliver(SENDER)
         self.send(SENDER, {q for q in Process if q != SENDER})
 
     def receive(self, p: Process, source: Process, m: Message) -> None:  # any copy
-        """A process delivers the first copy that it gets, and relays it."""
+        """A process delivers and relays the first copy that it receives."""
         require(self.faults.is_up(p))
         if not self.delivered(p):
             self.deliver(p)
             self.relay(p, source)
 
     def relay(self, p: Process, source: Process) -> None:
-        """Pass the message on to everyone but oneself and the source."""
+        """Relay the message to every process except `p` and `source`."""
         self.send(p, {q for q in Process if q not in {p, source}})
 
     def send(self, p: Process, targets: set[Process]) -> None:
-        """Send a copy from `p` to each of the targets, and count."""
+        """Send a copy from `p` to each target, and count the copies."""
         self.links.multicast(p, targets, Message.M)
         self.copies_sent = min(MOST_COPIES + 1, self.copies_sent + len(targets))
 
     def deliver(self, p: Process) -> None:
-        """Hand the message over to the application; twice or more often counts as twice."""
+        """Deliver the message to the application; the count saturates at two."""
         self.deliveries[p] = min(2, self.deliveries[p] + 1)
 
     def delivered(self, p: Process) -> bool:
@@ -146,7 +146,7 @@ class FloodingMulticast(Spec):
 
     @invariant
     def validity_when_quiet(self) -> bool:
-        """In the end, a sender that broadcast and stays up has delivered its own message."""
+        """At quiescence, a correct sender has delivered its own broadcast."""
         return not self.is_over() or has_delivered(self.deliveries, self.faults.crashed, SENDER)
 
     @invariant
@@ -161,19 +161,19 @@ class FloodingMulticast(Spec):
 
     @invariant(lemma=True)
     def only_who_has_delivered_sends(self, p: Process, q: Process) -> bool:
-        """What is on its way was broadcast, and comes from who has delivered it."""
+        """A message in transit was broadcast, and its source has delivered it."""
         return Message.M not in self.links.net[p][q] or (self.broadcasted and self.delivered(p))
 
     @invariant(lemma=True)
     def sender_delivers_at_once(self, p: Process) -> bool:
-        """The sender delivers as it broadcasts, and nobody does before."""
+        """The sender delivers when it broadcasts, and no process delivers earlier."""
         return self.delivered(SENDER) == self.broadcasted and (
             self.broadcasted or not self.delivered(p)
         )
 
     @invariant(lemma=True)
     def delivered_and_relayed(self, p: Process, q: Process) -> bool:
-        """Whoever has delivered and is up has relayed: the others have delivered, or will."""
+        """If a correct process has delivered, all others have too or its relay is in transit."""
         return (
             not self.delivered(p)
             or p in self.faults.crashed
@@ -183,7 +183,7 @@ class FloodingMulticast(Spec):
 
     @invariant(lemma=True)
     def copies_are_counted(self) -> bool:
-        """The sender sends a copy to each other process, and the others one less."""
+        """The sender sends n - 1 copies, and every other process that delivers sends n - 2."""
         delivered = len({p for p in Process if self.delivered(p)})
         more = 1 if self.broadcasted else 0
         return self.copies_sent == delivered * (len(Process) - 2) + more
@@ -198,7 +198,7 @@ class FloodingMulticast(Spec):
 
     @temporal
     def validity(self) -> Formula:
-        """A sender that broadcasts delivers its own message in the end, unless it crashes."""
+        """After broadcasting, the sender eventually delivers its own message or crashes."""
         return leads_to(
             lambda: self.broadcasted,
             lambda: has_delivered(self.deliveries, self.faults.crashed, SENDER),
@@ -226,16 +226,16 @@ class FloodingMulticast(Spec):
 
     @cover
     def bound_reached(self) -> bool:
-        """As many copies are sent as may be: the bound is exact."""
+        """The maximum number of copies is sent: the bound is tight."""
         return self.copies_sent == MOST_COPIES
 
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class WithoutRelay(FloodingMulticast):
-    """Nobody relays: this is best-effort broadcast."""
+    """No process relays: this is best-effort broadcast."""
 
     def relay(self, p: Process, source: Process) -> None:
-        """Keep the message to oneself."""
+        """Do not relay."""
 
 
 @variant(breaks="message_bound")
@@ -243,7 +243,7 @@ class RelayEveryCopy(FloodingMulticast):
     """Relay every copy, not only the first."""
 
     def receive(self, p: Process, source: Process, m: Message) -> None:  # any copy
-        """A process delivers the first copy that it gets, and relays all of them."""
+        """A process delivers the first copy that it receives, and relays every copy."""
         require(self.faults.is_up(p))
         if not self.delivered(p):
             self.deliver(p)
@@ -255,16 +255,16 @@ class RelayToSource(FloodingMulticast):
     """Relay also to the process that the copy came from."""
 
     def relay(self, p: Process, source: Process) -> None:
-        """Pass the message on, and back."""
+        """Relay the message, also to its source."""
         super().relay(p, source)
         self.send(p, {source})
 
 
 @variant(breaks="all_or_none_when_quiet")
 class ExpectingAllOrNone(FloodingMulticast):
-    """Claim agreement also with processes that crash: the sender may deliver, and crash alone."""
+    """Claim uniform agreement: the sender may be the only one to deliver, and then crash."""
 
     @invariant
     def all_or_none_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, if a process has delivered, crashed or not, all that are up have as well."""
+        """At quiescence, if any process has delivered, all correct processes have."""
         return not self.quiet() or agree_uniformly(self.deliveries, self.faults.crashed, p, q)

@@ -1,18 +1,18 @@
-"""G-counter: a counter that only grows, replicated without coordination.
+"""G-counter: a state-based, grow-only counter CRDT.
 
-Every replica keeps, for each process, how often it knows that process to have incremented.  It
-increments its own entry, and merges with another replica by taking the larger of every two
-entries.  The value is the sum.  Merging twice, or in another order, changes nothing: replicas that
-know the same increments are in the same state.
+Each replica stores a vector with the number of increments it has seen from each process. It
+increments its own entry, and merges by pointwise maximum. The value is the sum of the entries.
+Merging is idempotent, commutative and associative, so replicas that have seen the same increments
+are in the same state.
 
 Source: M. Shapiro, N. Preguica, C. Baquero and M. Zawirski, "A comprehensive study of convergent
 and commutative replicated data types", INRIA RR-7506, 2011 (the state-based G-counter).
 
-Assumptions: each process increments up to `K` times; two replicas can merge at any time, and one
-reads the other's state in the same step.  Messages that carry old states are not modelled.
+Assumptions: each process increments up to `K` times; any two replicas can merge at any time, and a
+merge reads the other replica's state atomically. Messages with stale states are not modelled.
 
-That replicas converge is not enough, as they could converge to anything: a single integer that is
-merged by taking the larger one converges, and loses increments (`SharedInteger`).
+Convergence alone is not enough, since replicas could converge to any value: a single integer merged
+by maximum converges, but loses increments (`SharedInteger`).
 """
 
 from __future__ import annotations
@@ -39,28 +39,28 @@ from modelcheck.lang import (
 )
 
 K: Final[int] = 1
-"""How often each process increments."""
+"""The number of increments per process."""
 
 
 class Process(Symmetric, size=3):
-    """A process with its replica: interchangeable."""
+    """A process with its replica."""
 
 
 LIMIT: Final[int] = len(Process) * K + 1
-"""More than all increments; only twins count above `K` in one entry."""
+"""A bound above the total of increments; only variants exceed `K` in an entry."""
 
 Count: TypeAlias = Annotated[int, Interval(ge=0, le=LIMIT)]
 
 
 class Increment(NamedTuple):
-    """The first, second, ... increment of a process."""
+    """An increment, identified by its process and sequence number."""
 
     process: Process
     ordinal: Annotated[int, Interval(ge=1, le=K)]
 
 
 class GCounter(Spec):
-    """Replicas that know the same increments have the same value: that of all of them."""
+    """Replicas that have seen the same increments have the same value: their count."""
 
     increments: dict[Process, Annotated[int, Interval(ge=0, le=K)]]
     vector: dict[Process, dict[Process, Count]]
@@ -68,7 +68,7 @@ class GCounter(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody has incremented."""
+        """No process has incremented."""
         self.increments = {p: 0 for p in Process}
         self.vector = {p: {q: 0 for q in Process} for p in Process}
         self.seen = {p: set() for p in Process}
@@ -83,37 +83,37 @@ class GCounter(Spec):
 
     @action(fair="weak")
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another replica's state into its own."""
         require(p != q)
         self.seen[p] |= self.seen[q]
         self.join(p, q)
 
     def count(self, p: Process) -> None:
-        """Add one to the own entry."""
+        """Increment the replica's own entry."""
         self.vector[p][p] += 1
 
     def join(self, p: Process, q: Process) -> None:
-        """Take the larger of every two entries."""
+        """Take the pointwise maximum."""
         self.vector[p] = {r: max(self.vector[p][r], self.vector[q][r]) for r in Process}
 
     def value(self, p: Process) -> int:
-        """Give the value of the replica of `p`."""
+        """Return the value of the replica at `p`."""
         return sum(self.vector[p][q] for q in Process)
 
     def has_seen_all(self, p: Process) -> bool:
-        """Whether `p` knows of every increment."""
+        """Whether `p` has seen every increment."""
         return all(
             len({i for i in self.seen[p] if i.process == q}) == self.increments[q] for q in Process
         )
 
     @invariant
     def strong_eventual_consistency(self, p: Process, q: Process) -> bool:
-        """Replicas that know the same increments are in the same state."""
+        """Replicas that have seen the same increments are in the same state."""
         return self.seen[p] != self.seen[q] or self.vector[p] == self.vector[q]
 
     @invariant
     def value_faithful(self, p: Process) -> bool:
-        """Once every replica knows of every increment, the value is their number."""
+        """Once every replica has seen every increment, the value is their count."""
         return not all(self.has_seen_all(q) for q in Process) or self.value(p) == sum(
             self.increments[q] for q in Process
         )
@@ -125,16 +125,16 @@ class GCounter(Spec):
 
     @invariant(lemma=True)
     def entries_count_what_is_seen(self, p: Process, q: Process) -> bool:
-        """An entry is the number of increments of that process which the replica knows."""
+        """An entry is the number of that process's increments that the replica has seen."""
         return self.vector[p][q] == len({i for i in self.seen[p] if i.process == q})
 
     @invariant(lemma=True)
     def seen_after_it_happened(self, p: Process, q: Process) -> bool:
-        """No replica knows an increment that did not happen, and everybody knows its own."""
+        """A replica has seen only increments that happened, including all of its own."""
         return self.vector[p][q] <= self.increments[q] == self.vector[q][q]
 
     def all_incremented(self) -> bool:
-        """Whether everybody has incremented as often as it does."""
+        """Whether every process has made all of its increments."""
         return all(self.increments[p] == K for p in Process)
 
     def all_same(self) -> bool:
@@ -143,18 +143,18 @@ class GCounter(Spec):
 
     @temporal
     def convergence(self) -> Formula:
-        """Once everybody has incremented, all replicas come to the same state."""
+        """After the last increment, all replicas eventually reach the same state."""
         return leads_to(self.all_incremented, self.all_same)
 
     @cover
     def all_incremented_all_same(self) -> bool:
-        """Everybody has incremented, and all replicas are in the same state."""
+        """All increments are made, and all replicas are in the same state."""
         return self.all_incremented() and self.all_same()
 
 
 @variant(breaks="value_faithful", parameters={"Process": 2})
 class SharedInteger(GCounter):
-    """Count in one integer per replica, and merge by taking the larger: increments are lost.
+    """One integer per replica, merged by maximum: increments are lost.
 
     Every entry of a vector is that integer.
     """
@@ -164,33 +164,33 @@ class SharedInteger(GCounter):
         self.vector[p] = {q: self.vector[p][q] + 1 for q in Process}
 
     def value(self, p: Process) -> int:
-        """Give the integer."""
+        """Return the integer."""
         return self.vector[p][p]
 
 
 @variant(breaks=("strong_eventual_consistency", "value_faithful"), parameters={"Process": 2})
 class AddingMerge(GCounter):
-    """Merge by adding: what is merged twice counts twice."""
+    """Merge by addition, which is not idempotent."""
 
     def join(self, p: Process, q: Process) -> None:
-        """Add every two entries, up to `LIMIT`."""
+        """Add pointwise, saturating at `LIMIT`."""
         self.vector[p] = {r: min(LIMIT, self.vector[p][r] + self.vector[q][r]) for r in Process}
 
 
 @variant(breaks=("value_faithful", "monotone"), parameters={"Process": 2})
 class OverwritingMerge(GCounter):
-    """Merge by copying the other state: what the other one does not know is forgotten."""
+    """Merge by overwriting: updates that the other replica has not seen are lost."""
 
     def join(self, p: Process, q: Process) -> None:
-        """Take over all entries."""
+        """Copy all entries."""
         self.vector[p] = self.vector[q].copy()
 
 
 @variant(breaks="convergence")
 class MergingAtWill(GCounter):
-    """Replicas need not merge: two that never do stay apart."""
+    """Merging is not fair: replicas that never merge do not converge."""
 
     @action
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows, or never does."""
+        """A replica may merge another replica's state, but need not."""
         super().merge(p, q)

@@ -1,13 +1,13 @@
-"""G-set: a set that only grows, replicated without coordination.
+"""G-set: a state-based, grow-only set CRDT.
 
-Every replica adds elements on its own, and merges with another one by taking the union.  Merging
-twice, or in another order, changes nothing: replicas that know the same additions are equal.
+Each replica adds elements locally, and merges by set union. Merging is idempotent, commutative and
+associative, so replicas that have seen the same additions are equal.
 
 Source: M. Shapiro, N. Preguica, C. Baquero and M. Zawirski, "A comprehensive study of convergent
 and commutative replicated data types", INRIA RR-7506, 2011 (the state-based G-set).
 
-Assumptions: two replicas can merge at any time, and one reads the other's state in the same step.
-Messages that carry old states are not modelled.
+Assumptions: any two replicas can merge at any time, and a merge reads the other replica's state
+atomically. Messages with stale states are not modelled.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=3):
-    """A process with its replica: interchangeable."""
+    """A process with its replica."""
 
 
 class Element(Symmetric, size=2):
-    """What may be added: interchangeable."""
+    """An element of the set."""
 
 
 class GSet(Spec):
-    """Replicas that know the same additions have the same elements: all that were added."""
+    """Replicas that have seen the same additions contain exactly the added elements."""
 
     added: dict[Process, set[Element]]
     seen: Ghost[dict[Process, set[Element]]]
@@ -56,7 +56,7 @@ class GSet(Spec):
 
     @action(fair="weak")
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another replica's state into its own."""
         require(p != q)
         self.seen[p] |= self.seen[q]
         self.join(p, q)
@@ -67,12 +67,12 @@ class GSet(Spec):
 
     @invariant
     def strong_eventual_consistency(self, p: Process, q: Process) -> bool:
-        """Replicas that know the same additions have the same elements."""
+        """Replicas that have seen the same additions have the same elements."""
         return self.seen[p] != self.seen[q] or self.added[p] == self.added[q]
 
     @invariant
     def value_faithful(self, p: Process) -> bool:
-        """Once every replica knows of every addition, it has all elements that were added."""
+        """Once every replica has seen every addition, each contains all added elements."""
         return (
             not all(self.seen[q] == self.seen[p] for q in Process) or self.added[p] == self.seen[p]
         )
@@ -90,16 +90,16 @@ class GSet(Spec):
 
 @variant(breaks=("strong_eventual_consistency", "value_faithful", "grow_only"))
 class OverwritingMerge(GSet):
-    """Merge by copying the other state: what the other one does not know is forgotten."""
+    """Merge by overwriting: updates that the other replica has not seen are lost."""
 
     def join(self, p: Process, q: Process) -> None:
-        """Take over all elements."""
+        """Copy the other replica's elements."""
         self.added[p] = self.added[q].copy()
 
 
 @variant(breaks=("strong_eventual_consistency", "value_faithful", "grow_only"))
 class IntersectingMerge(GSet):
-    """Merge by keeping only what both have."""
+    """Merge by intersection."""
 
     def join(self, p: Process, q: Process) -> None:
         """Take the intersection."""

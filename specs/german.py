@@ -1,16 +1,16 @@
-"""German's protocol: caches share a line of memory, and one that writes has it alone.
+"""German's directory-based cache coherence protocol.
 
-A cache asks the home of a line for a copy to read, or for the only one, to write.  The home serves
-one request after the other.  Before it grants the only copy it recalls all others, and while the
-only copy is lent, it recalls that first; what was written comes back with it.
+A cache asks the home node for a shared (read) or exclusive (write) copy of a line. The home serves
+one request at a time. It invalidates all other copies before granting an exclusive one, and
+invalidates an exclusive copy before granting any other; the written value is then written back.
 
 Source: S. German's protocol, as in C.-T. Chou, P. K. Mannava and S. Park, "A simple method for
 parameterized verification of cache coherence protocols", FMCAD 2004.
 
 Assumptions: no message is lost.
 
-Modelled: one line.  Between a cache and the home there is at most one request on its way, one
-answer, and one copy that is given back.
+Modelled: one cache line. Between a cache and the home, at most one request, one response and one
+invalidation acknowledgement are in transit.
 """
 
 from __future__ import annotations
@@ -38,38 +38,38 @@ class Cache(Symmetric, size=2):
 
 
 class Value(Symmetric, size=2):
-    """What may be written."""
+    """A data value."""
 
 
 class Access(Enum):
-    """What a cache may do with its copy."""
+    """The permission of a copy: shared (read) or exclusive (write)."""
 
     READ = "read"
     WRITE = "write"
 
 
 class Command(Enum):
-    """What the home tells a cache to do."""
+    """A command from the home to a cache; a recall is an invalidation."""
 
     RECALL = "recall"
 
 
 class Copy(NamedTuple):
-    """A copy of the line; one to write is the only one."""
+    """A copy of the line; a writable copy is exclusive."""
 
     access: Access
     value: Value
 
 
 class Request(NamedTuple):
-    """A cache wants a copy."""
+    """A cache's request for a copy."""
 
     cache: Cache
     access: Access
 
 
 class German(Spec):
-    """Whoever reads, reads what was written last."""
+    """Every read returns the most recently written value."""
 
     copy: dict[Cache, Copy]
     asked: dict[Cache, Access]
@@ -98,7 +98,7 @@ class German(Spec):
 
     @action
     def ask(self, c: Cache, access: Access) -> None:
-        """A cache asks for a copy, or for one to write in place of one to read."""
+        """A cache requests a copy, or an upgrade from shared to exclusive."""
         require(c not in self.asked)
         require(c not in self.copy or (access == Access.WRITE and not self.may_write(c)))
         self.asked[c] = access
@@ -113,14 +113,14 @@ class German(Spec):
 
     @action(by="the home")
     def recall(self, c: Cache) -> None:
-        """The home recalls a copy that is in the way."""
+        """The home invalidates a conflicting copy."""
         require(self.has_to_recall() and c in self.recalling and c not in self.answer)
         self.recalling.remove(c)
         self.answer[c] = Command.RECALL
 
     @action
     def give_back(self, c: Cache) -> None:
-        """A cache gives its copy back."""
+        """A cache acknowledges an invalidation and returns its copy."""
         require(self.answer.get(c) == Command.RECALL and c not in self.returned)
         del self.answer[c]
         self.returned[c] = self.copy[c]
@@ -128,7 +128,7 @@ class German(Spec):
 
     @action(by="the home")
     def take_back(self, c: Cache) -> None:
-        """The home takes a copy back, and the value of one to write."""
+        """The home receives the acknowledgement, and writes back an exclusive copy."""
         require(self.serving is not None and c in self.returned)
         if self.is_lent:
             self.save(self.returned[c])
@@ -138,7 +138,7 @@ class German(Spec):
 
     @action(by="the home")
     def grant(self, c: Cache, access: Access) -> None:
-        """The home grants the copy, as no other one is in the way."""
+        """The home grants the request once no copy conflicts with it."""
         require(self.serving == Request(c, access) and c not in self.answer)
         require(not self.is_lent and (access == Access.READ or len(self.holders) == 0))
         self.answer[c] = Copy(access, self.memory)
@@ -148,7 +148,7 @@ class German(Spec):
 
     @action
     def receive(self, c: Cache) -> None:
-        """A cache gets its copy."""
+        """A cache receives its copy."""
         copy = self.answer.get(c)
         if not isinstance(copy, Copy):
             require(False)
@@ -157,17 +157,17 @@ class German(Spec):
 
     @action
     def write(self, c: Cache, value: Value) -> None:
-        """A processor writes into the only copy."""
+        """A processor writes to its exclusive copy."""
         require(self.may_write(c))
         self.copy[c] = Copy(Access.WRITE, value)
         self.written = value
 
     def has_to_recall(self) -> bool:
-        """Return whether a request is served that others with a copy are in the way of."""
+        """Return whether the current request conflicts with existing copies."""
         return self.serving is not None and (self.is_lent or self.serving.access == Access.WRITE)
 
     def may_write(self, c: Cache) -> bool:
-        """Return whether a cache has a copy to write."""
+        """Return whether `c` has an exclusive copy."""
         return c in self.copy and self.copy[c].access == Access.WRITE
 
     def forget(self, c: Cache) -> None:
@@ -175,17 +175,17 @@ class German(Spec):
         del self.copy[c]
 
     def save(self, copy: Copy) -> None:
-        """Write what comes back to the memory."""
+        """Write a returned copy back to memory."""
         self.memory = copy.value
 
     @invariant
     def one_writer(self, a: Cache, b: Cache) -> bool:
-        """While a cache may write, no other one has a copy."""
+        """While a cache has an exclusive copy, no other cache has a copy."""
         return a == b or not self.may_write(a) or b not in self.copy
 
     @invariant
     def newest_value(self, c: Cache) -> bool:
-        """Every copy has the value that was written last."""
+        """Every copy has the most recently written value."""
         return c not in self.copy or self.copy[c].value == self.written
 
     @cover
@@ -195,17 +195,17 @@ class German(Spec):
 
     @cover
     def written_back(self) -> bool:
-        """The memory gets a value that was written into a copy."""
+        """A written value is written back to memory."""
         return self.memory != old(self).memory
 
 
 @variant(breaks=("one_writer", "newest_value"))
 class ForgottenReaders(German):
-    """The home recalls the copy of a writer only, and forgets who reads."""
+    """The home invalidates only exclusive copies, and forgets the sharers."""
 
     @action(by="the home")
     def recall(self, c: Cache) -> None:
-        """The home recalls the copy of a writer, or forgets about that of a reader."""
+        """The home invalidates an exclusive copy, but only forgets a shared one."""
         require(self.has_to_recall() and c in self.recalling and c not in self.answer)
         self.recalling.remove(c)
         if self.is_lent:
@@ -216,7 +216,7 @@ class ForgottenReaders(German):
 
 @variant(breaks=("one_writer", "newest_value"))
 class KeptCopy(German):
-    """A cache gives its copy back, and goes on to use it."""
+    """A cache keeps using its copy after acknowledging the invalidation."""
 
     def forget(self, c: Cache) -> None:
         """Keep the copy."""
@@ -224,7 +224,7 @@ class KeptCopy(German):
 
 @variant(breaks="newest_value")
 class WithoutWritingBack(German):
-    """The home does not take the value of a copy that comes back."""
+    """The home does not write back a returned copy."""
 
     def save(self, copy: Copy) -> None:
-        """Leave the memory as it is."""
+        """Leave memory unchanged."""

@@ -1,18 +1,18 @@
-"""Gossip: whoever hears a rumour for the first time tells `K` others.
+"""Gossip (epidemic broadcast) with fanout `K`.
 
-One process starts a rumour and tells `K` others.  Whoever hears it for the first time tells `K`
-processes again, any but itself; whoever has heard it already ignores it.
+One process starts a rumour by sending it to `K` others. On first receipt a process forwards it to
+any `K` other processes; it ignores later copies.
 
 Source: A. Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987.
 
-Assumptions: nobody crashes; links are perfect and may reorder.  Whom a process tells is its own
-choice, and the checker looks at every choice.
+Assumptions: no process crashes; links are perfect and may reorder. The targets are chosen
+nondeterministically, so the checker explores every choice.
 
 The lecture notes forward "to 3 or X more nodes at random", and say that "eventually it reaches all
-nodes".  It reaches them with high probability, which is not the same: for every `K` below the
-number of the others there is a run without any failure that misses a process (`FanoutOneLess`,
-`FanoutOne`).  If everybody tells all others it is certain, but that is flooding, and one message
-that is lost is enough to miss a process again (`LossyLinks`).
+nodes". It does so only with high probability: for every `K` below the number of other processes,
+some failure-free execution misses a process (`FanoutOneLess`, `FanoutOne`). Forwarding to all
+others guarantees coverage, but that is flooding, and even then message loss can leave a process
+uninformed (`LossyLinks`).
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from modelcheck.lang import (
 )
 
 K: Final[int] = 3
-"""How many others each process tells: the fanout."""
+"""The fanout: the number of processes to which each process forwards."""
 
 
 class Process(Symmetric, size=4):
@@ -53,7 +53,7 @@ FIRST: Final = one(Process)
 
 
 class Rumour(NamedTuple):
-    """The rumour, on its way from one process to another."""
+    """The rumour in transit from one process to another."""
 
     source: Process
     target: Process
@@ -67,7 +67,7 @@ class Gossip(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody has heard anything."""
+        """No process is informed."""
         self.network = set()
         self.informed = set()
 
@@ -80,7 +80,7 @@ class Gossip(Spec):
 
     @action(fair="weak")
     def receive(self, p: Process, source: Process) -> None:
-        """A process hears the rumour for the first time, and spreads it."""
+        """A process receives the rumour for the first time, and forwards it."""
         self.take(Rumour(source, p))
         require(p not in self.informed)
         self.informed.add(p)
@@ -88,17 +88,17 @@ class Gossip(Spec):
 
     @action(fair="weak")
     def ignore(self, p: Process, source: Process) -> None:
-        """A process hears the rumour again."""
+        """A process receives a duplicate and ignores it."""
         self.take(Rumour(source, p))
         require(p in self.informed)
 
     def tell_some(self, p: Process) -> None:
-        """Tell any `K` others, the one that told it perhaps among them."""
+        """Send the rumour to any `K` other processes, possibly including its source."""
         chosen = oneof(subsets({q for q in Process if q != p}, size=K))
         self.network |= {Rumour(p, q) for q in chosen}
 
     def take(self, rumour: Rumour) -> None:
-        """Take a rumour from the network, if it is there."""
+        """Remove `rumour` from the network; it must be in transit."""
         require(rumour in self.network)
         self.network.remove(rumour)
 
@@ -109,57 +109,57 @@ class Gossip(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way."""
+        """Quiescence: no message is in transit."""
         return len(self.network) == 0
 
     @invariant
     def coverage_when_quiet(self, p: Process) -> bool:
-        """In the end, a rumour that was started has reached everybody."""
+        """At quiescence, a rumour that was started has reached every process."""
         return not self.quiet() or len(self.informed) == 0 or p in self.informed
 
     @invariant(lemma=True)
     def all_are_told(self, source: Process, p: Process) -> bool:
-        """Whom the informed have told is informed too, or the rumour is on its way there."""
+        """Every target of an informed process is informed, or the rumour is in transit to it."""
         return (
             source not in self.informed or p in self.informed or Rumour(source, p) in self.network
         )
 
     @invariant
     def heard_before_told(self) -> bool:
-        """Only who has heard the rumour tells it."""
+        """Only informed processes send the rumour."""
         return all(each.source in self.informed for each in self.network)
 
     @step_invariant
     def told_once(self, p: Process) -> bool:
-        """A process tells the rumour when it hears it, and never again."""
+        """A process forwards the rumour only on first receipt."""
         return p not in old(self).informed or all(
             each.source != p for each in self.network - old(self).network
         )
 
     @temporal
     def coverage(self, p: Process) -> Formula:
-        """A rumour that is started reaches everybody in the end."""
+        """A rumour that is started eventually reaches every process."""
         return leads_to(lambda: len(self.informed) > 0, lambda: p in self.informed)
 
     @cover
     def all_reached(self) -> bool:
-        """The rumour reaches everybody."""
+        """The rumour reaches every process."""
         return len(self.informed) == len(Process)
 
 
 @variant(breaks=("coverage_when_quiet", "coverage"), parameters={"K": 2})
 class FanoutOneLess(Gossip):
-    """Tell all others but one: it can be the same one every time."""
+    """Forward to all other processes but one: every process may omit the same one."""
 
 
 @variant(breaks=("coverage_when_quiet", "coverage"), parameters={"K": 1})
 class FanoutOne(Gossip):
-    """Tell one other: the rumour dies when the one who told it is told."""
+    """Forward to one process: the rumour dies when it is sent back to its source."""
 
 
 @variant(breaks=("coverage_when_quiet", "coverage"))
 class LossyLinks(Gossip):
-    """Messages may be lost, and nobody repeats them."""
+    """Messages may be lost, and are not retransmitted."""
 
     @action(fault=True)
     def lose(self, source: Process, target: Process) -> None:
@@ -169,9 +169,9 @@ class LossyLinks(Gossip):
 
 @variant(breaks="coverage")
 class StallingLinks(Gossip):
-    """Messages may be on their way for ever: nothing is lost, and still somebody never hears."""
+    """Delivery is not fair: no message is lost, but one may stay in transit forever."""
 
     @action
     def receive(self, p: Process, source: Process) -> None:
-        """A process hears the rumour for the first time, or never does."""
+        """A process may receive the rumour for the first time, but need not."""
         super().receive(p, source)

@@ -1,16 +1,16 @@
-"""ISIS total order: receivers propose priorities, the multicaster takes the largest.
+"""ISIS total-order multicast: receivers propose priorities, and the sender picks the largest.
 
-Every message is multicast to a group of receivers, which must deliver all messages in one
-order although the network reorders them.  A receiver holds a message back and proposes a
-priority above all that it knows; the multicaster collects the proposals and announces the
-largest as the agreed one; a receiver delivers a message once its priority is agreed and no
-message that it holds back can still come before it.
+Every message is multicast to a group of receivers, which must all deliver in the same order
+although the network reorders messages. A receiver puts a message in its hold-back queue and
+proposes a priority higher than any it has seen. The sender collects the proposals and announces the
+largest as the agreed priority. A receiver delivers a message once its priority is agreed and it is
+at the head of the queue.
 
 Source: K. Birman and T. Joseph, "Reliable communication in the presence of failures", ACM
 TOCS 5(1), 1987 (the protocol ABCAST).
 
-Assumptions: links lose and repeat nothing, and may reorder; nobody crashes (a crashed receiver
-would block its multicasters); each multicaster stands outside of the group and sends one message.
+Assumptions: links are perfect and may reorder; no process crashes (a crashed receiver would block
+the senders); each sender is outside the group and sends one message.
 """
 
 from __future__ import annotations
@@ -39,11 +39,11 @@ from modelcheck.lang import (
 )
 
 BASE: Final[int] = 0
-"""The number up to which every receiver has proposed before the first message."""
+"""The largest number that every receiver has proposed before the first message."""
 
 
 class Message(Symmetric, size=2):
-    """A message and, with it, its multicaster: interchangeable."""
+    """A message, which also identifies its sender."""
 
 
 class Receiver(Ordered, size=2):
@@ -51,11 +51,11 @@ class Receiver(Ordered, size=2):
 
 
 Number: TypeAlias = Annotated[int, Interval(ge=0, le=BASE + len(Message) * len(Receiver))]
-"""Each proposal is at most one above another, and there is one per message and receiver."""
+"""Each proposal adds at most one to an earlier number; there is one per message and receiver."""
 
 
 class Phase(Enum):
-    """How far a multicaster is with its message."""
+    """The progress of a message's sender."""
 
     IDLE = "idle"
     ASKED = "asked"
@@ -63,28 +63,28 @@ class Phase(Enum):
 
 
 class Priority(NamedTuple):
-    """A place in the total order: compared by number, then by proposer."""
+    """A position in the total order, compared by number and then by proposer."""
 
     number: Number
     proposer: Receiver
 
 
 class Request(NamedTuple):
-    """The message itself, on its way to a receiver, which is to propose a priority."""
+    """The message in transit to a receiver, which must propose a priority."""
 
     message: Message
     receiver: Receiver
 
 
 class Proposal(NamedTuple):
-    """A receiver's answer, on its way to the multicaster."""
+    """A proposed priority in transit to the sender."""
 
     message: Message
     priority: Priority
 
 
 class Agreement(NamedTuple):
-    """The agreed priority, on its way to a receiver."""
+    """The agreed priority in transit to a receiver."""
 
     message: Message
     receiver: Receiver
@@ -92,7 +92,7 @@ class Agreement(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """What a receiver knows of a message that it holds back."""
+    """An entry of a hold-back queue."""
 
     priority: Priority
     agreed: bool
@@ -111,7 +111,7 @@ class Isis(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is sent; the receivers have proposed up to `BASE` in the past."""
+        """No message has been sent; the receivers have previously proposed up to `BASE`."""
         self.phase = {m: Phase.IDLE for m in Message}
         self.proposals = {m: set() for m in Message}
         self.network = set()
@@ -122,14 +122,14 @@ class Isis(Spec):
 
     @action
     def multicast(self, m: Message) -> None:
-        """A multicaster sends its message to every receiver."""
+        """A sender multicasts its message to every receiver."""
         require(self.phase[m] == Phase.IDLE)
         self.phase[m] = Phase.ASKED
         self.network |= {Request(m, r) for r in Receiver}
 
     @action(fair="weak")
     def propose(self, r: Receiver, m: Message) -> None:
-        """A receiver holds the message back and proposes a priority above all that it knows."""
+        """A receiver queues the message and proposes a priority above any it has seen."""
         require(Request(m, r) in self.network)
         self.network.remove(Request(m, r))
         number = max(self.largest_proposed[r], self.largest_agreed[r]) + 1
@@ -139,7 +139,7 @@ class Isis(Spec):
 
     @action(fair="weak")
     def collect(self, m: Message, answer: Proposal) -> None:
-        """The multicaster takes an answer, and agrees on the largest once it has them all."""
+        """The sender receives a proposal, and picks the largest once it has all of them."""
         require(answer in self.network and answer.message == m)
         self.network.remove(answer)
         self.proposals[m].add(answer.priority)
@@ -148,7 +148,7 @@ class Isis(Spec):
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
-        """A receiver puts the message in its agreed place, and delivers whatever it now can."""
+        """A receiver records the agreed priority, and delivers every deliverable message."""
         require(news in self.network and news.receiver == r)
         self.network.remove(news)
         self.largest_agreed[r] = max(self.largest_agreed[r], news.priority.number)
@@ -156,13 +156,13 @@ class Isis(Spec):
         self.drain(r)
 
     def agree(self, m: Message, priority: Priority) -> None:
-        """Announce the agreed priority to every receiver, and forget the proposals."""
+        """Announce the agreed priority to every receiver, and discard the proposals."""
         self.phase[m] = Phase.AGREED
         self.proposals[m] = set()
         self.network |= {Agreement(m, r, priority) for r in Receiver}
 
     def drain(self, r: Receiver) -> None:
-        """Deliver the head of the queue for as long as its priority is agreed."""
+        """Deliver the head of the queue while its priority is agreed."""
         for _ in range(len(Message)):
             if len(self.queue[r]) == 0:
                 break
@@ -172,12 +172,12 @@ class Isis(Spec):
             self.deliver(r, head)
 
     def deliver(self, r: Receiver, m: Message) -> None:
-        """Hand the message over to the application."""
+        """Deliver the message to the application."""
         del self.queue[r][m]
         self.log[r].append(m)
 
     def comes_first(self, r: Receiver, m: Message) -> bool:
-        """Whether no message that `r` holds back comes before `m`."""
+        """Whether `m` is at the head of the hold-back queue of `r`."""
         return all(self.precedes(r, m, other) for other in self.queue[r] if other != m)
 
     def precedes(self, r: Receiver, first: Message, second: Message) -> bool:
@@ -190,7 +190,7 @@ class Isis(Spec):
 
     @final
     def quiet(self) -> bool:
-        """No message is in flight: a state with no next step is then no deadlock."""
+        """No message is in flight, so a state without successors is not a deadlock."""
         return len(self.network) == 0
 
     @invariant
@@ -214,12 +214,12 @@ class Isis(Spec):
 
     @invariant
     def all_delivered_when_quiet(self, r: Receiver, m: Message) -> bool:
-        """Once nothing is in flight, every receiver has delivered whatever was multicast."""
+        """At quiescence, every receiver has delivered every multicast message."""
         return not self.quiet() or self.phase[m] == Phase.IDLE or m in self.log[r]
 
     @temporal
     def delivery(self, r: Receiver, m: Message) -> Formula:
-        """Whatever is multicast is delivered by every receiver in the end."""
+        """Every multicast message is eventually delivered by every receiver."""
         return leads_to(lambda: self.phase[m] != Phase.IDLE, lambda: m in self.log[r])
 
     @cover
@@ -229,7 +229,7 @@ class Isis(Spec):
 
     @cover
     def held_back_final(self, r: Receiver, m: Message) -> bool:
-        """A message with an agreed priority waits behind one whose priority is still open."""
+        """A message with an agreed priority waits behind one with a tentative priority."""
         return (
             m in self.queue[r]
             and self.queue[r][m].agreed
@@ -238,15 +238,15 @@ class Isis(Spec):
 
     @cover
     def second_message_first(self, first: Message, second: Message) -> bool:
-        """Every receiver delivers `second` before `first`, whichever these are."""
+        """Every receiver delivers `second` before `first`, for some pair of messages."""
         return all(self.delivered_in_order(r, second, first) for r in Receiver)
 
     @cover
     def worked_example_agreed(self, first: Message, second: Message) -> bool:
-        """Two messages agree on one number, the second one above `BASE`: the proposers decide.
+        """Two messages both get the agreed number `BASE` + 2, so the proposers break the tie.
 
-        With `BASE` 1 this is the example of the lecture, where the priorities are (3, P4) and
-        (3, P3).
+        With `BASE` = 1 this is the example from the lecture notes, in which the agreed priorities
+        are (3, P4) and (3, P3).
         """
         last = Priority(BASE + 2, max(Receiver))
         earlier = Priority(BASE + 2, min(Receiver))
@@ -257,7 +257,7 @@ class Isis(Spec):
         )
 
     def priorities(self, r: Receiver, m: Message) -> set[Priority]:
-        """Give the priority by which a receiver holds a message back, and the agreed one."""
+        """Return the priority of `m` in the queue of `r`, and any agreed one in transit to `r`."""
         return {entry.priority for held, entry in self.queue[r].items() if held == m} | {
             news.priority
             for news in self.network
@@ -266,7 +266,7 @@ class Isis(Spec):
 
     @invariant(lemma=True)
     def each_copy_is_somewhere(self, r: Receiver, m: Message) -> bool:
-        """What was multicast is on its way to a receiver, held back or delivered, just once."""
+        """Each copy of a multicast message is exactly one of: in transit, queued, delivered."""
         is_asked, is_held = Request(m, r) in self.network, m in self.queue[r]
         places = (1 if is_asked else 0) + (1 if is_held else 0) + self.log[r].count(m)
         return (
@@ -277,7 +277,7 @@ class Isis(Spec):
 
     @invariant(lemma=True)
     def each_receiver_proposes(self, r: Receiver, m: Message, number: Number) -> bool:
-        """Until the priority is agreed, the multicaster gets that by which the receiver goes."""
+        """Before agreement, a queued priority is the one proposal of that receiver for it."""
         own = Priority(number, r)
         answers = (1 if Proposal(m, own) in self.network else 0) + (
             1 if own in self.proposals[m] else 0
@@ -291,7 +291,7 @@ class Isis(Spec):
 
     @invariant(lemma=True)
     def one_agreed_priority(self, r: Receiver, other: Receiver, m: Message) -> bool:
-        """The agreed priority of a message comes once to each, and is the same for all."""
+        """Each receiver gets a message's agreed priority once, and it is the same for all."""
         news = {
             news.priority
             for news in self.network
@@ -315,7 +315,7 @@ class Isis(Spec):
     def priorities_differ(
         self, r: Receiver, other: Receiver, first: Message, second: Message
     ) -> bool:
-        """No two messages have one priority, and each proposer knows the largest of its own."""
+        """Messages have distinct priorities, none above its proposer's `largest_proposed`."""
         mine = self.priorities(r, first)
         return all(
             priority.number <= self.largest_proposed[priority.proposer] for priority in mine
@@ -325,7 +325,7 @@ class Isis(Spec):
     def delivered_by_priority(
         self, r: Receiver, other: Receiver, first: Message, second: Message
     ) -> bool:
-        """What `r` has delivered comes before all that it has not, by the agreed priorities."""
+        """By agreed priority, messages that `r` has delivered precede those it has not."""
         if first == second or first not in self.log[r] or first not in self.queue[other]:
             return True
         agreed = max(self.priorities(other, first))
@@ -341,13 +341,13 @@ class Isis(Spec):
 
     @invariant(lemma=True)
     def numbers_are_few(self, r: Receiver) -> bool:
-        """No number is larger than as many proposals were made."""
+        """No number exceeds `BASE` plus the number of proposals made."""
         made = sum(len(self.queue[s]) + len(self.log[s]) for s in Receiver)
         return max(self.largest_proposed[r], self.largest_agreed[r]) <= BASE + made
 
     @invariant(lemma=True)
     def first_is_still_open(self, r: Receiver, m: Message) -> bool:
-        """A receiver holds back what is agreed only behind what is not, and knows its number."""
+        """A queued agreed message is not at the head, and `largest_agreed` covers its number."""
         return (
             m not in self.queue[r]
             or not self.queue[r][m].agreed
@@ -360,31 +360,31 @@ class Isis(Spec):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutTieBreak(Isis):
-    """Agree on a number without a proposer: equal numbers are ordered by local arrival.
+    """Agree on a number without a proposer: ties are broken by local arrival order.
 
-    The proposer of an agreed priority is always the least receiver, and says nothing.
+    The proposer of an agreed priority is always the least receiver, so it breaks no tie.
     """
 
     arrival: dict[Receiver, dict[Message, Annotated[int, Interval(ge=0, le=len(Message))]]]
 
     @init
     def start(self) -> None:
-        """Begin as the protocol does; nothing has arrived."""
+        """The protocol's initial state, with no arrivals."""
         super().start()
         self.arrival = {r: {} for r in Receiver}
 
     @action(fair="weak")
     def propose(self, r: Receiver, m: Message) -> None:
-        """Propose, and note which place in the order of arrivals the message has."""
+        """Propose, and record the message's position in the arrival order."""
         super().propose(r, m)
         self.arrival[r][m] = len(self.queue[r]) - 1 + len(self.log[r])
 
     def agree(self, m: Message, priority: Priority) -> None:
-        """Announce the number alone."""
+        """Announce only the number."""
         super().agree(m, Priority(priority.number, min(Receiver)))
 
     def deliver(self, r: Receiver, m: Message) -> None:
-        """Deliver, and forget when the message came."""
+        """Deliver, and discard the arrival position."""
         super().deliver(r, m)
         del self.arrival[r][m]
 
@@ -398,11 +398,11 @@ class WithoutTieBreak(Isis):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutHoldingBack(Isis):
-    """Deliver a message as soon as its priority is agreed, whatever the queue holds."""
+    """Deliver a message as soon as its priority is agreed, ignoring the hold-back queue."""
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
-        """Deliver at once."""
+        """Deliver immediately."""
         require(news in self.network and news.receiver == r)
         self.network.remove(news)
         self.largest_agreed[r] = max(self.largest_agreed[r], news.priority.number)
@@ -411,11 +411,11 @@ class WithoutHoldingBack(Isis):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutLearningNumbers(Isis):
-    """Propose above one's own proposals only: agreed numbers are not remembered."""
+    """Propose only above one's own proposals, ignoring agreed numbers."""
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
-        """Leave `largest_agreed` as it is."""
+        """Do not update `largest_agreed`."""
         require(news in self.network and news.receiver == r)
         self.network.remove(news)
         self.queue[r][news.message] = Entry(news.priority, agreed=True)
@@ -424,11 +424,11 @@ class WithoutLearningNumbers(Isis):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class FirstProposalWins(Isis):
-    """Agree on the first proposal that comes in; the others are ignored."""
+    """Agree on the first proposal received, and ignore the others."""
 
     @action(fair="weak")
     def collect(self, m: Message, answer: Proposal) -> None:
-        """Agree at once; a later proposal is only taken from the network."""
+        """Agree immediately, and discard later proposals."""
         require(answer in self.network and answer.message == m)
         self.network.remove(answer)
         if self.phase[m] == Phase.ASKED:
@@ -436,6 +436,6 @@ class FirstProposalWins(Isis):
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
-        """Let an agreement wait for the message that it is about."""
+        """Delay an agreement until its message has arrived."""
         require(news in self.network and news.message in self.queue[r])
         super().learn(r, news)

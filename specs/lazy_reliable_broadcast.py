@@ -1,22 +1,22 @@
-"""Lazy reliable broadcast: relay a message only once its sender is known to have crashed.
+"""Lazy reliable broadcast: relay a message only after its sender is detected to have crashed.
 
-The sender broadcasts one message.  If it crashes in the middle, only some copies arrive; a failure
-detector tells the others, and whoever has delivered the message, or still delivers it, relays it.
-As long as the sender is up nobody relays anything.
+The sender broadcasts one message. If it crashes during the broadcast, only some copies arrive; a
+failure detector notifies the other processes, and each one that has delivered the message, or
+delivers it later, relays it. While the sender is up, no process relays.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.2 (fail-stop).
 
-Assumptions: up to `F` processes crash and stay down; links are perfect between processes that
-stay up, and may reorder; of the copies that a process sent before its crash any may be lost.  The
-failure detector is perfect: it tells every process that stays up of a crash (completeness), and
-tells of no crash that has not happened (accuracy).  Only its word on the sender matters, and only
-that is modelled; how to build one is `perfect_failure_detector.py`.  The agreement is not uniform.
+Assumptions: up to `F` crash-stop failures; links between correct processes are perfect and may
+reorder; any message that a process sent before crashing may be lost. The failure detector is
+perfect: every correct process eventually detects a crash (strong completeness), and no process is
+suspected before it crashes (strong accuracy). Only detection of the sender is modelled;
+`perfect_failure_detector.py` implements such a detector. Agreement is not uniform.
 
-The lecture notes "only rebroadcast if there is a crash".  There are two moments to do so, and both
-are needed: on being told of it, what is delivered already (`WithoutRelayOnDetection`), and on
-delivery, after having been told (`WithoutLateRelay`).  The two properties of the detector buy
-different things: completeness agreement (`IncompleteDetector`), accuracy only the laziness
+The lecture notes "only rebroadcast if there is a crash". This must happen at two points: on
+detection, for a message already delivered (`WithoutRelayOnDetection`), and on delivery, if the
+crash was already detected (`WithoutLateRelay`). The detector's two properties serve different ends:
+agreement needs completeness (`IncompleteDetector`), while only laziness needs accuracy
 (`InaccurateDetector`).
 """
 
@@ -67,7 +67,7 @@ class Message(Enum):
 
 
 class LazyReliableBroadcast(Spec):
-    """All processes that stay up deliver the message, or none of them."""
+    """Either all correct processes deliver the message, or none does."""
 
     broadcasted: bool
     deliveries: dict[Process, Annotated[int, Interval(ge=0, le=2)]]
@@ -94,38 +94,38 @@ class LazyReliableBroadcast(Spec):
         self.links.send_to_all(SENDER, Message.M)
 
     def receive(self, p: Process, source: Process, m: Message) -> None:  # any copy
-        """A process delivers the first copy that it gets; if the sender has crashed, it relays."""
+        """A process delivers the first copy it receives, and relays if it suspects the sender."""
         require(self.faults.is_up(p))
         if not self.delivered(p):
             self.deliver(p)
             if self.detector.suspects(p, SENDER):
                 self.relay_late(p)
 
-    def learn(self, p: Process, q: Process) -> None:  # it is the sender
-        """A process that is told of the crash of the sender relays what it has delivered."""
+    def learn(self, p: Process, q: Process) -> None:  # `q` is the sender
+        """A process detects the sender's crash, and relays the message if it has delivered it."""
         require(self.faults.is_up(p))
         if self.delivered(p) and p not in self.relayed:
             self.relay_on_detection(p)
 
     def seems_down(self, p: Process) -> bool:
-        """Whether the detector takes a process to be down: only the sender matters."""
+        """Whether the detector may report `p` as crashed; only the sender is monitored."""
         return p == SENDER and self.faults.has_crashed(p)
 
     def relay_late(self, p: Process) -> None:
-        """Relay what is delivered after the detection."""
+        """Relay a message delivered after the detection."""
         self.relay(p)
 
     def relay_on_detection(self, p: Process) -> None:
-        """Relay what was delivered before the detection."""
+        """Relay a message delivered before the detection."""
         self.relay(p)
 
     def relay(self, p: Process) -> None:
-        """Pass the message on to everyone."""
+        """Relay the message to every process."""
         self.links.send_to_all(p, Message.M)
         self.relayed.add(p)
 
     def deliver(self, p: Process) -> None:
-        """Hand the message over to the application; twice or more often counts as twice."""
+        """Deliver the message to the application; the count saturates at two."""
         self.deliveries[p] = min(2, self.deliveries[p] + 1)
 
     def delivered(self, p: Process) -> bool:
@@ -139,7 +139,7 @@ class LazyReliableBroadcast(Spec):
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up, and all know if the sender crashed."""
+        """No message is in transit to a correct process, and all have detected any sender crash."""
         return self.is_network_quiet() and (
             self.faults.is_up(SENDER)
             or all(self.detector.suspects(p, SENDER) for p in Process if self.faults.is_up(p))
@@ -165,7 +165,7 @@ class LazyReliableBroadcast(Spec):
 
     @invariant
     def validity_when_quiet(self) -> bool:
-        """In the end, a sender that broadcast and stays up has delivered its own message."""
+        """At quiescence, a correct sender has delivered its own broadcast."""
         return not self.is_over() or has_delivered(self.deliveries, self.faults.crashed, SENDER)
 
     @invariant
@@ -175,17 +175,17 @@ class LazyReliableBroadcast(Spec):
 
     @invariant
     def relay_only_after_crash(self) -> bool:
-        """Nobody relays while the sender is up: the broadcast is lazy."""
+        """Laziness: no process relays while the sender is up."""
         return len(self.relayed) == 0 or SENDER in self.faults.crashed
 
     @invariant(lemma=True)
     def nothing_before_the_broadcast(self, p: Process, q: Process) -> bool:
-        """Nothing is delivered or on its way before the sender has broadcast."""
+        """No message is delivered or in transit before the broadcast."""
         return self.broadcasted or not (self.delivered(p) or Message.M in self.links.net[p][q])
 
     @invariant(lemma=True)
     def sent_to_all(self, p: Process, q: Process) -> bool:
-        """What the sender or who relays has sent is delivered or on its way, unless it crashes."""
+        """A correct process's broadcast or relay is delivered or in transit everywhere."""
         return (
             not (p in self.relayed or (p == SENDER and self.broadcasted))
             or p in self.faults.crashed
@@ -195,7 +195,7 @@ class LazyReliableBroadcast(Spec):
 
     @invariant(lemma=True)
     def relayed_after_detection(self, p: Process) -> bool:
-        """Of those that have delivered, all who know of the crash of the sender have relayed."""
+        """Every process that has delivered and suspects the sender has relayed."""
         return (
             p in self.relayed or not self.delivered(p) or not self.detector.suspects(p, SENDER)
         ) and (p not in self.relayed or self.delivered(p))
@@ -210,7 +210,7 @@ class LazyReliableBroadcast(Spec):
 
     @temporal
     def validity(self) -> Formula:
-        """A sender that broadcasts delivers its own message in the end, unless it crashes."""
+        """After broadcasting, the sender eventually delivers its own message or crashes."""
         return leads_to(
             lambda: self.broadcasted,
             lambda: has_delivered(self.deliveries, self.faults.crashed, SENDER),
@@ -248,7 +248,7 @@ class LazyReliableBroadcast(Spec):
 
     @cover
     def late_relay(self, p: Process) -> bool:
-        """A process relays in the step in which it delivers: it was told before."""
+        """A process relays on delivery, having already detected the crash."""
         return (
             p in self.relayed
             and p not in old(self).relayed
@@ -257,7 +257,7 @@ class LazyReliableBroadcast(Spec):
 
     @cover
     def relay_at_detection(self, p: Process) -> bool:
-        """A process relays in the step in which it is told: it had delivered before."""
+        """A process relays on detection, having already delivered."""
         return (
             p in self.relayed
             and p not in old(self).relayed
@@ -267,29 +267,29 @@ class LazyReliableBroadcast(Spec):
 
 @variant(breaks="relay_only_after_crash")
 class InaccurateDetector(LazyReliableBroadcast):
-    """The detector may be wrong about the sender: copies are wasted, but agreement holds."""
+    """The detector may wrongly suspect the sender: messages are wasted, but agreement holds."""
 
     def seems_down(self, p: Process) -> bool:
-        """Suspect the sender, up or not."""
+        """Suspect the sender, whether or not it has crashed."""
         return p == SENDER
 
 
 class UnfairDetector(FailureDetector[Process]):
-    """A detector that need not tell anybody."""
+    """A failure detector without completeness."""
 
     @action
     def detect(self, observer: Process, other: Process) -> None:
-        """A process learns that another one has crashed, or never does."""
+        """A process may detect a crash, but need not."""
         super().detect(observer, other)
 
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class IncompleteDetector(LazyReliableBroadcast):
-    """The detector need not tell anybody: what was delivered is not relayed."""
+    """The detector may never report the crash, so a delivered message is not relayed."""
 
     @init
     def start(self) -> None:
-        """Begin with a detector that is not fair."""
+        """Use a detector that is not fair."""
         self.broadcasted = False
         self.deliveries = {p: 0 for p in Process}
         self.relayed = set()
@@ -299,21 +299,21 @@ class IncompleteDetector(LazyReliableBroadcast):
 
     @final
     def quiet(self) -> bool:
-        """No copy is on its way to a process that is up; some may never be told of the crash."""
+        """No message is in transit to a correct process; the crash may go undetected."""
         return self.is_network_quiet()
 
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class WithoutLateRelay(LazyReliableBroadcast):
-    """Relay at the detection only: what is delivered later is not relayed."""
+    """Relay only on detection: a message delivered later is not relayed."""
 
     def relay_late(self, p: Process) -> None:
-        """Keep the message to oneself."""
+        """Do not relay."""
 
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class WithoutRelayOnDetection(LazyReliableBroadcast):
-    """Relay after the detection only: what was delivered before is not relayed."""
+    """Relay only on delivery: a message delivered before the detection is not relayed."""
 
     def relay_on_detection(self, p: Process) -> None:
-        """Keep the message to oneself."""
+        """Do not relay."""

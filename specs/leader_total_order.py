@@ -1,21 +1,21 @@
-"""Total order through a leader, and FIFO-total order.
+"""Leader-based FIFO total-order broadcast.
 
-A process sends its message to the leader.  The leader numbers the messages in the order in which
-they come, and sends each to everyone.  A receiver delivers messages by their numbers, without
-gaps, and keeps what comes too early in a buffer.  As the links to the leader are FIFO, messages of
-one source keep their order: the order is FIFO-total.
+A process sends its message to the leader, which assigns sequence numbers in arrival order and
+broadcasts each message. A receiver delivers messages in sequence, without gaps, and buffers those
+that arrive early. Because the links to the leader are FIFO, messages from one source keep their
+order, so the total order is also FIFO.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure Distributed
 Programming", Springer 2011, chapter 6; the lecture notes ("total order broadcast is hard").
 
-Assumptions: links lose and repeat nothing; those to the leader are FIFO, all others may reorder;
-nobody crashes, and a process sends to itself through the network as well.  Where the leader may
-crash (`LEADER_MAY_CRASH`), any of its messages in flight may be lost, and nobody takes its place.
+Assumptions: links are perfect; those to the leader are FIFO, and the others may reorder; no process
+crashes; messages to oneself also go through the network. With `LEADER_MAY_CRASH` the leader may
+crash, losing any of its messages in flight, and no new leader is elected.
 
-The lecture notes let a leader sequence the messages and send them by FIFO broadcast.  The FIFO
-broadcast of the leader, whose numbers are here the places in the total order, is one half of it:
-if messages can overtake each other on their way to the leader, the order is total, but not FIFO
-(`UnorderedLinks`).  And a leader that crashes blocks everyone (`CrashingLeader`).
+The lecture notes have a leader sequence the messages and send them by FIFO broadcast. That
+broadcast, whose sequence numbers are the positions in the total order, is only half of the
+protocol: if the links to the leader reorder, the order is total but not FIFO (`UnorderedLinks`). A
+leader crash blocks every process (`CrashingLeader`).
 """
 
 from __future__ import annotations
@@ -47,52 +47,52 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=3):
-    """A process; those that broadcast equally often, other than the leader, are interchangeable."""
+    """A process; non-leaders that broadcast the same number of messages are interchangeable."""
 
 
 LEADER: Final = one(Process)
-"""The process that puts the messages in order."""
+"""The process that sequences the messages."""
 
 K: Final = each(Process, (0, 1, 1))
-"""How many messages each process broadcasts."""
+"""The number of messages that each process broadcasts."""
 
 LEADER_MAY_CRASH: Final[bool] = False
 """Whether the leader may crash."""
 
 LIMIT: Final[int] = max(K.values())
-"""The most messages that one process broadcasts."""
+"""The maximum number of messages from one process."""
 
 TOTAL: Final[int] = sum(K.values())
-"""How many messages there are."""
+"""The total number of messages."""
 
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
 
 Number: TypeAlias = Annotated[int, Interval(ge=1, le=TOTAL)]
-"""A place in the total order."""
+"""A position in the total order."""
 
 
 class Message(NamedTuple):
-    """A message: the first, second, ... of its source."""
+    """A message, identified by its source and its ordinal at that source."""
 
     source: Process
     ordinal: Ordinal
 
 
 class Submission(NamedTuple):
-    """A message, on its way to the leader."""
+    """A message in transit to the leader."""
 
     message: Message
 
 
 class Numbered(NamedTuple):
-    """A message with its number, held back by a receiver."""
+    """A sequenced message in a receiver's buffer."""
 
     message: Message
     number: Number
 
 
 class Copy(NamedTuple):
-    """A message with its number, on its way from the leader to a receiver."""
+    """A sequenced message in transit from the leader to a receiver."""
 
     message: Message
     number: Number
@@ -111,7 +111,7 @@ class LeaderTotalOrder(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is submitted."""
+        """No message has been submitted."""
         self.submitted = {p: 0 for p in Process}
         self.last_number = 0
         self.leader_crashed = False
@@ -128,7 +128,7 @@ class LeaderTotalOrder(Spec):
 
     @action(fair="weak", by="the leader")
     def sequence(self, submission: Submission) -> None:
-        """The leader gives a message the next number, and sends it to everyone."""
+        """The leader assigns the next sequence number to a message, and broadcasts it."""
         require(submission in self.network and not self.leader_crashed)
         require(self.may_arrive(submission.message))
         self.network.remove(submission)
@@ -137,20 +137,20 @@ class LeaderTotalOrder(Spec):
 
     @action(fair="weak")
     def receive(self, p: Process, copy: Copy) -> None:
-        """A process takes a message from the network."""
+        """A process receives a sequenced message."""
         require(copy in self.network and copy.target == p and self.is_up(p))
         self.network.remove(copy)
         self.accept(p, Numbered(copy.message, copy.number))
 
     @action(fault=True, by="the leader")
     def crash_leader(self) -> None:
-        """The leader stops; any of its messages that are in flight are lost."""
+        """The leader crashes; any of its messages in flight may be lost."""
         require(LEADER_MAY_CRASH and not self.leader_crashed)
         self.leader_crashed = True
         self.network -= oneof(subsets({sent for sent in self.network if isinstance(sent, Copy)}))
 
     def may_arrive(self, m: Message) -> bool:
-        """Whether no earlier message of the same source is still on its way to the leader."""
+        """Whether no earlier message from the same source is still in transit to the leader."""
         return not any(
             isinstance(sent, Submission)
             and sent.message.source == m.source
@@ -159,7 +159,7 @@ class LeaderTotalOrder(Spec):
         )
 
     def accept(self, p: Process, m: Numbered) -> None:
-        """Keep the message, and deliver from the buffer while it has the next number."""
+        """Buffer the message, then deliver buffered messages while one is next in sequence."""
         self.buffer[p].add(m)
         for _ in range(TOTAL):
             ready = the(
@@ -172,7 +172,7 @@ class LeaderTotalOrder(Spec):
             self.deliver(p, ready.message)
 
     def deliver(self, p: Process, m: Message) -> None:
-        """Hand the message over to the application."""
+        """Deliver the message to the application."""
         self.log[p].append(m)
 
     def is_up(self, p: Process) -> bool:
@@ -181,7 +181,7 @@ class LeaderTotalOrder(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way to a process that is up."""
+        """Quiescence: no message is in transit to a correct process."""
         return not any(
             self.is_up(sent.target if isinstance(sent, Copy) else LEADER) for sent in self.network
         )
@@ -193,7 +193,7 @@ class LeaderTotalOrder(Spec):
 
     @invariant
     def fifo_order(self, p: Process, source: Process) -> bool:
-        """The messages of a source are delivered in the order in which it sent them."""
+        """Messages from one source are delivered in the order in which they were sent."""
         return is_ascending([m.ordinal for m in self.log[p] if m.source == source])
 
     @invariant
@@ -203,7 +203,7 @@ class LeaderTotalOrder(Spec):
 
     @invariant
     def all_delivered_when_quiet(self, p: Process) -> bool:
-        """Once nothing is in flight, every process that is up has delivered all that was sent."""
+        """At quiescence, every correct process has delivered every submitted message."""
         return (
             not self.quiet()
             or not self.is_up(p)
@@ -211,7 +211,7 @@ class LeaderTotalOrder(Spec):
         )
 
     def copies(self, p: Process, m: Message, number: int) -> int:
-        """Count the places where the message has that number on its way to the log of `p`."""
+        """Count the copies of `m` with `number` in transit to, buffered or delivered at `p`."""
         return (
             (1 if Copy(m, number, p) in self.network else 0)
             + (1 if Numbered(m, number) in self.buffer[p] else 0)
@@ -219,7 +219,7 @@ class LeaderTotalOrder(Spec):
         )
 
     def all_copies(self, p: Process, number: int) -> int:
-        """Count the messages with that number that come to `p`."""
+        """Count the copies of any message with `number` for `p`."""
         return sum(
             self.copies(p, Message(source, ordinal), number)
             for source in Process
@@ -228,9 +228,9 @@ class LeaderTotalOrder(Spec):
 
     @invariant(lemma=True)
     def each_message_has_one_number(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
-        """What was sent is on its way to the leader, or comes to a process with one number.
+        """A submitted message is in transit to the leader or has one sequence number at `p`.
 
-        If the leader has crashed it may be lost.
+        It may be lost if the leader has crashed.
         """
         m = Message(source, ordinal)
         places = (1 if Submission(m) in self.network else 0) + sum(
@@ -242,7 +242,7 @@ class LeaderTotalOrder(Spec):
 
     @invariant(lemma=True)
     def each_number_has_one_message(self, p: Process, number: Number) -> bool:
-        """To a process comes one message with each number, if none is lost."""
+        """Each process gets exactly one message per assigned number, unless it is lost."""
         sent = 1 if number <= self.last_number else 0
         lost = sent if self.leader_crashed else 0
         return sent - lost <= self.all_copies(p, number) <= sent
@@ -251,7 +251,7 @@ class LeaderTotalOrder(Spec):
     def numbers_are_the_same_everywhere(
         self, p: Process, q: Process, source: Process, ordinal: Ordinal, number: Number
     ) -> bool:
-        """Where a message has a number for one process, no other message has it for another."""
+        """A sequence number denotes the same message at every process."""
         m = Message(source, ordinal)
         return self.copies(p, m, number) == 0 or self.copies(q, m, number) == self.all_copies(
             q, number
@@ -259,14 +259,14 @@ class LeaderTotalOrder(Spec):
 
     @invariant(lemma=True)
     def nothing_next_waits(self, p: Process) -> bool:
-        """What a process holds back has come too early."""
+        """Every buffered message is ahead of the next sequence number."""
         return all(kept.number > len(self.log[p]) + 1 for kept in self.buffer[p])
 
     @invariant(lemma=True)
     def numbers_keep_the_order(
         self, p: Process, source: Process, ordinal: Ordinal, number: Number
     ) -> bool:
-        """Once a message has a number, no earlier one of its source gets a higher one."""
+        """Once a message is sequenced, no earlier one from its source gets a higher number."""
         return self.copies(p, Message(source, ordinal), number) == 0 or not any(
             Submission(Message(source, earlier)) in self.network
             or any(
@@ -278,12 +278,12 @@ class LeaderTotalOrder(Spec):
 
     @invariant(lemma=True)
     def crashed_only_if_it_may(self) -> bool:
-        """The leader stays up if it may not crash."""
+        """The leader crashes only if `LEADER_MAY_CRASH` is set."""
         return LEADER_MAY_CRASH or not self.leader_crashed
 
     @temporal
     def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Whatever is sent to the leader is delivered in the end by everybody who stays up."""
+        """Every submitted message is eventually delivered by every correct process."""
         return leads_to(
             lambda: ordinal <= self.submitted[source],
             lambda: not self.is_up(p) or Message(source, ordinal) in self.log[p],
@@ -296,28 +296,28 @@ class LeaderTotalOrder(Spec):
 
     @cover
     def buffered(self, p: Process) -> bool:
-        """A message comes too early, and waits."""
+        """A message arrives early and is buffered."""
         return len(self.buffer[p]) > 0
 
 
 @variant(breaks="total_order")
 class WithoutBuffer(LeaderTotalOrder):
-    """Deliver every message as it comes, whatever its number."""
+    """Deliver every message on arrival, ignoring its sequence number."""
 
     def accept(self, p: Process, m: Numbered) -> None:
-        """Deliver at once."""
+        """Deliver immediately."""
         self.deliver(p, m.message)
 
 
 @variant(breaks="fifo_order", parameters={"K": (0, 2, 0)})
 class UnorderedLinks(LeaderTotalOrder):
-    """Messages may overtake each other on their way to the leader: total order is not FIFO."""
+    """The links to the leader may reorder: the order is total but not FIFO."""
 
-    def may_arrive(self, m: Message) -> bool:  # a link that looks at nothing
-        """Let any message through."""
+    def may_arrive(self, m: Message) -> bool:  # no FIFO check
+        """Allow any message to arrive."""
         return True
 
 
 @variant(breaks=("all_delivered_when_quiet", "delivery"), parameters={"LEADER_MAY_CRASH": True})
 class CrashingLeader(LeaderTotalOrder):
-    """The leader may crash, and nobody takes its place; what is delivered stays in order."""
+    """The leader may crash and is not replaced; delivered messages are still totally ordered."""

@@ -1,18 +1,18 @@
-"""Leases: a lock that comes back by itself, and a storage that refuses who had it before.
+"""Leases with fencing tokens: a lock that expires, and storage that rejects stale holders.
 
-A lock service gives the lock to one client at a time, for a while, with a number that grows: the
-fencing token.  A client looks at its lease and then writes to a storage, with its token.  Its write
-may arrive when the lease is over and another client has the lock, as after a long pause.  So the
-storage remembers the highest token that it has seen, and refuses a lower one.
+A lock service grants a time-limited lease to one client at a time, with an increasing number, the
+fencing token. A client checks its lease and then sends a write with its token. After a long pause,
+the write may arrive when the lease has expired and another client holds the lock. The storage
+therefore remembers the highest token it has seen, and rejects lower ones.
 
 Source: M. Kleppmann, "How to do distributed locking", 2016; leases are those of C. Gray and
 D. Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache
 consistency", SOSP 1989.
 
-Assumptions: all clocks show the same time; messages may be late, but are not lost.
+Assumptions: clocks are synchronised; messages may be delayed but are not lost.
 
-Modelled: a client asks for a lease and gets it in one step, and once only.  The clock stops after
-some hours.
+Modelled: a client requests and obtains a lease in one step, at most once. The clock stops after
+`HOURS` hours.
 """
 
 from __future__ import annotations
@@ -36,36 +36,36 @@ from modelcheck.lang import (
 )
 
 LEASE: Final[int] = 1
-"""So many hours a lease lasts."""
+"""The duration of a lease, in hours."""
 
 HOURS: Final[int] = 3
-"""So many hours are looked at."""
+"""The time bound of the model, in hours."""
 
 
 class Client(Symmetric, size=2):
-    """Somebody who wants to write, and nobody else meanwhile."""
+    """A client that needs exclusive write access."""
 
 
 Token: TypeAlias = Annotated[int, Interval(ge=0, le=len(Client))]
-"""How many leases there were before, and this one; 0 stands for none."""
+"""A fencing token: the sequence number of a lease, or 0 for none."""
 
 
 class Lease(NamedTuple):
-    """The right to write, for a while."""
+    """The right to write until an expiry time."""
 
     token: Token
     until: Annotated[int, Interval(ge=0, le=HOURS + LEASE)]
 
 
 class Write(NamedTuple):
-    """A write on its way to the storage, or there."""
+    """A write, in transit or stored."""
 
     client: Client
     token: Token
 
 
 class Leases(Spec):
-    """Nothing is overwritten by a client whose lease was over before."""
+    """A client with an older lease never overwrites data written under a newer one."""
 
     hour: Annotated[int, Interval(ge=0, le=HOURS)]
     last: Lease
@@ -76,7 +76,7 @@ class Leases(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody has had the lock."""
+        """No lease has been granted."""
         self.hour = 0
         self.last = Lease(0, 0)
         self.lease = {}
@@ -92,20 +92,20 @@ class Leases(Spec):
 
     @action
     def lock(self, c: Client) -> None:
-        """A client gets the lock, as the last lease is over."""
+        """A client obtains a lease after the previous one has expired."""
         require(c not in self.lease and self.last.until <= self.hour)
         self.last = Lease(self.last.token + 1, self.hour + LEASE)
         self.lease[c] = self.last
 
     @action
     def write(self, c: Client) -> None:
-        """A client sees that it has the lock, and sends a write."""
+        """A client checks that it holds the lock, and sends a write."""
         require(self.has_lock(c) and Write(c, self.lease[c].token) not in self.network)
         self.network.add(Write(c, self.lease[c].token))
 
     @action(by="the storage")
     def store(self, write: Write) -> None:
-        """The storage takes a write, unless it has seen a higher token."""
+        """The storage applies a write, unless it has seen a higher token."""
         require(write in self.network)
         self.network.remove(write)
         if self.accepts(write):
@@ -113,15 +113,15 @@ class Leases(Spec):
             self.highest = write.token
 
     def has_lock(self, c: Client) -> bool:
-        """Return whether a client has a lease that is not over, by its clock."""
+        """Return whether `c` has a lease that has not expired by its own clock."""
         return c in self.lease and self.time_of(c) < self.lease[c].until
 
     def time_of(self, c: Client) -> int:
-        """Return what the clock of a client shows."""
+        """Return the local time of `c`."""
         return self.hour
 
     def accepts(self, write: Write) -> bool:
-        """Return whether the storage takes a write."""
+        """Return whether the storage accepts a write."""
         return write.token >= self.highest
 
     @final
@@ -131,13 +131,13 @@ class Leases(Spec):
 
     @step_invariant
     def no_late_write(self) -> bool:
-        """What was written under a newer lease is not overwritten under an older one."""
+        """Data written under a newer lease is not overwritten under an older one."""
         before = old(self).data
         return before is None or self.data is None or before.token <= self.data.token
 
     @invariant
     def one_holder(self, a: Client, b: Client) -> bool:
-        """No two clients believe that they have the lock."""
+        """No two clients believe that they hold the lock."""
         return a == b or not self.has_lock(a) or not self.has_lock(b)
 
     @invariant(lemma=True)
@@ -147,12 +147,12 @@ class Leases(Spec):
 
     @invariant(lemma=True)
     def a_token_per_lease(self) -> bool:
-        """The last token says how many leases there were."""
+        """The latest token equals the number of leases granted."""
         return self.last.token == len(self.lease)
 
     @invariant(lemma=True)
     def last_has_begun(self, c: Client) -> bool:
-        """The last lease has begun, and every other one was over by then."""
+        """The latest lease has started, and all others had expired by then."""
         return self.last.until <= self.hour + LEASE and (
             c not in self.lease
             or self.lease[c] == self.last
@@ -164,7 +164,7 @@ class Leases(Spec):
 
     @invariant(lemma=True)
     def one_after_the_other(self, a: Client, b: Client) -> bool:
-        """Of two leases, one has a lower token."""
+        """Distinct leases have distinct tokens."""
         return (
             a == b
             or a not in self.lease
@@ -174,29 +174,29 @@ class Leases(Spec):
 
     @cover
     def refused(self) -> bool:
-        """A write arrives too late, and changes nothing."""
+        """A stale write is rejected."""
         arrived = old(self).network - self.network
         return any(w.token < self.highest for w in arrived) and self.data == old(self).data
 
     @cover
     def passed_on(self) -> bool:
-        """A client overwrites what an earlier one has written."""
+        """A client overwrites the data of an earlier lease holder."""
         before = old(self).data
         return before is not None and before.token < self.highest
 
 
 @variant(breaks="no_late_write")
 class WithoutFencing(Leases):
-    """The storage takes every write: whoever has slept through the end of the lease does harm."""
+    """The storage accepts every write: a client that pauses past its expiry corrupts the data."""
 
     def accepts(self, write: Write) -> bool:
-        """Take it."""
+        """Accept every write."""
         return True
 
 
 @variant(breaks="no_late_write")
 class ForgetfulStorage(Leases):
-    """The storage keeps the highest token in memory only, and restarts."""
+    """The storage keeps the highest token only in volatile memory, and restarts."""
 
     @action(by="the storage", fault=True)
     def restart(self) -> None:
@@ -207,22 +207,22 @@ class ForgetfulStorage(Leases):
 
 @variant(breaks="one_holder")
 class SlowClock(Leases):
-    """The clock of a client falls behind: the client believes in a lease that is over."""
+    """A client's clock falls behind, so it believes that an expired lease is still valid."""
 
     behind: dict[Client, Annotated[int, Interval(ge=0, le=1)]]
 
     @init
     def start(self) -> None:
-        """All clocks are right."""
+        """All clocks are correct."""
         super().start()
         self.behind = {c: 0 for c in Client}
 
     @action(fault=True)
     def fall_behind(self, c: Client) -> None:
-        """The clock of a client misses an hour."""
+        """A client's clock loses an hour."""
         require(self.behind[c] == 0 and self.hour > 0)
         self.behind[c] = 1
 
     def time_of(self, c: Client) -> int:
-        """Return what the clock of the client shows."""
+        """Return the skewed local time of `c`."""
         return self.hour - self.behind[c]

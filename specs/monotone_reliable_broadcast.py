@@ -1,16 +1,16 @@
-"""Eager reliable broadcast on a blackboard: the same protocol, without copies in flight.
+"""Eager reliable broadcast with a monotonic message history instead of a network.
 
-The protocol is that of `eager_reliable_broadcast.py`, told with less: for each process, to whom
-its copy went.  That only grows, receiving takes nothing away, and a crash in the middle of a
-broadcast is one step with it.  So there are few states, and runs are short.
+This is the protocol of `eager_reliable_broadcast.py`, modelled more abstractly: the state records
+to whom each process has sent. That set only grows, receiving removes nothing, and a partial
+broadcast and the crash are one step. The state space is small and traces are short.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.3 (fail-silent).
 
-Assumptions: up to `F` processes crash and stay down; links between processes that stay up lose
-nothing; what a process sends while it crashes reaches some only, or nobody, and nothing is lost
-that it sent before.  No majority is needed.  The agreement is not uniform: with two crashes, the
-sender may reach one process only, which delivers, and crashes (`ExpectingUniformAgreement`).
+Assumptions: up to `F` crash-stop failures; links between correct processes are reliable; a
+broadcast during a crash reaches a proper subset of the processes, and earlier messages are not
+lost. No correct majority is needed. Agreement is not uniform: with two crashes, the sender may
+reach only one process, which delivers and crashes (`ExpectingUniformAgreement`).
 """
 
 from __future__ import annotations
@@ -51,11 +51,11 @@ SENDER: Final = one(Process)
 
 
 class MonotoneReliableBroadcast(Spec):
-    """All processes that stay up deliver the message, or none of them."""
+    """Either all correct processes deliver the message, or none does."""
 
     crashed: set[Process]
     sent_to: dict[Process, set[Process]]
-    """To whom the copy of each process went, for good."""
+    """The processes to which each process has sent the message."""
     delivered: set[Process]
 
     @init
@@ -73,14 +73,14 @@ class MonotoneReliableBroadcast(Spec):
 
     @action(fault=True)
     def broadcast_and_crash(self) -> None:
-        """The sender sends to some only, or to nobody, and stops."""
+        """The sender sends to a proper subset of the processes, and crashes."""
         require(self.may_broadcast())
         self.stop(SENDER)
         self.sent_to[SENDER] = set(self.some())
 
     @action(fair="weak")
     def receive(self, p: Process) -> None:
-        """A process delivers, and relays; the sender's broadcast has been its relay."""
+        """A process delivers and relays; the sender's broadcast serves as its relay."""
         require(self.may_deliver(p))
         self.delivered.add(p)
         if p != SENDER:
@@ -88,7 +88,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @action(fault=True)
     def receive_and_crash(self, p: Process) -> None:
-        """A process delivers, relays to some only, or to nobody, and stops."""
+        """A process delivers, relays to a proper subset of the processes, and crashes."""
         require(p != SENDER and self.may_deliver(p))
         self.delivered.add(p)
         self.stop(p)
@@ -96,24 +96,24 @@ class MonotoneReliableBroadcast(Spec):
 
     @action(fault=True)
     def crash(self, p: Process) -> None:
-        """A process stops."""
+        """A process crashes."""
         self.stop(p)
 
     def stop(self, p: Process) -> None:
-        """Let a process stop, if it is up and another one may."""
+        """Crash `p`; it must be up, and fewer than `F` processes must have crashed."""
         require(p not in self.crashed and len(self.crashed) < F)
         self.crashed.add(p)
 
     def relay(self, p: Process) -> None:
-        """Pass the message on to everyone."""
+        """Relay the message to every process."""
         self.sent_to[p] = set(Process)
 
     def relay_to_some(self, p: Process) -> None:
-        """Pass the message on to some only, or to nobody."""
+        """Relay the message to a proper subset of the processes."""
         self.sent_to[p] = set(self.some())
 
     def some(self) -> frozenset[Process]:
-        """Choose some processes, not all of them."""
+        """Choose a proper subset of the processes."""
         return oneof(subsets(Process, max=len(Process) - 1))
 
     def may_broadcast(self) -> bool:
@@ -125,7 +125,7 @@ class MonotoneReliableBroadcast(Spec):
         )
 
     def may_deliver(self, p: Process) -> bool:
-        """Whether a copy went to `p`, which is up and has not delivered."""
+        """Whether `p` is up, was sent the message, and has not delivered it."""
         return (
             p not in self.crashed
             and p not in self.delivered
@@ -139,12 +139,12 @@ class MonotoneReliableBroadcast(Spec):
 
     @final
     def quiet(self) -> bool:
-        """No process can deliver any more."""
+        """Quiescence: no process can deliver."""
         return not any(self.may_deliver(p) for p in Process)
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is delivered that nobody has sent."""
+        """A message is delivered only if it was sent."""
         return p not in self.delivered or any(p in self.sent_to[q] for q in Process)
 
     @invariant
@@ -159,17 +159,17 @@ class MonotoneReliableBroadcast(Spec):
 
     @invariant(lemma=True)
     def relayed_after_delivery(self, p: Process) -> bool:
-        """All but the sender send only what they have delivered."""
+        """A process other than the sender sends only after delivering."""
         return p == SENDER or p in self.delivered or len(self.sent_to[p]) == 0
 
     @invariant(lemma=True)
     def sender_is_first(self, p: Process) -> bool:
-        """Nobody has delivered before the sender has broadcast."""
+        """No process delivers before the sender has broadcast."""
         return len(self.sent_to[SENDER]) > 0 or p not in self.delivered
 
     @invariant(lemma=True)
     def sent_to_all_or_crashed(self, p: Process) -> bool:
-        """Whoever has delivered, or broadcast, and is up has sent to everybody."""
+        """A correct process that has delivered or broadcast has sent to every process."""
         return (
             p in self.crashed
             or len(self.sent_to[p]) == len(Process)
@@ -204,7 +204,7 @@ class MonotoneReliableBroadcast(Spec):
 
     @cover
     def partial_send_then_all(self) -> bool:
-        """The sender crashes in the middle, and still all that are up deliver, one at least."""
+        """The sender crashes after a partial broadcast, and all correct processes deliver."""
         return (
             SENDER in self.crashed
             and len(self.sent_to[SENDER]) not in {0, len(Process)}
@@ -214,23 +214,23 @@ class MonotoneReliableBroadcast(Spec):
 
 @variant(breaks=("agreement_when_quiet", "agreement"))
 class WithoutRelay(MonotoneReliableBroadcast):
-    """Nobody relays: this is best-effort broadcast."""
+    """No process relays: this is best-effort broadcast."""
 
     def relay(self, p: Process) -> None:
-        """Keep the message to oneself."""
+        """Do not relay."""
 
     def relay_to_some(self, p: Process) -> None:
-        """Crash in no relay: only the sender sends."""
+        """Disable crashes during a relay, since only the sender sends."""
         require(p == SENDER)
 
 
 @variant(breaks="uniform_agreement_when_quiet", parameters={"F": 2})
 class ExpectingUniformAgreement(MonotoneReliableBroadcast):
-    """Claim agreement also with processes that crash: one may deliver, and crash alone."""
+    """Claim uniform agreement: a process may be the only one to deliver, and then crash."""
 
     @invariant
     def uniform_agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, if a process has delivered, crashed or not, all that are up have as well."""
+        """At quiescence, if any process has delivered, all correct processes have."""
         return (
             not self.quiet() or p not in self.delivered or q in self.crashed or q in self.delivered
         )

@@ -1,6 +1,6 @@
-"""What it means for deliveries to be in order: definitions that several specs share.
+"""Delivery-order predicates shared by several specs.
 
-A *log* is the sequence in which one process has delivered messages.
+A *log* is the sequence of messages that one process has delivered.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ M = TypeVar("M")
 
 
 def are_comparable(first: Sequence[M], second: Sequence[M]) -> bool:
-    """Whether one of two logs is a prefix of the other: the total order of what is delivered."""
+    """Whether one log is a prefix of the other, as total order requires."""
     return first == second[: len(first)] or second == first[: len(second)]
 
 
@@ -23,23 +23,23 @@ def are_in_order(log: Sequence[M], first: M, second: M) -> bool:
 
 
 def is_ascending(numbers: Sequence[int]) -> bool:
-    """Whether every number is greater than the one before it; gaps are fine."""
+    """Whether the numbers are strictly increasing; gaps are allowed."""
     return all(numbers[i] < numbers[i + 1] for i in range(len(numbers) - 1))
 
 
 def has_no_gap(numbers: Sequence[int]) -> bool:
-    """Whether the numbers are 1, 2, 3 and so on, up to some number."""
+    """Whether the numbers are 1, 2, ..., n for some n."""
     return all(numbers[i] == i + 1 for i in range(len(numbers)))
 
 
 def respects(log: Sequence[M], causes: Mapping[M, AbstractSet[M]]) -> bool:
-    """Whether every message in the log stands behind all of its causes."""
+    """Whether every message in the log comes after all of its causes."""
     return all(all(cause in log[:i] for cause in causes[log[i]]) for i in range(len(log)))
 
 
 def with_causes(direct: AbstractSet[M], causes: Mapping[M, AbstractSet[M]]) -> set[M]:
-    """Give the messages in `direct` and whatever happened before these.
+    """Return the messages in `direct` and their causal past.
 
-    Requires: `causes` has all that happened before each message, not the last step only.
+    Requires: `causes` is transitively closed.
     """
     return {m for m in causes if m in direct or any(m in causes[last] for last in direct)}

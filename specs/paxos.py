@@ -1,20 +1,20 @@
-"""Single-decree Paxos: processes that may stop and restart choose one value.
+"""Single-decree Paxos: consensus on one value among processes that may crash and recover.
 
-A proposer asks the acceptors for promises. When it has those of a majority it proposes the value
-of the highest-numbered proposal that these have accepted, or its own, if they have accepted none.
-A value is chosen when a majority has accepted one proposal of it.
+A proposer asks the acceptors for promises. With promises from a majority, it proposes the value of
+the highest-numbered proposal that they have accepted, or its own value if there is none. A value is
+chosen when a majority has accepted a single proposal with that value.
 
 Source: Lamport, *Paxos Made Simple*, SIGACT News 32(4), 2001; P2b and P2c are his.
 
-Assumptions: agents work at any speed, may stop and restart, and remember what they must;
-messages may be lost, repeated, late and out of order, but not corrupted; two majorities meet.
+Assumptions: agents run at arbitrary speed, may crash and restart, and have stable storage; messages
+may be lost, duplicated, delayed and reordered, but not corrupted; majorities intersect.
 
-Modelled: the network is the set of all that was ever sent, so that a message may be received
-often, late or never. Who stops takes no more steps, and who restarts still knows what it must:
-neither needs an action. A number is one attempt of one proposer, as no two of them use the same;
-each attempt has a value of its own to propose. From more promises than a majority a proposer
-learns nothing that it would not learn from one of the majorities among them. As in the paper, an
-acceptor promises only when it is asked to, not when it accepts a proposal.
+Modelled: the network is the set of all messages ever sent, so a message may be received repeatedly,
+late or never. A crashed agent takes no steps and a restarted one keeps its state, so neither needs
+an action. A proposal number identifies one attempt by one proposer, and each attempt has its own
+initial value. A proposer reads exactly a majority of promises, since a larger set gives no outcome
+that one of its majorities does not. As in the paper, an acceptor promises only in response to a
+prepare request, not when it accepts a proposal.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Acceptor(Symmetric, size=3):
 
 
 class Learner(Symmetric, size=1):
-    """A process that wants to know what is chosen."""
+    """A process that learns the chosen value."""
 
 
 class Value(Symmetric, size=2):
@@ -52,28 +52,28 @@ class Value(Symmetric, size=2):
 
 
 class Number(Ordered, size=2):
-    """The number of a proposal, and so an attempt of a proposer."""
+    """A proposal (ballot) number, which identifies one attempt by a proposer."""
 
 
 MAJORITY: Final[int] = len(Acceptor) // 2 + 1
-"""So many acceptors are enough: any two majorities have one in common."""
+"""The size of a quorum: any two majorities intersect."""
 
 
 class Proposal(NamedTuple):
-    """A value under a number."""
+    """A proposal number with a value."""
 
     number: Number
     value: Value
 
 
 class Prepare(NamedTuple):
-    """A proposer asks for promises not to accept what has a lower number."""
+    """Phase 1a message: a request to promise not to accept lower-numbered proposals."""
 
     number: Number
 
 
 class Promise(NamedTuple):
-    """An acceptor promises so, and tells the highest-numbered proposal that it has accepted."""
+    """Phase 1b message: a promise, with the acceptor's highest-numbered accepted proposal."""
 
     acceptor: Acceptor
     number: Number
@@ -81,20 +81,20 @@ class Promise(NamedTuple):
 
 
 class Accept(NamedTuple):
-    """A proposer asks to accept a proposal."""
+    """Phase 2a message: a request to accept a proposal."""
 
     proposal: Proposal
 
 
 class Accepted(NamedTuple):
-    """An acceptor tells the learners that it has accepted a proposal."""
+    """Phase 2b message: an acceptor notifies the learners that it has accepted a proposal."""
 
     acceptor: Acceptor
     proposal: Proposal
 
 
 class Paxos(Spec):
-    """One of the values that are proposed is chosen, and no other one ever is."""
+    """At most one value is chosen, and it is one that was proposed."""
 
     wish: dict[Number, Value]
     promised: dict[Acceptor, Number | None]
@@ -104,7 +104,7 @@ class Paxos(Spec):
 
     @init
     def start(self) -> None:
-        """Each proposer has a value; nothing is sent."""
+        """Each proposer has an arbitrary value, and no message has been sent."""
         self.wish = {n: oneof(Value) for n in Number}
         self.promised = {a: None for a in Acceptor}
         self.accepted = {a: None for a in Acceptor}
@@ -119,7 +119,7 @@ class Paxos(Spec):
 
     @action
     def promise(self, a: Acceptor, n: Number) -> None:
-        """Phase 1b: an acceptor that has answered no number as high promises."""
+        """Phase 1b: an acceptor promises, if it has promised only lower numbers so far."""
         last = self.promised[a]
         require(Prepare(n) in self.sent and (last is None or last < n))
         self.promised[a] = n
@@ -127,7 +127,7 @@ class Paxos(Spec):
 
     @action
     def propose(self, n: Number) -> None:
-        """Phase 2a: a proposer has the promises of a majority, and makes its proposal."""
+        """Phase 2a: a proposer with promises from a majority issues its proposal."""
         require(all(m.proposal.number != n for m in self.sent if isinstance(m, Accept)))
         promises = {m for m in self.sent if isinstance(m, Promise) and m.number == n}
         heard = oneof(subsets(promises, size=self.majority()))
@@ -136,7 +136,7 @@ class Paxos(Spec):
 
     @action
     def accept(self, a: Acceptor, request: Accept) -> None:
-        """Phase 2b: an acceptor that has promised nothing else accepts a proposal."""
+        """Phase 2b: an acceptor accepts a proposal, unless it has promised a higher number."""
         require(request in self.sent and self.may_accept(a, request.proposal.number))
         require(Accepted(a, request.proposal) not in self.sent)
         self.sent.add(Accepted(a, request.proposal))
@@ -146,7 +146,7 @@ class Paxos(Spec):
 
     @action
     def learn(self, r: Learner, v: Value) -> None:
-        """A learner hears that a majority has accepted a proposal."""
+        """A learner learns that a majority has accepted a proposal."""
         require(self.learned[r] is None and self.seems_chosen(v))
         self.learned[r] = v
 
@@ -162,41 +162,41 @@ class Paxos(Spec):
         return the(proposal.value for proposal in told if proposal.number == highest)
 
     def own_value(self, n: Number) -> Value:
-        """What the proposer wishes for."""
+        """The proposer's initial value."""
         return self.wish[n]
 
     def may_accept(self, a: Acceptor, n: Number) -> bool:
-        """The acceptor has not promised to refuse that number."""
+        """Whether the acceptor has promised no number higher than `n`."""
         last = self.promised[a]
         return last is None or last <= n
 
     def seems_chosen(self, v: Value) -> bool:
-        """Messages say that a majority has accepted the same proposal of the value."""
+        """Whether the messages show that a majority has accepted one proposal with value `v`."""
         return any(self.is_chosen(Proposal(n, v)) for n in Number)
 
     def is_chosen(self, proposal: Proposal) -> bool:
-        """A majority has accepted the proposal."""
+        """Whether a majority has accepted the proposal."""
         voters = {a for a in Acceptor if Accepted(a, proposal) in self.sent}
         return len(voters) >= self.majority()
 
     def chosen(self) -> set[Value]:
-        """The values that are chosen."""
+        """The chosen values."""
         return {v for v in Value if any(self.is_chosen(Proposal(n, v)) for n in Number)}
 
     @assume
     def majorities_meet(self) -> bool:
-        """Any two majorities have an acceptor in common."""
+        """Any two majorities intersect."""
         return 2 * self.majority() > len(Acceptor)
 
     @final
     def quiet(self) -> bool:
-        """The proposal with the highest number is accepted everywhere, and all have learned."""
+        """All acceptors have accepted the highest-numbered proposal, and all learners learned."""
         return all(self.has_highest(a) for a in Acceptor) and all(
             self.learned[r] is not None for r in Learner
         )
 
     def has_highest(self, a: Acceptor) -> bool:
-        """An acceptor has accepted the proposal with the highest number."""
+        """Whether the acceptor has accepted the proposal with the highest number."""
         last = self.accepted[a]
         return last is not None and last.number == max(Number)
 
@@ -226,13 +226,13 @@ class Paxos(Spec):
 
     @invariant
     def chosen_stays(self, v: Value) -> bool:
-        """A chosen value is what a majority has accepted last, however many proposals follow."""
+        """A chosen value remains the latest accepted value of a majority."""
         holders = {a for a in Acceptor if self.holds(a, v)}
         return v not in self.chosen() or len(holders) >= self.majority()
 
     @invariant(lemma=True)
     def proposed_once(self, n: Number, v: Value, w: Value) -> bool:
-        """A number has one proposal, of a value that some proposer wished for."""
+        """Each number has at most one proposal, whose value is some proposer's initial value."""
         return Accept(Proposal(n, v)) not in self.sent or (
             (v == w or Accept(Proposal(n, w)) not in self.sent)
             and any(self.wish[m] == v and Prepare(m) in self.sent for m in Number)
@@ -240,7 +240,7 @@ class Paxos(Spec):
 
     @invariant(lemma=True)
     def accepted_as_proposed(self, a: Acceptor, n: Number, v: Value) -> bool:
-        """What is accepted was proposed, and the acceptor knows the highest that it has."""
+        """Accepted proposals were issued, and each acceptor records the highest it accepted."""
         last = self.accepted[a]
         return (
             Accepted(a, Proposal(n, v)) not in self.sent
@@ -249,7 +249,7 @@ class Paxos(Spec):
 
     @invariant(lemma=True)
     def promises_are_kept(self, n: Number, v: Value) -> bool:
-        """Whoever has promised has told the highest that it has accepted under a lower number."""
+        """A promise reports the highest lower-numbered proposal that its acceptor accepted."""
         return all(
             Prepare(m.number) in self.sent
             and self.has_promised(m.acceptor, m.number)
@@ -264,13 +264,13 @@ class Paxos(Spec):
         )
 
     def has_promised(self, a: Acceptor, n: Number) -> bool:
-        """The acceptor refuses all lower numbers."""
+        """Whether the acceptor has promised `n` or a higher number."""
         last = self.promised[a]
         return last is not None and last >= n
 
     @invariant(lemma=True)
     def proposals_are_safe(self, n: Number, v: Value, lower: Number, w: Value) -> bool:
-        """Under a lower number, no other value than that of a proposal can be chosen any more."""
+        """Once a proposal is issued, no other value can be chosen with a lower number."""
         able = {
             a
             for a in Acceptor
@@ -284,25 +284,25 @@ class Paxos(Spec):
         )
 
     def holds(self, a: Acceptor, v: Value) -> bool:
-        """The highest-numbered proposal that an acceptor has accepted is of that value."""
+        """Whether the acceptor's highest-numbered accepted proposal has value `v`."""
         last = self.accepted[a]
         return last is not None and last.value == v
 
     @cover
     def adopted(self, n: Number, v: Value) -> bool:
-        """A value is chosen under the number of a proposer that wished for another one."""
+        """A value is chosen in the ballot of a proposer whose initial value was different."""
         return self.is_chosen(Proposal(n, v)) and self.wish[n] != v
 
     @cover
     def chosen_twice(self, v: Value) -> bool:
-        """Every number has its proposal chosen, although the wishes differ."""
+        """The proposal of every number is chosen, although the initial values differ."""
         return all(self.is_chosen(Proposal(n, v)) for n in Number) and any(
             self.wish[n] != v for n in Number
         )
 
     @cover
     def overtaken(self, n: Number, v: Value) -> bool:
-        """A proposal is accepted by somebody, but another value is chosen under a higher number."""
+        """Some acceptor accepts a proposal, but another value is chosen with a higher number."""
         return any(Accepted(a, Proposal(n, v)) in self.sent for a in Acceptor) and any(
             v not in self.chosen() and self.is_chosen(Proposal(m, w))
             for m in Number
@@ -313,10 +313,10 @@ class Paxos(Spec):
 
 @variant(breaks=("agreement", "higher_proposals_agree", "chosen_stays"))
 class WithoutPromises(Paxos):
-    """An acceptor forgets what it has promised."""
+    """Acceptors ignore their promises."""
 
-    def may_accept(self, a: Acceptor, n: Number) -> bool:  # no look at the promise
-        """It accepts any number."""
+    def may_accept(self, a: Acceptor, n: Number) -> bool:  # ignores the promise
+        """Accept any number."""
         return True
 
 
@@ -325,34 +325,34 @@ class OwnValues(Paxos):
     """A proposer proposes its own value, whatever the acceptors have accepted."""
 
     def value_for(self, n: Number, told: set[Proposal]) -> Value:  # not used
-        """The proposer's own."""
+        """The proposer's initial value, always."""
         return self.own_value(n)
 
 
 @variant(breaks=("agreement", "higher_proposals_agree", "chosen_stays"))
 class SmallQuorums(Paxos):
-    """One acceptor less is enough, so that two quorums need not meet."""
+    """Quorums are one acceptor too small, so two of them need not intersect."""
 
     def majority(self) -> int:
-        """Half of them, and no more."""
+        """One less than a majority."""
         return MAJORITY - 1
 
 
 @variant(breaks="validity")
 class AnyValue(Paxos):
-    """A proposer that is not bound by what was accepted proposes anything."""
+    """An unconstrained proposer proposes an arbitrary value instead of its own."""
 
-    def own_value(self, n: Number) -> Value:  # anybody's
-        """Some value, that of no proposer perhaps."""
+    def own_value(self, n: Number) -> Value:  # ignores `n`
+        """Any value, possibly that of no proposer."""
         return oneof(Value)
 
 
 @variant(breaks="only_chosen_is_learned")
 class CountedByValue(Paxos):
-    """A learner counts the acceptors of a value, whatever the numbers of its proposals."""
+    """A learner counts acceptances by value, across different proposal numbers."""
 
     def seems_chosen(self, v: Value) -> bool:
-        """A majority has accepted proposals of that value."""
+        """Whether a majority has accepted some proposal with value `v`."""
         voters = {
             a for a in Acceptor if any(Accepted(a, Proposal(n, v)) in self.sent for n in Number)
         }

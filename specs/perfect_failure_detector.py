@@ -1,20 +1,20 @@
-"""Exclude on timeout: a perfect failure detector where messages take a known time at most.
+"""A perfect failure detector for synchronous systems: exclude on timeout.
 
-A monitor asks a process for a sign of life, and sets a timer.  If no answer has come when the
-timer ends, the process has crashed; otherwise the monitor asks again.  A detector of more
-processes is such a pair for each of them.
+A monitor sends a heartbeat request to a process and starts a timer. If no reply has arrived when
+the timer expires, it declares the process crashed; otherwise it sends another request. A detector
+for several processes runs one such pair for each.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 2.5 (fail-stop); T. Chandra and S. Toueg,
 "Unreliable failure detectors for reliable distributed systems", JACM 43(2), 1996.
 
-Assumptions: the system is synchronous.  A message arrives within `D` ticks of the clock, and is
-not lost; whatever takes no time of its own happens between two ticks.  The monitor does not crash.
+Assumptions: the system is synchronous. Messages are not lost and arrive within `D` clock ticks;
+local steps take no time and happen between ticks. The monitor does not crash.
 
-The lecture notes introduce the detector for systems that are asynchronous, in which "there is no
-upper bound in message latency".  There, none is perfect: an answer that is late looks like one
-that will never come.  With a bound `D` the timer must run for a round trip and one tick, `T` >=
-2`D` + 1, as at 2`D` ticks the answer and the timer are due at the same time: `TimeoutTooShort`
+The lecture notes introduce the detector for asynchronous systems, in which "there is no upper
+bound in message latency". No detector is perfect there, because a late reply is
+indistinguishable from a missing one. With a bound `D` the timeout must be a round trip plus one
+tick, `T` >= 2`D` + 1, since at 2`D` ticks the reply races with the timer: `TimeoutTooShort`
 waits for 2`D`.
 """
 
@@ -40,17 +40,17 @@ from modelcheck.lang import (
 )
 
 D: Final[int] = 1
-"""How many ticks a message may be on its way."""
+"""The maximum message delay, in ticks."""
 
 T: Final[int] = 3
-"""How many ticks the monitor waits before it looks for an answer."""
+"""The timeout, in ticks."""
 
 Age: TypeAlias = Annotated[int, Interval(ge=0, le=D)]
-"""How many ticks a message has been on its way."""
+"""The number of ticks that a message has been in transit."""
 
 
 class PerfectFailureDetector(Spec):
-    """Who is detected has crashed, and who crashes is detected in time."""
+    """Only crashed processes are detected, and every crash is detected in bounded time."""
 
     timer: Annotated[int, Interval(ge=0, le=T)]
     requests: set[Age]
@@ -62,7 +62,7 @@ class PerfectFailureDetector(Spec):
 
     @init
     def start(self) -> None:
-        """The timer is set; in the first round no answer is asked for, and none is missed."""
+        """The timer is running; the first round sends no request and expects no reply."""
         self.timer = T
         self.requests = set()
         self.replies = set()
@@ -73,7 +73,7 @@ class PerfectFailureDetector(Spec):
 
     @action(fair="weak")
     def tick(self) -> None:
-        """A tick passes, unless the timer has ended or a message has been on its way for `D`."""
+        """Time advances, unless the timer has expired or a message has reached age `D`."""
         require(self.timer > 0 and D not in self.requests and D not in self.replies)
         self.timer -= 1
         self.requests = {age + 1 for age in self.requests}
@@ -83,7 +83,7 @@ class PerfectFailureDetector(Spec):
 
     @action(fair="weak")
     def time_out(self) -> None:
-        """The timer ends: without an answer the process is detected; the next round begins."""
+        """The timer expires: without a reply the process is detected; a new round starts."""
         require(self.timer == 0)
         if not self.alive:
             self.detected = True
@@ -94,7 +94,7 @@ class PerfectFailureDetector(Spec):
 
     @action(fair="weak")
     def receive_request(self, age: Age) -> None:
-        """A process that is up answers."""
+        """The process receives a request, and replies unless it has crashed."""
         require(age in self.requests)
         self.requests.remove(age)
         if not self.crashed:
@@ -102,24 +102,24 @@ class PerfectFailureDetector(Spec):
 
     @action(fair="weak")
     def receive_reply(self, age: Age) -> None:
-        """The monitor gets an answer."""
+        """The monitor receives a reply."""
         require(age in self.replies)
         self.replies.remove(age)
         self.alive = True
 
     @action(fault=True)
     def crash(self) -> None:
-        """The process stops; answers that it has sent still arrive."""
+        """The process crashes; replies that it has sent still arrive."""
         require(not self.crashed)
         self.crashed = True
 
     def forget_answer(self) -> None:
-        """Expect a new answer in every round."""
+        """Require a new reply in every round."""
         self.alive = False
 
     @assume
     def timeout_exceeds_round_trip(self) -> bool:
-        """The timer runs for longer than a request and its answer are on their way."""
+        """The timeout exceeds the maximum round-trip time."""
         return T >= 2 * D + 1
 
     @invariant
@@ -129,12 +129,12 @@ class PerfectFailureDetector(Spec):
 
     @invariant
     def detected_within_two_rounds(self) -> bool:
-        """A crash does not go undetected for more than two rounds of the timer."""
+        """A crash is detected within two timeout periods."""
         return self.undetected_for <= 2 * T
 
     @temporal
     def strong_completeness(self) -> Formula:
-        """A process that crashes is detected in the end."""
+        """A crashed process is eventually detected."""
         return leads_to(lambda: self.crashed, lambda: self.detected)
 
     @cover
@@ -144,31 +144,31 @@ class PerfectFailureDetector(Spec):
 
     @cover
     def reply_at_largest_age(self) -> bool:
-        """An answer takes as long as a message may."""
+        """A reply takes the maximum delay."""
         return D in self.replies
 
     @cover
     def round_with_answer(self) -> bool:
-        """The timer ends, and the answer was there."""
+        """The timer expires after a reply has arrived."""
         return self.timer == 0 and self.alive
 
 
 @variant(breaks="strong_accuracy", parameters={"T": 2})
 class TimeoutTooShort(PerfectFailureDetector):
-    """Wait for the round trip 2`D` only: the answer and the timer are due at the same time."""
+    """The timeout is only the round trip, 2`D`: the reply races with the timer."""
 
 
 @variant(breaks=("detected_within_two_rounds", "strong_completeness"))
 class StaleAnswer(PerfectFailureDetector):
-    """Never forget an answer: a process that has answered once is never detected."""
+    """Never reset the reply flag: a process that has replied once is never detected."""
 
     def forget_answer(self) -> None:
-        """Let an old answer count in every round."""
+        """Let an old reply count in every round."""
 
 
 @variant(breaks="strong_accuracy")
 class LossyRequests(PerfectFailureDetector):
-    """Requests may be lost: no timeout is long enough, the detector needs perfect links."""
+    """Requests may be lost, so no timeout suffices: the detector needs perfect links."""
 
     @action(fault=True)
     def lose_request(self, age: Age) -> None:
@@ -179,9 +179,9 @@ class LossyRequests(PerfectFailureDetector):
 
 @variant(breaks="strong_completeness")
 class StoppingClock(PerfectFailureDetector):
-    """Let the clock stop: the timer does not end, and whoever crashes may never be detected."""
+    """The clock is not fair: if it stops, the timer never expires and a crash goes undetected."""
 
     @action
     def tick(self) -> None:
-        """A tick passes, or none ever does."""
+        """Time may advance, but need not."""
         super().tick()

@@ -1,19 +1,19 @@
-"""Perfect links over fair-loss links: send again and again, deliver once.
+"""Perfect links over fair-loss links: retransmission and duplicate elimination.
 
-One sender, one receiver.  A fair-loss link may lose any copy of a message, but not every one of
-infinitely many.  So the sender never stops to retransmit what it has sent, and the receiver
-delivers a message when its first copy comes, and drops the others.
+There is one sender and one receiver. A fair-loss link may lose any copy of a message, but not all
+of infinitely many. The sender therefore retransmits forever, and the receiver delivers the first
+copy of each message and discards the others.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, chapter 2.4: algorithm 2.1, "Retransmit Forever"
 (stubborn links), and on top of it 2.2, "Eliminate Duplicates" (perfect links).
 
-Assumptions: neither of the two crashes; the link loses copies, but makes none up, and does not
-change them; one copy of each message is in flight at most, as a second one would change nothing.
+Assumptions: neither process crashes; the link loses copies but neither creates nor corrupts them;
+at most one copy of each message is in flight, since a second would change nothing.
 
-The lecture notes say that by sequence numbers "no specific instance of a message is sent twice".
-It is sent twice, and more often: what is lost can only be replaced by sending it again.  The
-numbers serve the receiver, so that none is *delivered* twice; `WithoutDuplicateTest` goes without.
+The lecture notes say that with sequence numbers "no specific instance of a message is sent twice".
+In fact it is sent many times, since only retransmission can mask loss. Sequence numbers ensure that
+no message is *delivered* twice; `WithoutDuplicateTest` omits that check.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ from modelcheck.lang import (
 
 
 class Message(Symmetric, size=2):
-    """Something to send.  No step relates two messages: they are interchangeable."""
+    """A message.  No action relates two messages, so they are interchangeable."""
 
 
 class PerfectLinks(Spec):
-    """Whatever is delivered was sent, and is delivered once."""
+    """Every delivered message was sent, and is delivered at most once."""
 
     sent: set[Message]
     network: set[Message]
@@ -53,21 +53,21 @@ class PerfectLinks(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is sent."""
+        """No message has been sent."""
         self.sent = set()
         self.network = set()
         self.deliveries = {m: 0 for m in Message}
 
     @action
     def send(self, m: Message) -> None:
-        """The application hands a message over, and the first copy leaves."""
+        """The application sends a message, and its first copy is transmitted."""
         require(m not in self.sent)
         self.sent.add(m)
         self.network.add(m)
 
     @action(fair="weak")
     def retransmit(self, m: Message) -> None:
-        """Another copy leaves: the sender does not know whether the last one arrived."""
+        """The sender retransmits, since it does not know whether the last copy arrived."""
         require(m in self.sent and m not in self.network)
         self.network.add(m)
 
@@ -79,14 +79,14 @@ class PerfectLinks(Spec):
 
     @action(fair="strong")
     def receive(self, m: Message) -> None:
-        """A copy arrives: fair loss is that one does, sooner or later, of those sent for ever."""
+        """A copy arrives; strong fairness models fair loss."""
         require(m in self.network)
         self.network.remove(m)
         if self.deliveries[m] == 0:
             self.deliver(m)
 
     def deliver(self, m: Message) -> None:
-        """Hand the message over to the application; twice or more often counts as twice."""
+        """Deliver the message to the application; the count saturates at two."""
         self.deliveries[m] = min(2, self.deliveries[m] + 1)
 
     @invariant
@@ -96,48 +96,48 @@ class PerfectLinks(Spec):
 
     @invariant
     def no_creation(self, m: Message) -> bool:
-        """Nothing is delivered that was not sent."""
+        """A message is delivered only if it was sent."""
         return self.deliveries[m] == 0 or m in self.sent
 
     @invariant(lemma=True)
     def in_flight_only_if_sent(self, m: Message) -> bool:
-        """No copy is in flight of a message that was not sent."""
+        """A copy is in flight only if the message was sent."""
         return m not in self.network or m in self.sent
 
     @step_invariant
     def sent_at_once(self, m: Message) -> bool:
-        """The first copy of a message leaves when the application hands it over."""
+        """The first copy is transmitted in the step in which the application sends."""
         return m in old(self).sent or m not in self.sent or m in self.network
 
     @step_invariant
     def gone_when_it_arrives(self, m: Message) -> bool:
-        """The copy that is delivered is in flight no more."""
+        """A delivered copy is no longer in flight."""
         return self.deliveries[m] == old(self).deliveries[m] or m not in self.network
 
     @temporal
     def reliable_delivery(self, m: Message) -> Formula:
-        """Whatever is sent is delivered in the end."""
+        """Every sent message is eventually delivered."""
         return leads_to(lambda: m in self.sent, lambda: self.deliveries[m] > 0)
 
     @cover
     def all_delivered(self) -> bool:
-        """Every message gets through."""
+        """Every message is delivered."""
         return all(self.deliveries[m] > 0 for m in Message)
 
     @cover
     def retransmitted_after_delivery(self, m: Message) -> bool:
-        """A copy is in flight although the message is delivered: a duplicate to be dropped."""
+        """A duplicate of a delivered message is in flight."""
         return m in self.network and self.deliveries[m] > 0
 
     @cover
     def lost_before_delivery(self, m: Message) -> bool:
-        """Every copy so far is lost: without another one, the message would never arrive."""
+        """Every copy so far was lost, so delivery needs a retransmission."""
         return m in self.sent and m not in self.network and self.deliveries[m] == 0
 
 
 @variant(breaks="no_duplication")
 class WithoutDuplicateTest(PerfectLinks):
-    """Deliver every copy: this is the stubborn link, which delivers a message for ever."""
+    """Deliver every copy: this is a stubborn link, which delivers a message infinitely often."""
 
     @action(fair="strong")
     def receive(self, m: Message) -> None:
@@ -149,35 +149,35 @@ class WithoutDuplicateTest(PerfectLinks):
 
 @variant(breaks="no_creation")
 class NoisyLink(PerfectLinks):
-    """The link makes up copies of messages that were never sent."""
+    """The link creates copies of messages that were never sent."""
 
     @action(fault=True)
     def make_up(self, m: Message) -> None:
-        """A copy appears out of nowhere."""
+        """A spurious copy appears."""
         require(m not in self.network)
         self.network.add(m)
 
 
 @variant(breaks="reliable_delivery")
 class WeaklyFairLink(PerfectLinks):
-    """Let a copy arrive only if it stays in flight for ever: the link may lose each of them."""
+    """Reception is only weakly fair, so the link may lose every copy."""
 
     @action(fair="weak")
     def receive(self, m: Message) -> None:
-        """A copy arrives, unless the link loses it first, every time."""
+        """A copy arrives, unless the link always loses it first."""
         super().receive(m)
 
 
 @variant(breaks="reliable_delivery")
 class SendingOnce(PerfectLinks):
-    """Send every message once: what is lost stays lost."""
+    """No retransmission: a lost message is never delivered."""
 
     @action
     def retransmit(self, m: Message) -> None:
-        """Send no other copy."""
+        """Never retransmit."""
         require(False)
 
     @final
     def quiet(self) -> bool:
-        """Nothing is in flight."""
+        """No message is in flight."""
         return len(self.network) == 0

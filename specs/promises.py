@@ -1,6 +1,6 @@
-"""What broadcasts of one message promise: definitions that several specs share.
+"""Validity and agreement predicates shared by the single-message broadcast specs.
 
-`deliveries` is how often each process has delivered the message, `crashed` who has stopped.
+`deliveries` counts each process's deliveries, and `crashed` is the set of crashed processes.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ P = TypeVar("P")
 
 
 def has_delivered(deliveries: Mapping[P, int], crashed: AbstractSet[P], p: P) -> bool:
-    """Whether a process has delivered; one that has crashed need not."""
+    """Whether `p` has delivered or crashed."""
     return p in crashed or deliveries[p] > 0
 
 
 def agree(deliveries: Mapping[P, int], crashed: AbstractSet[P], p: P, q: P) -> bool:
-    """Whether both have delivered, or neither; one that has crashed need not agree."""
+    """Whether both processes have delivered or neither has; true if either has crashed."""
     return p in crashed or q in crashed or (deliveries[p] > 0) == (deliveries[q] > 0)
 
 
 def agree_uniformly(deliveries: Mapping[P, int], crashed: AbstractSet[P], p: P, q: P) -> bool:
-    """Whether `q` has delivered if `p` has, crashed or not; `q` need not if it has crashed."""
+    """Whether `q` has delivered or crashed if `p` has delivered, even if `p` has crashed."""
     return deliveries[p] == 0 or q in crashed or deliveries[q] > 0

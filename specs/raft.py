@@ -1,23 +1,23 @@
-"""Raft: elected leaders keep one log on many servers, whose members may change.
+"""Raft: leader election, log replication and single-server membership changes.
 
-A server that gets the votes of a majority leads its term.  It adds entries to its log, and the
-others copy them.  An entry is committed when a majority has it; then every server may apply it.
-One member at a time may be removed, by an entry that a server goes by as soon as it is in its log.
+A server that receives the votes of a majority is the leader of its term. It appends entries to its
+log and replicates them. An entry is committed once a majority stores it, and servers may then apply
+it. Members are removed one at a time, by an entry that takes effect when appended.
 
 Source: D. Ongaro and J. Ousterhout, "In search of an understandable consensus algorithm", USENIX
 ATC 2014, and Ongaro's TLA+ module raft; D. Ongaro, "Consensus: bridging theory and practice", 2014,
 chapter 4, with the correction of his message "bug in single-server membership changes" to
 raft-dev, 10 July 2015.
 
-Assumptions: servers stop, restart and are slow at any time, and keep their log and their term;
+Assumptions: servers may crash, restart or be slow at any time, and persist their log and term;
 messages may be lost.
 
-Modelled: a message arrives when it is sent, or never.  An election is one step, in which votes are
-given and counted.  An entry says who the members are from there on; a client's command leaves them
-as they are.  Members leave, and nobody joins.  Terms and the length of logs are bounded.
+Modelled: a message arrives immediately or never. An election, including voting and counting, is one
+step. Every entry carries the configuration in effect from then on; a client command leaves it
+unchanged. Members leave but never join. Terms and log lengths are bounded.
 
-Two removals leave majorities that do not meet only if the number of servers is even: the model
-`four` looks at that.
+Two removals can produce disjoint majorities only with an even number of servers, which the model
+`four` checks.
 """
 
 from __future__ import annotations
@@ -43,10 +43,10 @@ from modelcheck.lang import (
 )
 
 TERMS: Final[int] = 3
-"""So many terms are looked at."""
+"""The maximum term."""
 
 ENTRIES: Final[int] = 2
-"""So many entries fit into a log."""
+"""The maximum log length."""
 
 Term: TypeAlias = Annotated[int, Interval(ge=1, le=TERMS)]
 Length: TypeAlias = Annotated[int, Interval(ge=1, le=ENTRIES)]
@@ -57,21 +57,21 @@ class Server(Symmetric, size=3):
 
 
 class Entry(NamedTuple):
-    """An entry of the log: a command, or the removal of a member."""
+    """A log entry: a client command, or the removal of a member."""
 
     term: Term
     members: frozenset[Server]
 
 
 class End(NamedTuple):
-    """Where a log ends; of two logs, the newer one has the higher last term, or else is longer."""
+    """A log's last term and length; the more up-to-date log compares greater."""
 
     term: int
     length: int
 
 
 class Raft(Spec):
-    """Servers never apply different entries at one place of the log."""
+    """Servers never apply different entries at the same log index."""
 
     term: dict[Server, Annotated[int, Interval(ge=0, le=TERMS)]]
     leader: dict[Server, Server | None]
@@ -80,7 +80,7 @@ class Raft(Spec):
 
     @init
     def start(self) -> None:
-        """All logs are empty, and nobody leads."""
+        """All logs are empty, and there is no leader."""
         self.term = {s: 0 for s in Server}
         self.leader = {s: None for s in Server}
         self.log = {s: [] for s in Server}
@@ -88,7 +88,7 @@ class Raft(Spec):
 
     @action
     def win(self, s: Server, term: Term) -> None:
-        """A server wins the election of a new term: a majority of the members votes for it."""
+        """A server wins the election for a new term with the votes of a majority of members."""
         able = {v for v in self.members(s) if self.term[v] < term and self.may_vote(v, s)}
         voters = oneof(subsets(able, size=len(self.members(s)) // 2 + 1))
         require(s in voters)
@@ -98,20 +98,20 @@ class Raft(Spec):
 
     @action
     def write(self, s: Server) -> None:
-        """A leader adds a client's command to its log."""
+        """A leader appends a client command to its log."""
         require(self.leads(s) and len(self.log[s]) < ENTRIES)
         self.log[s].append(Entry(self.term[s], self.members(s)))
 
     @action
     def remove(self, s: Server, member: Server) -> None:
-        """A leader removes a member, by an entry in its log."""
+        """A leader appends a configuration entry that removes a member."""
         require(self.leads(s) and len(self.log[s]) < ENTRIES and self.may_remove(s))
         require(member in self.members(s) and len(self.members(s)) > 1)
         self.log[s].append(Entry(self.term[s], self.members(s) - {member}))
 
     @action
     def copy(self, s: Server, sender: Server) -> None:
-        """A server copies the next entry of a leader, and drops what it has from there on."""
+        """AppendEntries: a server takes the leader's next entry, dropping a conflicting suffix."""
         require(s != sender and self.leads(sender) and s in self.members(sender))
         require(self.term[s] <= self.term[sender])
         self.term[s] = self.term[sender]
@@ -122,7 +122,7 @@ class Raft(Spec):
 
     @action
     def commit(self, s: Server, n: Length) -> None:
-        """A leader applies the first entries of its log, as a majority has them."""
+        """A leader commits and applies its first `n` entries, which a majority stores."""
         require(self.leads(s) and self.applied[s] < n <= len(self.log[s]))
         require(self.may_commit(s, n))
         have = {v for v in self.members(s) if self.term[v] == self.term[s]}
@@ -131,45 +131,45 @@ class Raft(Spec):
 
     @action
     def apply(self, s: Server, sender: Server) -> None:
-        """A server hears what its leader has committed, and applies the next entry."""
+        """A server learns its leader's commit index, and applies the next entry."""
         require(self.leader[s] == sender and self.leads(sender))
         require(self.applied[s] < min(self.applied[sender], self.common(s, sender)))
         self.applied[s] += 1
 
     def leads(self, s: Server) -> bool:
-        """Return whether a server is the leader of its term, as far as it knows."""
+        """Return whether `s` believes that it is the leader of its term."""
         return self.leader[s] == s
 
     def members(self, s: Server) -> frozenset[Server]:
-        """Return the members that a server goes by: those of the last entry in its log."""
+        """Return the configuration of `s`: the members in the last entry of its log."""
         return self.log[s][-1].members if len(self.log[s]) > 0 else frozenset(Server)
 
     def end(self, s: Server) -> End:
-        """Return where the log of a server ends."""
+        """Return the last term and the length of the log of `s`."""
         return End(self.log[s][-1].term if len(self.log[s]) > 0 else 0, len(self.log[s]))
 
     def common(self, a: Server, b: Server) -> int:
-        """Return with how many equal entries two logs begin."""
+        """Return the length of the longest common prefix of two logs."""
         return max(
             (n for n in range(1, len(self.log[a]) + 1) if self.log[a][:n] == self.log[b][:n]),
             default=0,
         )
 
     def may_vote(self, voter: Server, s: Server) -> bool:
-        """Return whether the log of the candidate is at least as new as that of the voter."""
+        """Return whether the candidate's log is at least as up to date as the voter's."""
         return self.end(voter) <= self.end(s)
 
     def may_commit(self, s: Server, n: int) -> bool:
-        """Return whether the last of `n` entries is of the leader's own term."""
+        """Return whether entry `n` is from the leader's current term."""
         return self.log[s][n - 1].term == self.term[s]
 
     def may_remove(self, s: Server) -> bool:
-        """Return whether all is committed, and an entry of the leader's own term with it."""
+        """Return whether the whole log is committed and ends in the leader's current term."""
         return self.applied[s] == len(self.log[s]) and self.end(s).term == self.term[s]
 
     @final
     def over(self) -> bool:
-        """The last term has come."""
+        """The last term has been reached."""
         return any(t == TERMS for t in self.term.values())
 
     @invariant
@@ -186,7 +186,7 @@ class Raft(Spec):
 
     @invariant
     def log_matching(self, a: Server, b: Server) -> bool:
-        """Logs that have an entry of one term at one place are equal up to there."""
+        """Logs with entries of the same term at the same index are identical up to that index."""
         return all(
             self.log[a][n].term != self.log[b][n].term or self.common(a, b) > n
             for n in range(min(len(self.log[a]), len(self.log[b])))
@@ -194,23 +194,23 @@ class Raft(Spec):
 
     @invariant
     def state_machine_safety(self, a: Server, b: Server) -> bool:
-        """No two servers have applied different entries at one place."""
+        """No two servers have applied different entries at the same index."""
         return self.common(a, b) >= min(self.applied[a], self.applied[b])
 
     @invariant
     def leaders_know_their_term(self, s: Server) -> bool:
-        """No server is ahead of the one that it takes for its leader."""
+        """No server has a higher term than the server that it regards as leader."""
         leader = self.leader[s]
         return leader is None or self.term[s] <= self.term[leader]
 
     def can_win(self, s: Server, term: int) -> bool:
-        """Return whether a majority would vote for the server in that term."""
+        """Return whether a majority would vote for `s` in `term`."""
         able = {v for v in self.members(s) if self.term[v] < term and self.may_vote(v, s)}
         return s in able and 2 * len(able) > len(self.members(s))
 
     @invariant(lemma=True)
     def logs_are_ordered(self, s: Server) -> bool:
-        """Terms ascend in a log, up to that of its server; a server in a term has a leader."""
+        """Log terms never decrease or exceed the server's; a server with a term has a leader."""
         log = self.log[s]
         return (
             self.applied[s] <= len(log)
@@ -220,12 +220,12 @@ class Raft(Spec):
         )
 
     def members_at(self, s: Server, n: int) -> frozenset[Server]:
-        """Return the members by the first `n` entries of a log."""
+        """Return the configuration after the first `n` entries of a log."""
         return self.log[s][n - 1].members if n > 0 else frozenset(Server)
 
     @invariant(lemma=True)
     def removals_follow_a_commit(self, s: Server) -> bool:
-        """One member at a time leaves, after an entry of the same term that was applied."""
+        """Members leave one at a time, each after an applied entry of the same term."""
         log = self.log[s]
         return all(
             log[n].members == self.members_at(s, n)
@@ -242,7 +242,7 @@ class Raft(Spec):
 
     @invariant(lemma=True)
     def leaders_were_elected(self, s: Server) -> bool:
-        """Of the members at its election, a majority is in the term of a leader, or in a later."""
+        """A majority of the configuration that elected a leader is in its term or a later one."""
         earlier = sum(1 for entry in self.log[s] if entry.term < self.term[s])
         voters = self.members_at(s, earlier)
         return not self.leads(s) or (
@@ -251,14 +251,14 @@ class Raft(Spec):
 
     @invariant(lemma=True)
     def one_election_a_term(self, s: Server, v: Server) -> bool:
-        """No server can win a term that somebody is in, or of which there is an entry."""
+        """No server can win a term that some server is in or that some entry has."""
         return (self.term[v] == 0 or not self.can_win(s, self.term[v])) and not any(
             self.can_win(s, entry.term) for entry in self.log[v]
         )
 
     @invariant(lemma=True)
     def leaders_have_their_entries(self, s: Server, v: Server) -> bool:
-        """Who leads a term has all entries of it."""
+        """The leader of a term has all entries of that term."""
         return not self.leads(s) or all(
             self.log[v][n].term != self.term[s] or self.common(v, s) > n
             for n in range(len(self.log[v]))
@@ -266,7 +266,7 @@ class Raft(Spec):
 
     @invariant(lemma=True)
     def winners_have_what_is_applied(self, s: Server, v: Server, term: Term) -> bool:
-        """Who can win a term has whatever was applied."""
+        """A server that can win an election has all applied entries."""
         return not self.can_win(s, term) or self.common(s, v) >= self.applied[v]
 
     @step_invariant
@@ -276,7 +276,7 @@ class Raft(Spec):
 
     @step_invariant
     def only_members_copy(self, s: Server) -> bool:
-        """Whoever takes an entry of another one is a member for that."""
+        """A server receives entries only from a leader whose configuration includes it."""
         leader = self.leader[s]
         return (
             self.log[s] == old(self).log[s]
@@ -287,7 +287,7 @@ class Raft(Spec):
 
     @cover
     def smaller(self, s: Server) -> bool:
-        """The removal of a member is applied by all that are left."""
+        """The removal of a member is applied by all remaining members."""
         return len(self.members(s)) < len(Server) and all(
             self.applied[v] == len(self.log[v]) and self.log[v] == self.log[s]
             for v in self.members(s)
@@ -295,7 +295,7 @@ class Raft(Spec):
 
     @cover
     def overwritten(self, s: Server) -> bool:
-        """A server gives up an entry that was not committed."""
+        """An uncommitted entry is overwritten."""
         return len(old(self).log[s]) > 0 and old(self).log[s][0] != self.log[s][0]
 
 
@@ -309,13 +309,13 @@ class Raft(Spec):
     parameters={"Server": 4, "ENTRIES": 1},
 )
 class RemovalBeforeCommit(Raft):
-    """A new leader removes a member before it has committed anything: two majorities do not meet.
+    """A new leader removes a member before committing in its term: majorities can be disjoint.
 
-    This is how the dissertation had it, and what the message of 2015 corrects.
+    This is the algorithm of the dissertation, which the message of 2015 corrects.
     """
 
     def may_remove(self, s: Server) -> bool:
-        """Return whether no other removal is under way."""
+        """Return whether no other removal is in progress."""
         return self.applied[s] == len(self.log[s])
 
 
@@ -324,13 +324,13 @@ class RemovalBeforeCommit(Raft):
     parameters={"ENTRIES": 3, "TERMS": 2},
 )
 class RemovalWhenApplied(Raft):
-    """A server goes by a removal when it has applied it, not when it has it: it may be late.
+    """A configuration takes effect when it is applied instead of when it is appended.
 
-    Source: issue 11284 of etcd, 2019, whose library had it so.
+    Source: issue 11284 of etcd, 2019, whose library behaved this way.
     """
 
     def members(self, s: Server) -> frozenset[Server]:
-        """Return the members of the last entry that the server has applied."""
+        """Return the configuration of the last entry that `s` has applied."""
         n = self.applied[s]
         return self.log[s][n - 1].members if n > 0 else frozenset(Server)
 
@@ -340,13 +340,13 @@ class RemovalWhenApplied(Raft):
     parameters={"ENTRIES": 1, "TERMS": 4},
 )
 class CountingOldEntries(Raft):
-    """A leader commits an entry of an earlier term as soon as a majority has it.
+    """A leader commits an entry from an earlier term as soon as a majority stores it.
 
     Source: figure 8 of the paper.
     """
 
     def may_commit(self, s: Server, n: int) -> bool:
-        """Commit whatever a majority has."""
+        """Commit any entry that a majority stores."""
         return True
 
 
@@ -355,8 +355,8 @@ class CountingOldEntries(Raft):
     parameters={"ENTRIES": 1, "TERMS": 2},
 )
 class VotesForAnybody(Raft):
-    """A server votes without a look at the candidate's log."""
+    """No election restriction: a server votes without checking the candidate's log."""
 
     def may_vote(self, voter: Server, s: Server) -> bool:
-        """Vote for whoever asks first."""
+        """Vote for any candidate."""
         return True

@@ -1,19 +1,19 @@
-"""Total order through a sequencer: ask for a number, then multicast the message with it.
+"""Total-order multicast with a sequencer: request a sequence number, then multicast with it.
 
-A process that wants to multicast asks the sequencer for a number.  The sequencer hands out 1, 2, 3
-and so on, one per message.  A receiver delivers messages by their numbers, without gaps, and keeps
-what comes too early in a buffer.
+Before multicasting, a process requests a sequence number from the sequencer, which assigns 1, 2, 3
+and so on, one per message. A receiver delivers messages in sequence, without gaps, and buffers
+those that arrive early.
 
 Source: F. Kaashoek and A. Tanenbaum, "Group communication in the Amoeba distributed operating
 system", 1991; the lecture notes ("total ordering with a sequencer").
 
-Assumptions: links lose and repeat nothing, and may reorder; nobody crashes, the sequencer, which
-is an entity of its own, included; a process sends to itself through the network as well.
+Assumptions: links are perfect and may reorder; neither the processes nor the sequencer, which is a
+separate node, crash; messages to oneself also go through the network.
 
-The lecture notes say "have total ordering because the order will be same as the sequence".  The
-order is that of the numbers, which need not be the order in which one process asked: its second
-request may overtake its first (`UnorderedRequests`).  And numbers alone do not order deliveries:
-a receiver has to hold back what comes too early (`WithoutBuffer`).
+The lecture notes say "have total ordering because the order will be same as the sequence". That
+order need not be the order of one process's requests, since its second request may overtake its
+first (`UnorderedRequests`). Sequence numbers alone also do not order deliveries: a receiver must
+buffer messages that arrive early (`WithoutBuffer`).
 """
 
 from __future__ import annotations
@@ -42,49 +42,49 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=3):
-    """A process; those that multicast equally often are interchangeable."""
+    """A process; those that multicast the same number of messages are interchangeable."""
 
 
 K: Final = each(Process, (1, 1, 0))
-"""How many messages each process multicasts."""
+"""The number of messages that each process multicasts."""
 
 ONE_AT_A_TIME: Final[bool] = False
-"""Whether a process asks for a number only once its earlier messages are multicast."""
+"""Whether a process requests a number only after multicasting its earlier messages."""
 
 LIMIT: Final[int] = max(K.values())
-"""The most messages that one process multicasts."""
+"""The maximum number of messages from one process."""
 
 TOTAL: Final[int] = sum(K.values())
-"""How many messages there are."""
+"""The total number of messages."""
 
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
 
 Number: TypeAlias = Annotated[int, Interval(ge=1, le=TOTAL)]
-"""A place in the total order."""
+"""A position in the total order."""
 
 
 class Message(NamedTuple):
-    """A message: the first, second, ... of its source."""
+    """A message, identified by its source and its ordinal at that source."""
 
     source: Process
     ordinal: Ordinal
 
 
 class Request(NamedTuple):
-    """A question for a number, on its way to the sequencer."""
+    """A request for a sequence number, in transit to the sequencer."""
 
     message: Message
 
 
 class Numbered(NamedTuple):
-    """A message with its number: on its way back to the source, or held back by a receiver."""
+    """A sequenced message: in transit back to its source, or in a receiver's buffer."""
 
     message: Message
     number: Number
 
 
 class Copy(NamedTuple):
-    """A message with its number, on its way to a receiver."""
+    """A sequenced message in transit to a receiver."""
 
     message: Message
     number: Number
@@ -102,7 +102,7 @@ class SequencerTotalOrder(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is asked for."""
+        """No number has been requested."""
         self.asked = {p: 0 for p in Process}
         self.last_number = 0
         self.network = set()
@@ -111,7 +111,7 @@ class SequencerTotalOrder(Spec):
 
     @action
     def ask(self, p: Process) -> None:
-        """A process asks the sequencer for a number for its next message."""
+        """A process requests a sequence number for its next message."""
         require(self.asked[p] < K[p])
         require(not ONE_AT_A_TIME or not self.is_waiting(p))
         self.asked[p] += 1
@@ -119,7 +119,7 @@ class SequencerTotalOrder(Spec):
 
     @action(fair="weak", by="the sequencer")
     def grant(self, request: Request) -> None:
-        """The sequencer answers with the next number."""
+        """The sequencer replies with the next number."""
         require(request in self.network)
         self.network.remove(request)
         self.network.add(Numbered(request.message, self.last_number + 1))
@@ -127,24 +127,24 @@ class SequencerTotalOrder(Spec):
 
     @action(fair="weak")
     def multicast(self, p: Process, granted: Numbered) -> None:
-        """A process that has its number sends the message to everyone, itself included."""
+        """A process receives its number and sends the message to everyone, including itself."""
         require(granted in self.network and granted.message.source == p)
         self.network.remove(granted)
         self.network |= {Copy(granted.message, granted.number, q) for q in Process}
 
     @action(fair="weak")
     def receive(self, p: Process, copy: Copy) -> None:
-        """A process takes a message from the network."""
+        """A process receives a sequenced message."""
         require(copy in self.network and copy.target == p)
         self.network.remove(copy)
         self.accept(p, Numbered(copy.message, copy.number))
 
     def count(self) -> None:
-        """Note that a number is given away."""
+        """Advance the sequencer's counter."""
         self.last_number += 1
 
     def accept(self, p: Process, m: Numbered) -> None:
-        """Keep the message, and deliver from the buffer while it has the next number."""
+        """Buffer the message, then deliver buffered messages while one is next in sequence."""
         self.buffer[p].add(m)
         for _ in range(TOTAL):
             ready = the(
@@ -157,11 +157,11 @@ class SequencerTotalOrder(Spec):
             self.deliver(p, ready.message)
 
     def deliver(self, p: Process, m: Message) -> None:
-        """Hand the message over to the application."""
+        """Deliver the message to the application."""
         self.log[p].append(m)
 
     def is_waiting(self, p: Process) -> bool:
-        """Whether a message of `p` has no number yet, or has one that `p` does not know."""
+        """Whether `p` is still waiting for a sequence number."""
         return any(
             isinstance(sent, Request | Numbered) and sent.message.source == p
             for sent in self.network
@@ -169,7 +169,7 @@ class SequencerTotalOrder(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is in flight."""
+        """No message is in flight."""
         return len(self.network) == 0
 
     @invariant
@@ -181,7 +181,7 @@ class SequencerTotalOrder(Spec):
     def pairwise_total_order(self, p: Process, q: Process) -> bool:
         """No two processes deliver the same two messages in different orders.
 
-        This alone is weak: who leaves messages out does not break it.
+        This alone is weak: a process that skips messages does not violate it.
         """
         mine, theirs = self.log[p], self.log[q]
         return not any(
@@ -190,7 +190,7 @@ class SequencerTotalOrder(Spec):
 
     @invariant
     def fifo_order(self, p: Process, source: Process) -> bool:
-        """The messages of a source are delivered in the order in which it asked."""
+        """Messages from one source are delivered in the order of its requests."""
         return is_ascending([m.ordinal for m in self.log[p] if m.source == source])
 
     @invariant
@@ -200,11 +200,11 @@ class SequencerTotalOrder(Spec):
 
     @invariant
     def all_delivered_when_quiet(self, p: Process) -> bool:
-        """Once nothing is in flight, every process has delivered all that was asked for."""
+        """At quiescence, every process has delivered every message that requested a number."""
         return not self.quiet() or len(self.log[p]) == sum(self.asked[q] for q in Process)
 
     def copies(self, p: Process, m: Message, number: int) -> int:
-        """Count the places where the message has that number on its way to the log of `p`."""
+        """Count the copies of `m` with `number` in transit to, buffered or delivered at `p`."""
         return (
             (1 if Numbered(m, number) in self.network else 0)
             + (1 if Copy(m, number, p) in self.network else 0)
@@ -214,7 +214,7 @@ class SequencerTotalOrder(Spec):
 
     @invariant(lemma=True)
     def each_message_has_one_number(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
-        """What was asked for waits for its number, or comes to a process with one number."""
+        """A requested message is waiting for its number or has exactly one number at `p`."""
         m = Message(source, ordinal)
         places = (1 if Request(m) in self.network else 0) + sum(
             self.copies(p, m, number) for number in range(1, TOTAL + 1)
@@ -225,7 +225,7 @@ class SequencerTotalOrder(Spec):
 
     @invariant(lemma=True)
     def each_number_has_one_message(self, p: Process, number: Number) -> bool:
-        """To a process comes one message with each number that is given away."""
+        """Each process gets exactly one message per assigned number."""
         places = sum(
             self.copies(p, Message(source, ordinal), number)
             for source in Process
@@ -243,14 +243,14 @@ class SequencerTotalOrder(Spec):
 
     @invariant(lemma=True)
     def nothing_next_waits(self, p: Process) -> bool:
-        """What a process holds back has come too early."""
+        """Every buffered message is ahead of the next sequence number."""
         return all(kept.number > len(self.log[p]) + 1 for kept in self.buffer[p])
 
     @invariant(lemma=True)
     def numbers_keep_the_order(
         self, p: Process, source: Process, ordinal: Ordinal, number: Number
     ) -> bool:
-        """If a source asks for one number at a time, later messages have higher numbers."""
+        """If a source requests one number at a time, its later messages have higher numbers."""
         m = Message(source, ordinal)
         return not ONE_AT_A_TIME or (
             (Request(m) not in self.network or ordinal == self.asked[source])
@@ -266,7 +266,7 @@ class SequencerTotalOrder(Spec):
 
     @temporal
     def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Whatever a number is asked for is delivered by everybody in the end."""
+        """Every message that requests a number is eventually delivered by every process."""
         return leads_to(
             lambda: ordinal <= self.asked[source],
             lambda: Message(source, ordinal) in self.log[p],
@@ -279,33 +279,33 @@ class SequencerTotalOrder(Spec):
 
     @cover
     def buffered(self, p: Process) -> bool:
-        """A message comes too early, and waits."""
+        """A message arrives early and is buffered."""
         return len(self.buffer[p]) > 0
 
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutBuffer(SequencerTotalOrder):
-    """Deliver every message as it comes, whatever its number."""
+    """Deliver every message on arrival, ignoring its sequence number."""
 
     def accept(self, p: Process, m: Numbered) -> None:
-        """Deliver at once."""
+        """Deliver immediately."""
         self.deliver(p, m.message)
 
 
 @variant(breaks=("total_order", "all_delivered_when_quiet", "delivery"))
 class WithoutIncrement(SequencerTotalOrder):
-    """The sequencer gives the same number to everyone.
+    """The sequencer assigns the same number to every message.
 
-    `pairwise_total_order` holds: each process delivers one message only.
+    `pairwise_total_order` holds, because each process delivers only one message.
     """
 
     def count(self) -> None:
-        """Forget that a number is given away."""
+        """Do not advance the counter."""
 
 
 @variant(breaks="fifo_order", parameters={"K": (2, 0, 0)})
 class UnorderedRequests(SequencerTotalOrder):
-    """One process asks for two numbers at once: the requests may overtake each other.
+    """One process has two outstanding requests, which may be reordered.
 
-    This is the protocol as it stands; with `ONE_AT_A_TIME` the order is FIFO as well as total.
+    This is the unmodified protocol; with `ONE_AT_A_TIME` the order is FIFO as well as total.
     """

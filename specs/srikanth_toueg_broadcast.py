@@ -1,18 +1,18 @@
-"""Srikanth-Toueg echo broadcast: the power of signatures without any signature.
+"""Srikanth-Toueg echo broadcast: authenticated broadcast without signatures.
 
-Some processes have a message to begin with.  Whoever has it sends an echo to all; a process that
-has heard of it from more others than can be faulty sends an echo, too; a process that has heard
-of it from all but as many accepts it.  If one correct process accepts then all do, and if no
-correct process has begun then none does: which is what signed messages are good for.
+Some processes initially have a message, and broadcast an echo. A process that receives T + 1
+echoes, more than the faulty processes can send, also echoes; one that receives N - T echoes accepts
+the message. If one correct process accepts, all do, and if no correct process initiates, none
+accepts: these are the guarantees that signatures would provide.
 
 Source: T. K. Srikanth and S. Toueg, "Simulating authenticated broadcasts to derive simple
 fault-tolerant algorithms", Distributed Computing 2(2), 1987.
 
-Assumptions: `N` processes, built for up to `T` faulty ones, where N > 3 T; `F` of them are
-faulty and send to anybody what they like, but in nobody else's name.  Links lose nothing and may
-take as long as they like.  Only the correct processes are modelled: as an echo goes to all and
-is never taken back, whoever has sent one counts for everyone, and what the faulty ones send
-counts for at most `F` more, as it suits them.
+Assumptions: `N` processes tolerate up to `T` Byzantine faults, where N > 3 T; `F` are faulty and
+send arbitrary messages, but cannot impersonate others. Links are reliable and asynchronous. Only
+correct processes are modelled: echoes are broadcast and never retracted, so a sent echo counts for
+every receiver, and faulty processes add up to `F` echoes nondeterministically, possibly a different
+number for each receiver.
 """
 
 from __future__ import annotations
@@ -63,13 +63,13 @@ class SrikanthTouegBroadcast(Spec):
 
     @init
     def start(self) -> None:
-        """Any of the processes have the message."""
+        """An arbitrary subset of the processes initially has the message."""
         self.place = {p: oneof((Place.WITHOUT, Place.WITH)) for p in Process}
         self.initiators = sum(1 for p in Process if self.place[p] == Place.WITH)
 
     @action(fair="weak")
     def echo(self, p: Process) -> None:
-        """A process that has the message, or has heard enough correct ones, sends an echo."""
+        """A process echoes if it has the message or enough echoes from correct processes."""
         require(self.must_echo(p))
         self.place[p] = Place.ECHOED
 
@@ -92,21 +92,21 @@ class SrikanthTouegBroadcast(Spec):
         self.place[p] = Place.ACCEPTED
 
     def must_echo(self, p: Process) -> bool:
-        """Whether `p` is to send an echo, even if the faulty processes are silent."""
+        """Whether `p` must echo even if the faulty processes are silent."""
         return self.place[p] == Place.WITH or (
             self.place[p] == Place.WITHOUT and self.hears_without_faulty(self.echo_threshold())
         )
 
     def may_echo(self, p: Process) -> bool:
-        """Whether `p` sends an echo if the faulty processes help."""
+        """Whether `p` can echo if the faulty processes send echoes."""
         return self.place[p] == Place.WITHOUT and self.hears_with_faulty(self.echo_threshold())
 
     def must_accept(self, p: Process) -> bool:
-        """Whether `p` is to accept, even if the faulty processes are silent."""
+        """Whether `p` must accept even if the faulty processes are silent."""
         return self.place[p] == Place.ECHOED and self.hears_without_faulty(self.accept_threshold())
 
     def may_accept(self, p: Process) -> bool:
-        """Whether `p` accepts if the faulty processes help."""
+        """Whether `p` can accept if the faulty processes send echoes."""
         return self.place[p] == Place.ECHOED and self.hears_with_faulty(self.accept_threshold())
 
     def echo_threshold(self) -> int:
@@ -118,11 +118,11 @@ class SrikanthTouegBroadcast(Spec):
         return N - T
 
     def hears_without_faulty(self, threshold: int) -> bool:
-        """Whether so many echoes arrive at everyone in the end, whatever the faulty ones do."""
+        """Whether echoes from correct processes alone reach `threshold`."""
         return self.echoes() >= threshold
 
     def hears_with_faulty(self, threshold: int) -> bool:
-        """Whether so many echoes arrive if the faulty processes send theirs."""
+        """Whether the echoes reach `threshold` if the faulty processes echo too."""
         return self.echoes() + F >= threshold
 
     def echoes(self) -> int:
@@ -165,24 +165,24 @@ class SrikanthTouegBroadcast(Spec):
 
     @invariant(lemma=True)
     def nobody_makes_it_up(self, p: Process) -> bool:
-        """If nobody had the message to begin with, nobody has it; if all had, nobody lacks it."""
+        """With no initiators no process has the message; if all initiate, none lacks it."""
         return (self.initiators > 0 or self.place[p] == Place.WITHOUT) and (
             self.initiators < len(Process) or self.place[p] != Place.WITHOUT
         )
 
     @temporal
     def correctness(self, p: Process) -> Formula:
-        """If all correct processes have the message to begin with, all accept it in the end."""
+        """If all correct processes initially have the message, all eventually accept it."""
         return leads_to(lambda: self.initiators == len(Process), lambda: self.accepted(p))
 
     @temporal
     def relay(self, p: Process, q: Process) -> Formula:
-        """If one correct process accepts, any other one does in the end."""
+        """If one correct process accepts, every other eventually does."""
         return leads_to(lambda: self.accepted(p), lambda: self.accepted(q))
 
     @refines(SrikanthTouegCounters)
     def counted(self, abstract: SrikanthTouegCounters) -> None:
-        """Count the processes at each place: which they are, nobody asks."""
+        """Refinement mapping: count the processes in each local state."""
         abstract.processes = {
             place: sum(1 for p in Process if self.place[p] == place) for place in Place
         }
@@ -204,7 +204,7 @@ class EchoOfOne(SrikanthTouegBroadcast):
     """Echo after a single echo: a faulty process can forge a message."""
 
     def echo_threshold(self) -> int:
-        """As many echoes as a faulty process can send."""
+        """Too low: one faulty process can reach it."""
         return 1
 
 
@@ -219,11 +219,11 @@ class AcceptanceOfTwo(SrikanthTouegBroadcast):
 
 @variant(breaks="counted")
 class InitiatorsForgotten(SrikanthTouegBroadcast):
-    """Take for initiators who has the message now: who has begun stays one who has begun."""
+    """A wrong refinement mapping: an initiator is no longer counted once it has echoed."""
 
     @refines(SrikanthTouegCounters)
     def counted(self, abstract: SrikanthTouegCounters) -> None:
-        """Count the processes at each place."""
+        """Count the processes in each local state."""
         abstract.processes = {
             place: sum(1 for p in Process if self.place[p] == place) for place in Place
         }

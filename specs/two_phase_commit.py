@@ -1,14 +1,14 @@
-"""Two-phase commit: resource managers prepare, a transaction manager decides for all.
+"""Two-phase commit: resource managers prepare, and a transaction manager decides for all.
 
-A resource manager that has prepared waits for the decision; one that has not may abort on its
-own.  The transaction manager commits once everyone has prepared, and may abort at any time
-before.
+A resource manager that has prepared waits for the decision; one that has not may abort
+unilaterally. The transaction manager commits once all have prepared, and may abort at any time
+before that.
 
 Source: J. Gray, "Notes on data base operating systems", 1978; J. Gray and L. Lamport,
 "Consensus on transaction commit", ACM TODS 31(1), 2006, whose TLA+ module TwoPhase this follows.
 
-Assumptions: messages are never lost and may be received again and again (the network keeps
-whatever was sent); the transaction manager may stop for ever, so nothing is promised in the end.
+Assumptions: messages are never lost and may be received repeatedly (the network keeps every message
+sent); the transaction manager may stop forever, so there is no liveness claim.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from modelcheck.lang import Spec, Symmetric, action, cover, init, invariant, req
 
 
 class ResourceManager(Symmetric, size=3):
-    """A participant of the transaction."""
+    """A participant in the transaction."""
 
 
 class Participant(Enum):
@@ -54,7 +54,7 @@ class Prepared(NamedTuple):
 
 
 class TwoPhaseCommit(Spec):
-    """No resource manager commits where another one aborts."""
+    """No resource manager commits if another one aborts."""
 
     rm: dict[ResourceManager, Participant]
     tm: Coordinator
@@ -63,7 +63,7 @@ class TwoPhaseCommit(Spec):
 
     @init
     def start(self) -> None:
-        """Everyone works on the transaction, and nothing is sent."""
+        """All resource managers are working, and no message has been sent."""
         self.rm = {r: Participant.WORKING for r in ResourceManager}
         self.tm = Coordinator.INIT
         self.prepared = set()
@@ -83,38 +83,38 @@ class TwoPhaseCommit(Spec):
 
     @action(by="transaction manager")
     def tm_abort(self) -> None:
-        """The transaction manager aborts of its own accord."""
+        """The transaction manager aborts unilaterally."""
         require(self.tm == Coordinator.INIT)
         self.tm = Coordinator.ABORTED
         self.messages.add(Decision.ABORT)
 
     @action
     def rm_prepare(self, r: ResourceManager) -> None:
-        """A resource manager prepares, and says so."""
+        """A resource manager prepares, and notifies the transaction manager."""
         require(self.rm[r] == Participant.WORKING)
         self.rm[r] = Participant.PREPARED
         self.messages.add(Prepared(r))
 
     @action
     def rm_choose_to_abort(self, r: ResourceManager) -> None:
-        """A resource manager that has not prepared aborts on its own, and tells nobody."""
+        """A resource manager that has not prepared aborts unilaterally, without a message."""
         require(self.rm[r] == Participant.WORKING)
         self.rm[r] = Participant.ABORTED
 
     @action
     def rm_receive_commit(self, r: ResourceManager) -> None:
-        """A resource manager commits, as it is told to."""
+        """A resource manager receives the decision to commit."""
         require(Decision.COMMIT in self.messages)
         self.rm[r] = Participant.COMMITTED
 
     @action
     def rm_receive_abort(self, r: ResourceManager) -> None:
-        """A resource manager aborts, as it is told to."""
+        """A resource manager receives the decision to abort."""
         require(Decision.ABORT in self.messages)
         self.rm[r] = Participant.ABORTED
 
     def decide_to_commit(self) -> None:
-        """Commit, and tell everyone."""
+        """Commit, and broadcast the decision."""
         self.tm = Coordinator.COMMITTED
         self.messages.add(Decision.COMMIT)
 
@@ -125,14 +125,14 @@ class TwoPhaseCommit(Spec):
 
     @invariant(lemma=True)
     def told_what_is_decided(self) -> bool:
-        """The transaction manager tells what it has decided, and nothing else."""
+        """A decision is broadcast if and only if the transaction manager has made it."""
         return (Decision.COMMIT in self.messages) == (self.tm == Coordinator.COMMITTED) and (
             Decision.ABORT in self.messages
         ) == (self.tm == Coordinator.ABORTED)
 
     @invariant(lemma=True)
     def bound_by_having_prepared(self, r: ResourceManager) -> bool:
-        """One that has said that it has prepared aborts only where that is decided."""
+        """A resource manager that has sent Prepared aborts only if that is the decision."""
         return (r not in self.prepared or Prepared(r) in self.messages) and (
             Prepared(r) not in self.messages
             or self.rm[r] in {Participant.PREPARED, Participant.COMMITTED}
@@ -141,7 +141,7 @@ class TwoPhaseCommit(Spec):
 
     @invariant(lemma=True)
     def committed_together(self, r: ResourceManager) -> bool:
-        """All have prepared for a decision to commit, and none commits without it."""
+        """A commit decision requires all to have prepared, and none commits without it."""
         return (self.tm != Coordinator.COMMITTED or r in self.prepared) and (
             self.rm[r] != Participant.COMMITTED or self.tm == Coordinator.COMMITTED
         )
@@ -163,17 +163,17 @@ class EarlyCommit(TwoPhaseCommit):
 
     @action(by="transaction manager")
     def tm_commit(self) -> None:
-        """The transaction manager does not wait for the last answer."""
+        """The transaction manager does not wait for the last vote."""
         require(self.tm == Coordinator.INIT and len(self.prepared) >= len(ResourceManager) - 1)
         self.decide_to_commit()
 
 
 @variant(breaks="tc_consistent")
 class LateAbort(TwoPhaseCommit):
-    """A resource manager goes back on its word: it aborts on its own after it has prepared."""
+    """A resource manager breaks its promise: it aborts unilaterally after preparing."""
 
     @action
     def rm_choose_to_abort(self, r: ResourceManager) -> None:
-        """A resource manager aborts on its own, prepared or not."""
+        """A resource manager aborts unilaterally, whether or not it has prepared."""
         require(self.rm[r] in {Participant.WORKING, Participant.PREPARED})
         self.rm[r] = Participant.ABORTED

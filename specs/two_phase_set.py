@@ -1,15 +1,15 @@
-"""2P-set: a set from which elements can be removed, once and for all, without coordination.
+"""2P-set: a state-based set CRDT in which removal is permanent.
 
-Every replica keeps two sets that only grow: what was added, and what was removed (the tombstones).
-It has the elements that were added and not removed.  It merges with another replica by taking the
-unions.  An element that was removed somewhere cannot be added again.
+Each replica stores two grow-only sets: the added elements and the removed ones (tombstones). Its
+value is their difference. It merges with another replica by taking the union of each set. An
+element that has been removed anywhere cannot be added again.
 
 Source: M. Shapiro, N. Preguica, C. Baquero and M. Zawirski, "A comprehensive study of convergent
 and commutative replicated data types", INRIA RR-7506, 2011 (the state-based 2P-set).
 
-Assumptions: two replicas can merge at any time, and one reads the other's state in the same step.
-Messages that carry old states are not modelled.  Two processes that add the same element do the
-same operation.
+Assumptions: any two replicas can merge at any time, and a merge reads the other replica's state
+atomically. Messages with stale states are not modelled. Additions of the same element by different
+processes count as the same operation.
 """
 
 from __future__ import annotations
@@ -33,29 +33,29 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=2):
-    """A process with its replica: interchangeable."""
+    """A process with its replica."""
 
 
 class Element(Symmetric, size=2):
-    """What may be added: interchangeable."""
+    """An element of the set."""
 
 
 class Kind(Enum):
-    """What can be done to an element."""
+    """The type of an operation."""
 
     ADD = "add"
     REMOVE = "remove"
 
 
 class Operation(NamedTuple):
-    """An element is added or removed, by whomever."""
+    """The addition or removal of an element, by any process."""
 
     kind: Kind
     element: Element
 
 
 class TwoPhaseSet(Spec):
-    """Replicas that know the same operations have the same elements."""
+    """Replicas that have seen the same operations have the same elements."""
 
     added: dict[Process, set[Element]]
     removed: dict[Process, set[Element]]
@@ -70,28 +70,28 @@ class TwoPhaseSet(Spec):
 
     @action
     def add(self, p: Process, e: Element) -> None:
-        """A process adds an element that its replica has never had."""
+        """A process adds an element that its replica has never contained."""
         require(e not in self.added[p] and e not in self.removed[p])
         self.added[p].add(e)
         self.seen[p].add(Operation(Kind.ADD, e))
 
     @action
     def remove(self, p: Process, e: Element) -> None:
-        """A process removes an element that its replica has."""
+        """A process removes an element that its replica contains."""
         require(e in self.elements(p))
         self.bury(p, e)
         self.seen[p].add(Operation(Kind.REMOVE, e))
 
     @action(fair="weak")
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another replica's state into its own."""
         require(p != q)
         self.seen[p] |= self.seen[q]
         self.added[p] |= self.added[q]
         self.join_removed(p, q)
 
     def bury(self, p: Process, e: Element) -> None:
-        """Keep a tombstone."""
+        """Record a tombstone."""
         self.removed[p].add(e)
 
     def join_removed(self, p: Process, q: Process) -> None:
@@ -99,21 +99,21 @@ class TwoPhaseSet(Spec):
         self.removed[p] |= self.removed[q]
 
     def elements(self, p: Process) -> set[Element]:
-        """Give the elements of the replica of `p`."""
+        """Return the elements of the replica at `p`."""
         return self.added[p] - self.removed[p]
 
     def has_seen(self, p: Process, kind: Kind, e: Element) -> bool:
-        """Whether `p` knows that this was done to the element."""
+        """Whether `p` has seen this operation on `e`."""
         return Operation(kind, e) in self.seen[p]
 
     @invariant
     def strong_eventual_consistency(self, p: Process, q: Process) -> bool:
-        """Replicas that know the same operations have the same elements."""
+        """Replicas that have seen the same operations have the same elements."""
         return self.seen[p] != self.seen[q] or self.elements(p) == self.elements(q)
 
     @invariant
     def value_faithful(self, p: Process) -> bool:
-        """Once every replica knows of every operation, it has what was added and not removed."""
+        """Once all operations are seen everywhere, each replica is additions minus removals."""
         return not all(self.seen[q] == self.seen[p] for q in Process) or self.elements(p) == {
             e
             for e in Element
@@ -122,29 +122,29 @@ class TwoPhaseSet(Spec):
 
     @invariant
     def removed_after_added(self, p: Process) -> bool:
-        """There is no tombstone of what was never there."""
+        """Only added elements have tombstones."""
         return self.removed[p] <= self.added[p]
 
     @step_invariant
     def no_resurrection(self, p: Process) -> bool:
-        """What has a tombstone does not come back."""
+        """An element with a tombstone never reappears."""
         return old(self).removed[p].isdisjoint(self.elements(p))
 
     @invariant(lemma=True)
     def added_as_known(self, p: Process, e: Element) -> bool:
-        """A replica has added what it knows to be added."""
+        """A replica's added set is exactly the additions that it has seen."""
         return (e in self.added[p]) == self.has_seen(p, Kind.ADD, e)
 
     @invariant(lemma=True)
     def removed_as_known(self, p: Process, e: Element) -> bool:
-        """A replica has a tombstone for what it knows to be removed, all of which was added."""
+        """A replica's tombstones are exactly the removals it has seen, all of added elements."""
         return (e in self.removed[p]) == self.has_seen(p, Kind.REMOVE, e) and (
             e not in self.removed[p] or e in self.added[p]
         )
 
     @cover
     def removed_everywhere(self, e: Element) -> bool:
-        """Everybody knows that an element was removed, and nobody has it."""
+        """Every replica has seen the removal of an element, and none contains it."""
         return all(self.has_seen(p, Kind.REMOVE, e) and e not in self.elements(p) for p in Process)
 
     @cover
@@ -155,7 +155,7 @@ class TwoPhaseSet(Spec):
 
 @variant(breaks=("strong_eventual_consistency", "value_faithful"))
 class WithoutTombstones(TwoPhaseSet):
-    """Remove an element without keeping a tombstone: another replica gives it back."""
+    """Remove an element without a tombstone: a merge brings it back."""
 
     def bury(self, p: Process, e: Element) -> None:
         """Delete the element."""
@@ -164,7 +164,7 @@ class WithoutTombstones(TwoPhaseSet):
 
 @variant(breaks=("strong_eventual_consistency", "value_faithful", "no_resurrection"))
 class IntersectingTombstones(TwoPhaseSet):
-    """Keep only tombstones that both replicas have: what one removed comes back."""
+    """Merge tombstones by intersection: removed elements reappear."""
 
     def join_removed(self, p: Process, q: Process) -> None:
         """Take the intersection of the tombstones."""

@@ -1,18 +1,18 @@
-"""Uniform reliable broadcast: deliver a message once a majority is known to have it.
+"""Uniform reliable broadcast (majority-ack): deliver once a majority has the message.
 
-Everyone relays the first copy that it gets, and a copy is also an acknowledgement: its source has
-the message.  A process delivers when a majority has acknowledged.  At least one of these stays
-up, so what anybody delivers, even one that crashes right after, everybody who stays up delivers.
+Every process relays the first copy it receives, and each copy also acknowledges that its source has
+the message. A process delivers after a majority has acknowledged. At least one of those is correct,
+so if any process delivers, even one that then crashes, all correct processes do.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
 Distributed Programming", Springer 2011, algorithm 3.5, "Majority-Ack" (fail-silent).
 
-Assumptions: up to `F` processes crash and stay down, less than half of them all; links are perfect
-between processes that stay up, and may reorder; of the copies that a process sent before its crash
-any may be lost.
+Assumptions: up to `F` crash-stop failures, fewer than half of the processes; links between
+correct processes are perfect and may reorder; any message that a process sent before crashing may
+be lost.
 
-The lecture notes stop at reliable broadcast, which promises nothing about what a process delivers
-before it crashes: `DeliverAtOnce` is that one.
+The lecture notes stop at regular reliable broadcast, which guarantees nothing about messages that a
+process delivers before crashing; `DeliverAtOnce` is that protocol.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ class Message(Enum):
 
 
 class UniformReliableBroadcast(Spec):
-    """If anybody delivers the message, all processes that stay up do."""
+    """If any process delivers the message, all correct processes do."""
 
     broadcasted: bool
     acknowledged: dict[Process, set[Process]]
@@ -87,9 +87,9 @@ class UniformReliableBroadcast(Spec):
         self.links.send_to_all(SENDER, Message.M)
 
     def receive(self, p: Process, source: Process, m: Message) -> None:
-        """A process relays the first copy that it gets, and delivers once it may.
+        """A process relays the first copy that it receives, and delivers once it may.
 
-        The sender does not relay: its broadcast has been its relay.
+        The sender does not relay: its broadcast serves as its relay.
         """
         require(self.faults.is_up(p))
         if len(self.acknowledged[p]) == 0 and p != SENDER:
@@ -99,11 +99,11 @@ class UniformReliableBroadcast(Spec):
             self.deliver(p)
 
     def deliver(self, p: Process) -> None:
-        """Hand the message over to the application; twice or more often counts as twice."""
+        """Deliver the message to the application; the count saturates at two."""
         self.deliveries[p] = min(2, self.deliveries[p] + 1)
 
     def may_deliver(self, p: Process) -> bool:
-        """Whether `p` knows of a majority that has the message."""
+        """Whether `p` has acknowledgements from a majority."""
         return 2 * len(self.acknowledged[p]) > len(Process)
 
     def delivered(self, p: Process) -> bool:
@@ -112,7 +112,7 @@ class UniformReliableBroadcast(Spec):
 
     @assume
     def majority_stays_up(self) -> bool:
-        """More than half of the processes do not crash."""
+        """A majority of the processes is correct."""
         return len(Process) > 2 * F
 
     @final
@@ -136,7 +136,7 @@ class UniformReliableBroadcast(Spec):
 
     @invariant
     def validity_when_quiet(self) -> bool:
-        """In the end, a sender that broadcast and stays up has delivered its own message."""
+        """At quiescence, a correct sender has delivered its own broadcast."""
         return not self.is_over() or has_delivered(self.deliveries, self.faults.crashed, SENDER)
 
     @invariant
@@ -146,28 +146,28 @@ class UniformReliableBroadcast(Spec):
 
     @invariant
     def uniform_agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """In the end, if a process has delivered, crashed or not, all that are up have as well."""
+        """At quiescence, if any process has delivered, all correct processes have."""
         return not self.quiet() or agree_uniformly(self.deliveries, self.faults.crashed, p, q)
 
     def has_relayed(self, p: Process) -> bool:
-        """Whether `p` has sent the message to everybody; that of the sender is its broadcast."""
+        """Whether `p` has relayed the message or, if it is the sender, broadcast it."""
         return self.broadcasted if p == SENDER else len(self.acknowledged[p]) > 0
 
     @invariant(lemma=True)
     def few_crash(self) -> bool:
-        """No more processes crash than may."""
+        """At most `F` processes have crashed."""
         return len(self.faults.crashed) <= F
 
     @invariant(lemma=True)
     def copies_come_from_relays(self, p: Process, q: Process) -> bool:
-        """What is received or on its way was sent, and nothing is before the broadcast."""
+        """A copy is received or in transit only if its source has relayed or broadcast."""
         return self.has_relayed(p) or (
             p not in self.acknowledged[q] and Message.M not in self.links.net[p][q]
         )
 
     @invariant(lemma=True)
     def no_relay_is_lost(self, p: Process, q: Process) -> bool:
-        """What a process that is up has relayed is received by everybody, or on its way."""
+        """A correct process's relay is received by, or in transit to, every process."""
         return (
             not self.has_relayed(p)
             or p in self.faults.crashed
@@ -177,7 +177,7 @@ class UniformReliableBroadcast(Spec):
 
     @invariant(lemma=True)
     def delivered_with_a_majority(self, p: Process) -> bool:
-        """A process has delivered as soon as it may, and nobody relays before the sender."""
+        """A process delivers as soon as it may, and none relays before the broadcast."""
         return self.delivered(p) == self.may_deliver(p) and (
             self.broadcasted or len(self.acknowledged[p]) == 0
         )
@@ -192,7 +192,7 @@ class UniformReliableBroadcast(Spec):
 
     @temporal
     def validity(self) -> Formula:
-        """A sender that broadcasts delivers its own message in the end, unless it crashes."""
+        """After broadcasting, the sender eventually delivers its own message or crashes."""
         return leads_to(
             lambda: self.broadcasted,
             lambda: has_delivered(self.deliveries, self.faults.crashed, SENDER),
@@ -208,7 +208,7 @@ class UniformReliableBroadcast(Spec):
 
     @temporal
     def uniform_agreement(self, p: Process, q: Process) -> Formula:
-        """If a process delivers, crashed or not, any other one does in the end, or crashes."""
+        """If any process delivers, every other eventually delivers or crashes."""
         return leads_to(
             lambda: self.delivered(p),
             lambda: has_delivered(self.deliveries, self.faults.crashed, q),
@@ -233,7 +233,7 @@ class UniformReliableBroadcast(Spec):
 
     @cover
     def crashed_deliverer(self, p: Process) -> bool:
-        """A process delivers, and crashes."""
+        """A process delivers and then crashes."""
         return p in self.faults.crashed and self.delivered(p)
 
 
@@ -242,7 +242,7 @@ class DeliverAtOnce(UniformReliableBroadcast):
     """Deliver the first copy: this is eager reliable broadcast, whose agreement is not uniform."""
 
     def may_deliver(self, p: Process) -> bool:
-        """Ask for one acknowledgement only, which every copy is."""
+        """Require only one acknowledgement, which any copy provides."""
         return len(self.acknowledged[p]) >= 1
 
 
@@ -256,4 +256,4 @@ class DeliverAtOnce(UniformReliableBroadcast):
     parameters={"F": 2},
 )
 class WithoutCorrectMajority(UniformReliableBroadcast):
-    """Let so many crash that those who stay up may wait for a majority in vain."""
+    """A majority may crash, so the correct processes may wait forever for acknowledgements."""

@@ -1,25 +1,25 @@
-"""Virtual synchrony, one view change: who survives has received the same in the old view.
+"""Virtual synchrony with one view change, by a flush protocol.
 
-A group of processes, its view, multicast messages to each other.  A message is stable once all
-members have received it; until then, who has received it keeps it.  When a member crashes, the
-leader announces a new view without it.  Each of the others stops multicasting and sends what it
-has kept to all others, followed by a flush message; who has the flush messages of all others
-installs the new view.  All who install it have received the same messages in the old one.
+The members of a view multicast messages to each other. A message is stable once all members have
+received it; until then each receiver retains it. When a member crashes, the leader announces a new
+view without it. Every other member stops multicasting and forwards its unstable messages, followed
+by a flush message. A member installs the new view once it has flush messages from all others. All
+members that install it have received the same messages in the old view.
 
 Source: K. Birman and T. Joseph, "Exploiting virtual synchrony in distributed systems", SOSP 1987;
 K. Birman, "Reliable Distributed Systems", Springer 2005.
 
-Assumptions: links lose and repeat nothing; what a process has kept arrives before its flush
-message, and is one message with it here; other messages may be reordered.  Of what a process sent
-before its crash any may be lost.  Crashes are detected without fail; up to `F` processes crash,
-and none during the view change.  Acknowledgements are left out: a process knows by itself what is
-stable.  The leader of a view change is the first member that is up, and whoever it is does the
-same, so no state says who.
+Assumptions: links are perfect; a process's forwarded messages arrive before its flush message, and
+are modelled as part of it; other messages may be reordered. Any message that a process sent before
+crashing may be lost. Failure detection is perfect; up to `F` processes crash, none during the view
+change. Acknowledgements are not modelled: a process learns directly that a message is stable. The
+first correct member leads the view change; every leader behaves the same, so the state does not
+record which one it is.
 
-The lecture notes let a process multicast "all its stable messages" before the flush message.
-These are the ones that everybody has.  It is the unstable messages that somebody may lack and
-that must be passed on: `ForwardStable` shows the difference.  The notes assume that nobody
-crashes during the view change; `CrashDuringViewChange` shows what for.
+The lecture notes have a process multicast "all its stable messages" before the flush message, but
+every member already has those. It is the unstable messages that some member may lack and that must
+be forwarded: `ForwardStable` shows the difference. The notes assume that no process crashes during
+the view change; `CrashDuringViewChange` shows why.
 """
 
 from __future__ import annotations
@@ -58,18 +58,18 @@ class Process(Symmetric, size=3):
 
 
 SENDS: Final = each(Process, (1, 0, 0))
-"""Whether each process multicasts, 1 or 0."""
+"""The number of messages that each process multicasts: 1 or 0."""
 
 LEADER: Final = one(Process)
-"""The leader of the old view; when it crashes, another one leads the view change.
+"""The leader of the old view; if it crashes, another process leads the view change.
 
-Only a cover tells it from others.  It is a sender here, so it costs no symmetry; where another
-one sends as well, it does.
+Only a cover distinguishes it from the others. It is the sender here, so it does not reduce the
+symmetry; it does if another process also sends.
 """
 
 
 class Mode(Enum):
-    """How far a process is with the view change."""
+    """A process's phase in the view change."""
 
     NORMAL = "normal"
     FLUSHING = "flushing"
@@ -77,20 +77,20 @@ class Mode(Enum):
 
 
 class Copy(NamedTuple):
-    """The message of a process, on its way to another."""
+    """A process's message in transit to another process."""
 
     message: Process
     target: Process
 
 
 class ViewChange(NamedTuple):
-    """The leader's announcement of the new view, on its way to a member of it."""
+    """The leader's announcement of the new view, in transit to one of its members."""
 
     target: Process
 
 
 class Flush(NamedTuple):
-    """What a process has kept, and the flush message after it, on their way to another."""
+    """A flush message in transit, with the sender's unstable messages."""
 
     source: Process
     target: Process
@@ -98,9 +98,9 @@ class Flush(NamedTuple):
 
 
 class VirtualSynchrony(Spec):
-    """All who install the new view have received the same messages in the old one.
+    """All processes that install the new view have received the same messages in the old one.
 
-    A process multicasts one message at most, which goes by its sender's name.
+    A process multicasts at most one message, which is identified by its sender.
     """
 
     crashed: set[Process]
@@ -114,7 +114,7 @@ class VirtualSynchrony(Spec):
 
     @init
     def start(self) -> None:
-        """All are in the old view, nothing is sent, and no new view is announced: it is empty."""
+        """All are in the old view, and nothing is sent; an empty `new_view` is not announced."""
         self.crashed = set()
         self.sent = set()
         self.network = set()
@@ -126,7 +126,7 @@ class VirtualSynchrony(Spec):
 
     @action
     def multicast(self, p: Process) -> None:
-        """A process sends its message to all others, and delivers it at once."""
+        """A process sends its message to all others, and delivers it immediately."""
         require(SENDS[p] > 0 and p not in self.sent)
         require(p not in self.crashed and self.mode[p] == Mode.NORMAL)
         self.sent.add(p)
@@ -135,7 +135,7 @@ class VirtualSynchrony(Spec):
 
     @action(fair="weak")
     def receive(self, p: Process, copy: Copy) -> None:
-        """A process delivers a message, or discards it if it comes too late."""
+        """A process delivers a message, or discards it if it arrives too late."""
         require(copy in self.network and copy.target == p and p not in self.crashed)
         self.network.remove(copy)
         if self.accepts(p, copy.message):
@@ -143,21 +143,21 @@ class VirtualSynchrony(Spec):
 
     @action
     def learn_stable(self, p: Process, m: Process) -> None:
-        """A process learns that all of the old view have received a message, and drops its copy."""
+        """A process learns that a message is stable, and stops retaining it."""
         require(p not in self.crashed and self.mode[p] == Mode.NORMAL)
         require(m not in self.stable[p] and self.received_by_all(m))
         self.stable[p].add(m)
 
     @action(fair="weak", by="the leader")
     def change_view(self) -> None:
-        """The leader has detected a crash, and announces the view of all that are up."""
+        """The leader detects a crash, and announces a view of the surviving processes."""
         require(len(self.crashed) > 0 and len(self.new_view) == 0)
         self.new_view = {p for p in Process if p not in self.crashed}
         self.network |= {ViewChange(p) for p in self.new_view}
 
     @action(fair="weak")
     def start_flush(self, p: Process) -> None:
-        """A process hears of the new view, and passes on what it has kept."""
+        """A process learns of the new view, and forwards its unstable messages."""
         require(ViewChange(p) in self.network and p not in self.crashed)
         self.network.remove(ViewChange(p))
         self.mode[p] = Mode.FLUSHING
@@ -166,7 +166,7 @@ class VirtualSynchrony(Spec):
 
     @action(fair="weak")
     def receive_flush(self, p: Process, flush: Flush) -> None:
-        """A process takes over what another one has kept."""
+        """A process receives a flush message and the messages forwarded with it."""
         require(flush in self.network and flush.target == p and p not in self.crashed)
         self.network.remove(flush)
         if self.mode[p] != Mode.INSTALLED:
@@ -176,23 +176,23 @@ class VirtualSynchrony(Spec):
 
     @action(fault=True)
     def crash(self, p: Process) -> None:
-        """A process stops; any of its messages that are in flight are lost."""
+        """A process crashes; any of its messages in flight may be lost."""
         require(self.may_crash(p))
         self.crashed.add(p)
         self.network -= oneof(subsets({copy for copy in self.network if self.is_from(copy, p)}))
 
     def may_crash(self, p: Process) -> bool:
-        """Whether `p` may crash: another process stays up, and no view change is under way."""
+        """Whether `p` may crash: another process survives, and no view change is in progress."""
         return self.may_crash_at_all(p) and len(self.new_view) == 0
 
     def may_crash_at_all(self, p: Process) -> bool:
-        """Whether `p` is one of the processes that may still crash, and not the last one up."""
+        """Whether `p` is up, is not the last process up, and the crash bound is not reached."""
         return (
             p not in self.crashed and len(self.crashed) < F and len(self.crashed) + 1 < len(Process)
         )
 
     def is_from(self, copy: Copy | ViewChange | Flush, p: Process) -> bool:
-        """Whether `p` has sent a message or flush message; announcements are never lost."""
+        """Whether `p` sent this message or flush message; announcements are never lost."""
         match copy:
             case Copy():
                 return copy.message == p
@@ -202,17 +202,17 @@ class VirtualSynchrony(Spec):
                 return False
 
     def accepts(self, p: Process, source: Process) -> bool:
-        """Whether `p` still delivers what comes from `source` itself."""
+        """Whether `p` still delivers messages that come directly from `source`."""
         return self.mode[p] == Mode.NORMAL or (
             self.mode[p] == Mode.FLUSHING and source in self.new_view
         )
 
     def to_be_forwarded(self, p: Process) -> frozenset[Process]:
-        """Give what `p` has kept: what it has received, and does not know to be stable."""
+        """Return the messages that `p` has received and does not know to be stable."""
         return frozenset(self.received[p] - self.stable[p])
 
     def install_if_all_flushed(self, p: Process) -> None:
-        """Install the new view once the flush messages of all other members are there."""
+        """Install the new view if the flush messages of all other members have arrived."""
         if self.mode[p] == Mode.FLUSHING and self.new_view <= self.flushed[p] | {p}:
             self.mode[p] = Mode.INSTALLED
 
@@ -231,14 +231,14 @@ class VirtualSynchrony(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way to a process that is up, and crashes have been reacted to."""
+        """No message is in transit to a correct process, and any crash has led to a new view."""
         return all(copy.target in self.crashed for copy in self.network) and (
             len(self.crashed) == 0 or len(self.new_view) > 0
         )
 
     @invariant
     def view_synchrony(self, p: Process, q: Process) -> bool:
-        """Those who have installed the new view have received the same messages in the old one."""
+        """Processes that installed the new view received the same messages in the old one."""
         return (
             self.mode[p] != Mode.INSTALLED
             or self.mode[q] != Mode.INSTALLED
@@ -247,7 +247,7 @@ class VirtualSynchrony(Spec):
 
     @invariant
     def survivors_install_when_quiet(self, p: Process) -> bool:
-        """In the end, all members of an announced view that are up have installed it."""
+        """At quiescence, every correct member of an announced view has installed it."""
         return (
             not self.quiet()
             or p not in self.new_view
@@ -257,16 +257,16 @@ class VirtualSynchrony(Spec):
 
     @invariant
     def no_creation(self, p: Process) -> bool:
-        """Nothing is received that was not multicast."""
+        """A message is received only if it was multicast."""
         return self.received[p] <= self.sent
 
     @invariant
     def stable_is_sound(self, p: Process, m: Process) -> bool:
-        """What a process knows to be stable has been received by all."""
+        """A message that a process regards as stable has been received by all."""
         return m not in self.stable[p] or self.received_by_all(m)
 
     def flushes(self, p: Process, q: Process) -> set[Flush]:
-        """Give the flush messages from `p` to `q` that are on their way."""
+        """Return the flush messages in transit from `p` to `q`."""
         return {
             flush
             for flush in self.network
@@ -275,14 +275,14 @@ class VirtualSynchrony(Spec):
 
     @invariant(lemma=True)
     def sent_is_received(self, p: Process, q: Process) -> bool:
-        """A process has its own message, and copies are of messages that were sent."""
+        """A sender has its own message, and every copy is of a message that was sent."""
         return (p not in self.sent or (SENDS[p] > 0 and p in self.received[p])) and (
             Copy(p, q) not in self.network or p in self.sent
         )
 
     @invariant(lemma=True)
     def view_is_of_all_that_are_up(self) -> bool:
-        """The new view is announced after a crash, to all that are up."""
+        """A new view is announced only after a crash, and consists of the survivors."""
         return len(self.crashed) <= F and (
             len(self.new_view) == 0
             or (
@@ -293,14 +293,14 @@ class VirtualSynchrony(Spec):
 
     @invariant(lemma=True)
     def told_of_the_view(self, p: Process) -> bool:
-        """Members of the new view are in the old one until they hear of it; so are all others."""
+        """A process leaves the old view only when it receives the announcement."""
         return (ViewChange(p) in self.network) == (
             p in self.new_view and self.mode[p] == Mode.NORMAL
         ) and (p in self.new_view or self.mode[p] == Mode.NORMAL)
 
     @invariant(lemma=True)
     def one_flush_message_each(self, p: Process, q: Process) -> bool:
-        """Whoever has heard of the view has sent each other member a flush message."""
+        """A process that has learned of the view has sent each other member one flush message."""
         sent = 1 if p != q and q in self.new_view and self.mode[p] != Mode.NORMAL else 0
         received = 1 if p in self.flushed[q] else 0
         return len(self.flushes(p, q)) + received == sent
@@ -312,12 +312,12 @@ class VirtualSynchrony(Spec):
         return self.mode[p] == Mode.NORMAL or (self.mode[p] == Mode.INSTALLED) == is_complete
 
     def will_pass_on(self, p: Process, q: Process, m: Process) -> bool:
-        """Whether the flush message from `p` to `q`, sent or not, is still to bring `m`."""
+        """Whether the flush message from `p` to `q`, sent or not, will still carry `m`."""
         return p not in self.flushed[q] and all(m in flush.messages for flush in self.flushes(p, q))
 
     @invariant(lemma=True)
     def nothing_is_kept_back(self, p: Process, q: Process, m: Process) -> bool:
-        """What one that is up has received, another has as well, or will get from somebody."""
+        """What one correct process has received, every other has or will get in a flush."""
         return (
             p in self.crashed
             or m not in self.received[p]
@@ -330,7 +330,7 @@ class VirtualSynchrony(Spec):
 
     @invariant(lemma=True)
     def flush_has_what_was_received(self) -> bool:
-        """Nobody passes on what it has not received."""
+        """A process forwards only messages that it has received."""
         return all(
             flush.messages <= self.received[flush.source]
             for flush in self.network
@@ -339,7 +339,7 @@ class VirtualSynchrony(Spec):
 
     @invariant(lemma=True)
     def nothing_is_lost_without_a_crash(self, p: Process, m: Process) -> bool:
-        """As long as nobody crashes, what was sent is received, or on its way."""
+        """Without a crash, every sent message is received or in transit."""
         return (
             len(self.crashed) > 0
             or m not in self.sent
@@ -349,7 +349,7 @@ class VirtualSynchrony(Spec):
 
     @invariant
     def delivered_by_all_without_a_crash(self, p: Process) -> bool:
-        """In the end, if nobody crashes, everybody has received all that was multicast."""
+        """At quiescence without a crash, every process has received every message."""
         return not self.quiet() or len(self.crashed) > 0 or self.received[p] == self.sent
 
     @invariant
@@ -359,12 +359,12 @@ class VirtualSynchrony(Spec):
 
     @invariant
     def new_view_after_a_crash(self) -> bool:
-        """There is a new view only if somebody has crashed."""
+        """There is a new view only if a process has crashed."""
         return len(self.new_view) == 0 or len(self.crashed) > 0
 
     @invariant
     def told_once_of_the_view(self, p: Process) -> bool:
-        """No process is told of the new view again."""
+        """No process receives the announcement twice."""
         return ViewChange(p) not in self.network or self.mode[p] == Mode.NORMAL
 
     @invariant
@@ -374,7 +374,7 @@ class VirtualSynchrony(Spec):
 
     @step_invariant
     def silent_after_a_crash(self, p: Process) -> bool:
-        """A process that has crashed receives nothing, and sends nothing."""
+        """A crashed process neither receives nor sends."""
         return p not in old(self).crashed or (
             self.received[p] == old(self).received[p]
             and self.stable[p] == old(self).stable[p]
@@ -383,7 +383,7 @@ class VirtualSynchrony(Spec):
 
     @step_invariant
     def multicast_once(self, m: Process, p: Process) -> bool:
-        """No copy of a message is sent after the others."""
+        """All copies of a message are sent in one step."""
         return (
             m not in old(self).sent
             or Copy(m, p) not in self.network
@@ -392,7 +392,7 @@ class VirtualSynchrony(Spec):
 
     @temporal
     def installation(self, p: Process) -> Formula:
-        """Once somebody crashes, everybody who stays up installs a new view in the end."""
+        """After a crash, every correct process eventually installs a new view."""
         return leads_to(
             lambda: len(self.crashed) > 0,
             lambda: p in self.crashed or self.mode[p] == Mode.INSTALLED,
@@ -405,7 +405,7 @@ class VirtualSynchrony(Spec):
 
     @cover
     def forwarding_needed(self, q: Process, m: Process) -> bool:
-        """A flush message brings `q` what it lacks, and will not get from the sender itself."""
+        """A flush message carries a message that `q` lacks and will not get from its sender."""
         return (
             m not in self.received[q]
             and Copy(m, q) not in self.network
@@ -435,7 +435,7 @@ class ForwardStable(VirtualSynchrony):
     """Forward the stable messages instead of the unstable ones, as the lecture notes say."""
 
     def to_be_forwarded(self, p: Process) -> frozenset[Process]:
-        """Give what everybody has anyway."""
+        """Return the stable messages, which every member already has."""
         return frozenset(self.stable[p])
 
 
@@ -445,7 +445,7 @@ class WithoutFlush(VirtualSynchrony):
 
     @action(fair="weak")
     def start_flush(self, p: Process) -> None:
-        """A process hears of the new view, and installs it."""
+        """A process learns of the new view, and installs it."""
         require(ViewChange(p) in self.network and p not in self.crashed)
         self.network.remove(ViewChange(p))
         self.mode[p] = Mode.INSTALLED
@@ -453,10 +453,10 @@ class WithoutFlush(VirtualSynchrony):
 
 @variant(breaks="view_synchrony")
 class AcceptFromExcluded(VirtualSynchrony):
-    """Deliver, after one's own flush message, what a process sent that is not in the new view."""
+    """While flushing, deliver messages from processes that are excluded from the new view."""
 
     def accepts(self, p: Process, source: Process) -> bool:
-        """Whether `p` flushes, whoever `source` is, or would accept the message anyway."""
+        """Also accept from any source while flushing."""
         return self.mode[p] == Mode.FLUSHING or super().accepts(p, source)
 
 
@@ -465,13 +465,13 @@ class AcceptLate(VirtualSynchrony):
     """Deliver messages of the old view after the new one is installed."""
 
     def accepts(self, p: Process, source: Process) -> bool:
-        """Whether `p` has installed the new view, or would accept the message anyway."""
+        """Also accept after installing the new view."""
         return self.mode[p] == Mode.INSTALLED or super().accepts(p, source)
 
 
 @variant(breaks=("survivors_install_when_quiet", "installation"), parameters={"F": 2})
 class CrashDuringViewChange(VirtualSynchrony):
-    """Let a second process crash while the others wait for its flush message."""
+    """A second process may crash while the others wait for its flush message."""
 
     def may_crash(self, p: Process) -> bool:
         """Whether `p` may crash, at any time."""
@@ -480,16 +480,16 @@ class CrashDuringViewChange(VirtualSynchrony):
 
 @variant(breaks="view_synchrony", parameters={"Process": 4, "SENDS": (1, 0, 0, 0), "F": 2})
 class SkipCrashed(CrashDuringViewChange):
-    """Do not wait for the flush messages of members that crash, of which others may have some."""
+    """Do not wait for flush messages from crashed members, which others may have received."""
 
     @action(fair="weak")
     def skip(self, p: Process) -> None:
-        """A process installs the new view once nobody that is up keeps it from that."""
+        """A process installs the new view once it is waiting only for crashed members."""
         require(self.may_skip(p))
         self.install_if_all_flushed(p)
 
     def may_skip(self, p: Process) -> bool:
-        """Whether `p` is up, and has the flush messages of all others that are."""
+        """Whether `p` is up and has the flush messages of all other correct members."""
         return (
             p not in self.crashed
             and self.mode[p] == Mode.FLUSHING
@@ -497,21 +497,21 @@ class SkipCrashed(CrashDuringViewChange):
         )
 
     def install_if_all_flushed(self, p: Process) -> None:
-        """Install the new view once the flush messages of all others that are up are there."""
+        """Install the new view if the flush messages of all other correct members have arrived."""
         if self.may_skip(p):
             self.mode[p] = Mode.INSTALLED
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way, crashes have been reacted to, and nobody is about to skip."""
+        """Quiescence also requires that no process can skip."""
         return super().quiet() and not any(self.may_skip(p) for p in Process)
 
 
 @variant(breaks="installation")
 class IdleLeader(VirtualSynchrony):
-    """Nobody has to announce a new view: the old one stays, with the process that has crashed."""
+    """The view change is not fair: the old view, with its crashed member, may stay forever."""
 
     @action(by="the leader")
     def change_view(self) -> None:
-        """The leader announces the view of all that are up, or never does."""
+        """The leader may announce the new view, but need not."""
         super().change_view()

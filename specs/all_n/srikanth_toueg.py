@@ -229,7 +229,7 @@ class EchoOfOne(SrikanthTouegCounters):
     """Echo after a single echo: a faulty process can forge a message."""
 
     def echo_threshold(self) -> int:
-        """As many echoes as a faulty process can send."""
+        """Too low: one faulty process can reach it."""
         return 1
 
 

@@ -1,9 +1,9 @@
-"""Payments: each order is paid once, though whoever passes the message on may stop at any time.
+"""Payments: each order is paid exactly once, although any process may crash at any time.
 
-Each action is a method of `shop.Shop`: a transaction, or a call to the queue.  Between two of them
-a process may stop, and begin again: so what can be done once can be done twice.
+Each action is a method of `shop.Shop`: a transaction or a call to the queue. A process may crash
+between two of them and retry, so any step may be repeated.
 
-Assumptions: a transaction is done as a whole or not at all; the queue loses nothing.
+Assumptions: transactions are atomic; the queue never loses a message.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class Order(Symmetric, size=2):
 
 
 class Payments(Spec):
-    """Whoever orders pays once.  Each field is a table, but for `sent`."""
+    """Every order is paid exactly once.  Each field except `sent` is a table."""
 
     orders: set[Order]
     outbox: set[Order]
@@ -45,7 +45,7 @@ class Payments(Spec):
 
     @init
     def start(self) -> None:
-        """There is no order."""
+        """There are no orders."""
         self.orders = set()
         self.outbox = set()
         self.sent = set()
@@ -55,14 +55,14 @@ class Payments(Spec):
 
     @action(by="the shop")
     def order(self, o: Order) -> None:
-        """The shop saves an order, and the message about it."""
+        """The shop saves an order and its outbox message."""
         require(o not in self.orders)
         self.orders.add(o)
         self.outbox.add(o)
 
     @action(by="the relay", fair="weak")
     def send(self, o: Order) -> None:
-        """The relay sends a message that waits."""
+        """The relay sends a message from the outbox."""
         require(o in self.outbox)
         self.queue.add(o)
         self.sent.add(o)
@@ -75,7 +75,7 @@ class Payments(Spec):
 
     @action(by="the till", fair="weak")
     def pay(self, o: Order) -> None:
-        """The till takes a payment and remembers that, unless it does already."""
+        """The till takes a payment and records it, unless it is already recorded."""
         require(o in self.queue)
         if o not in self.remembered:
             self.remembered.add(o)
@@ -83,44 +83,44 @@ class Payments(Spec):
 
     @action(by="the till", fair="weak")
     def confirm(self, o: Order) -> None:
-        """The till confirms a message that it has dealt with."""
+        """The till acknowledges a message that it has processed."""
         require(o in self.queue and o in self.remembered)
         self.queue.remove(o)
 
     @final
     def quiet(self) -> bool:
-        """No message is left."""
+        """No message remains."""
         return len(self.outbox | self.queue) == 0
 
     @invariant
     def paid_once(self, o: Order) -> bool:
-        """Nobody pays twice."""
+        """No order is paid twice."""
         return self.payments[o] <= 1
 
     @invariant
     def paid_if_ordered(self, o: Order) -> bool:
-        """Nobody pays for what was not ordered."""
+        """Only placed orders are paid."""
         return self.payments[o] == 0 or o in self.orders
 
     @temporal
     def paid_in_the_end(self, o: Order) -> Formula:
-        """An order is paid in the end."""
+        """Every order is eventually paid."""
         return leads_to(lambda: o in self.orders, lambda: self.payments[o] > 0)
 
     @cover
     def told_again(self, o: Order) -> bool:
-        """A message comes again, though the order is paid."""
+        """A message is redelivered although its order is already paid."""
         return o in self.queue and o not in old(self).queue and self.payments[o] > 0
 
     @cover
     def done(self) -> bool:
-        """Everything is paid, and no message is left."""
+        """Every order is paid, and no message remains."""
         return self.remembered == set(Order) and len(self.outbox | self.queue) == 0
 
 
 @variant(breaks="paid_once")
 class WithoutMemory(Payments):
-    """The till takes a payment whenever a message comes."""
+    """The till is not idempotent: it takes a payment on every delivery."""
 
     @action(by="the till", fair="weak")
     def pay(self, o: Order) -> None:
@@ -132,7 +132,7 @@ class WithoutMemory(Payments):
 
 @variant(breaks="paid_in_the_end")
 class DeletedFirst(Payments):
-    """The relay deletes a message, and then sends it: it may stop in between."""
+    """The relay deletes a message before sending it, and may crash in between."""
 
     @action(by="the relay", fair="weak")
     def delete(self, o: Order) -> None:

@@ -1,4 +1,4 @@
-"""The shop, and that it does what its protocol says."""
+"""Tests of the shop, and of its conformance to the spec."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ SPEC = Path(__file__).parents[1] / "specs" / "payments.py"
 
 @pytest.fixture
 def shop() -> Shop:
-    """Give a shop without orders."""
+    """Return a shop without orders."""
     return Shop(":memory:")
 
 
 @pytest.fixture(scope="module")
 def payments() -> CheckResult:
-    """Check the protocol, and its broken twins."""
+    """Check the spec and its variants."""
     return check(SPEC, variant="all")
 
 
@@ -37,24 +37,24 @@ def test_the_protocol_holds(payments: CheckResult) -> None:
 
 
 @pytest.mark.parametrize("cover", ["told_again", "done"])
-def test_the_shop_takes_the_steps_of_the_protocol(
+def test_the_shop_conforms_to_the_traces_of_the_spec(
     shop: Shop, payments: CheckResult, cover: str
 ) -> None:
-    run = payments.covers[cover].run
-    assert run is not None
-    for step in run.steps[1:]:
+    trace = payments.covers[cover].run
+    assert trace is not None
+    for step in trace.steps[1:]:
         getattr(shop, str(step.action))(step.arguments["o"])
         assert step.state is not None
         for table in ("orders", "outbox", "queue", "remembered"):
             assert {*shop.rows(table)} == step.state[table], (step.action, table)
 
 
-def test_what_a_till_without_memory_does_wrong_this_one_does_right(
+def test_the_shop_is_paid_once_on_the_counterexample_of_a_variant(
     shop: Shop, payments: CheckResult
 ) -> None:
-    (twin,) = (each for each in payments.twins if each.spec.endswith("WithoutMemory"))
-    run = twin.claims["paid_once"].run
-    assert run is not None
-    for step in run.steps[1:]:
+    (variant,) = (each for each in payments.twins if each.spec.endswith("WithoutMemory"))
+    trace = variant.claims["paid_once"].run
+    assert trace is not None
+    for step in trace.steps[1:]:
         getattr(shop, str(step.action))(step.arguments["o"])
     assert len(shop.rows("payments")) == 1

@@ -16,5 +16,5 @@ jobs:
           python-version: "3.13"
       - run: python -m pip install --prefer-binary pytest "$MODELCHECK"
       - run: pytest
-      - run: mc check specs --variant all --report github # each run at its line in the pull request
+      - run: mc check specs --variant all --report github # annotate the pull request with counterexamples
         if: failure()
