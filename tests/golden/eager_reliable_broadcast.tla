@@ -1,6 +1,6 @@
 ------------------------ MODULE EagerReliableBroadcast ------------------------
 (*****************************************************************************)
-(* All processes that stay up deliver the message, or none of them.          *)
+(* Either all correct processes deliver the message, or none does.           *)
 (*****************************************************************************)
 EXTENDS Integers, FiniteSets, TLC
 
@@ -11,7 +11,7 @@ CONSTANTS
 
 Min(S) == CHOOSE x \in S : \A y \in S : x <= y
 
-\* What is broadcast.
+\* The broadcast message.
 Message == {"M"}
 
 VARIABLES broadcasted, deliveries, links_net, faults_crashed
@@ -24,7 +24,7 @@ TypeOK ==
     /\ links_net \in [Process -> [Process -> SUBSET Message]]
     /\ faults_crashed \subseteq Process
 
-\* Everybody is up, and nothing is sent.
+\* No process has crashed, and no message has been sent.
 Init ==
     /\ broadcasted = FALSE
     /\ deliveries = [p \in Process |-> 0]
@@ -34,7 +34,7 @@ Init ==
 \* Tell whether a process has not crashed.
 faults_is_up(process) == process \notin faults_crashed
 
-\* The sender sends a copy to everyone, itself included.
+\* The sender sends the message to every process, including itself.
 broadcast ==
     /\ ~broadcasted
     /\ faults_is_up(SENDER)
@@ -89,65 +89,64 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 
 -------------------------------------------------------------------------------
 
-\* At least one process does not crash.
+\* At least one process is correct.
 somebody_stays_up == Cardinality(Process) > F
 ASSUME somebody_stays_up
 
 \* Give the processes that something is on its way to.
 links_pending == {q \in Process : \E p \in Process : links_net[p][q] # {}}
 
-\* No copy is on its way to a process that is up.
+\* Quiescence: no message is in transit to a correct process.
 quiet == links_pending \subseteq faults_crashed
 
-\* Whether the message was broadcast, and nothing is left to do.
+\* Whether the message was broadcast and the system is quiescent.
 is_over == quiet /\ broadcasted
 
 \* No process delivers the message twice.
 no_duplication == \A p \in Process : deliveries[p] <= 1
 
-\* Nothing is delivered that was not broadcast.
+\* A message is delivered only if it was broadcast.
 no_creation == \A p \in Process : delivered(p) => broadcasted
 
-\* Whether a process has delivered; one that has crashed need not.
+\* Whether `p` has delivered or crashed.
 has_delivered(the_deliveries, crashed, p) ==
     p \in crashed \/ the_deliveries[p] > 0
 
-\* In the end, a sender that broadcast and stays up has delivered its own
-\* message.
+\* At quiescence, a correct sender has delivered its own broadcast.
 validity_when_quiet ==
     is_over => has_delivered(deliveries, faults_crashed, SENDER)
 
-\* Whether both have delivered, or neither; one that has crashed need not
-\* agree.
+\* Whether both processes have delivered or neither has; true if either has
+\* crashed.
 agree(the_deliveries, crashed, p, q) ==
     \/ p \in crashed
     \/ q \in crashed
     \/ (the_deliveries[p] > 0) = (the_deliveries[q] > 0)
 
-\* In the end, of two processes that are up both have delivered, or neither.
+\* At quiescence, either all correct processes have delivered or none has.
 agreement_when_quiet ==
     \A p, q \in Process : quiet => agree(deliveries, faults_crashed, p, q)
 
-\* Nothing is on its way before the sender has broadcast.
+\* No message is in transit before the broadcast.
 no_copy_before_the_broadcast ==
     \A p, q \in Process : broadcasted \/ "M" \notin links_net[p][q]
 
-\* A sender that has broadcast and is up has delivered, or its own copy is on
-\* its way.
+\* After broadcasting, a correct sender has delivered or its own copy is in
+\* transit.
 sender_hears_itself ==
     broadcasted
     => \/ SENDER \in faults_crashed
        \/ delivered(SENDER)
        \/ "M" \in links_net[SENDER][SENDER]
 
-\* Whoever has delivered and is up has relayed: the others have delivered, or
-\* will.
+\* If a correct process has delivered, all others have too or its relay is in
+\* transit.
 delivered_and_relayed ==
     \A p, q \in Process :
         delivered(p)
         => p \in faults_crashed \/ delivered(q) \/ "M" \in links_net[p][q]
 
-\* A process that has crashed delivers nothing, and sends nothing.
+\* A crashed process neither delivers nor sends.
 silent_after_a_crash ==
     [][\A p \in Process :
            p \in faults_crashed
@@ -158,25 +157,23 @@ silent_after_a_crash ==
 \* Every process delivers.
 all_deliver == \A p \in Process : delivered(p)
 
-\* The sender crashes after its broadcast, and still another process delivers
-\* in the end.
+\* The sender crashes after broadcasting, and another process still delivers.
 sender_crashed_midway ==
     \E p \in Process :
         is_over /\ SENDER \in faults_crashed /\ p # SENDER /\ delivered(p)
 
-\* The message is broadcast, and nobody ever delivers it.
+\* The message is broadcast but never delivered.
 delivered_by_nobody_after_broadcast ==
     is_over /\ (\A p \in Process : ~delivered(p))
 
 \* A run ends only where that is fine.
 NoDeadlock == quiet \/ ENABLED Next
 
-\* A sender that broadcasts delivers its own message in the end, unless it
+\* After broadcasting, the sender eventually delivers its own message or
 \* crashes.
 validity == broadcasted ~> has_delivered(deliveries, faults_crashed, SENDER)
 
-\* If a process delivers, any other one does in the end, unless one of them
-\* crashes.
+\* If one process delivers, every other eventually does, unless either crashes.
 agreement ==
     \A p, q \in Process :
         delivered(p) ~> agree(deliveries, faults_crashed, p, q)

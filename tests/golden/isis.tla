@@ -5,7 +5,7 @@
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS
-    Message,   \* A message and, with it, its multicaster: interchangeable.
+    Message,   \* A message, which also identifies its sender.
     Receiver,  \* A group member.  Its identifier breaks ties, so members are
                \* not interchangeable.
     BASE
@@ -36,30 +36,29 @@ Sum(f) == IF DOMAIN f = {} THEN 0
           ELSE LET x == CHOOSE x \in DOMAIN f : TRUE
                IN  f[x] + Sum([y \in DOMAIN f \ {x} |-> f[y]])
 
-\* How far a multicaster is with its message.
+\* The progress of a message's sender.
 Phase == {"IDLE", "ASKED", "AGREED"}
 
-\* A place in the total order: compared by number, then by proposer.
+\* A position in the total order, compared by number and then by proposer.
 Priority == [number : 0..4, proposer : Receiver]
 
 LessPriority(a, b) ==
     a.number < b.number \/ (a.number = b.number /\ a.proposer < b.proposer)
 
-\* The message itself, on its way to a receiver, which is to propose a
-\* priority.
+\* The message in transit to a receiver, which must propose a priority.
 Request == [type : {"Request"}, message : Message, receiver : Receiver]
 
-\* A receiver's answer, on its way to the multicaster.
+\* A proposed priority in transit to the sender.
 Proposal == [type : {"Proposal"}, message : Message, priority : Priority]
 
-\* The agreed priority, on its way to a receiver.
+\* The agreed priority in transit to a receiver.
 Agreement ==
     [type : {"Agreement"},
      message : Message,
      receiver : Receiver,
      priority : Priority]
 
-\* What a receiver knows of a message that it holds back.
+\* An entry of a hold-back queue.
 Entry == [priority : Priority, agreed : BOOLEAN]
 
 VARIABLES phase, proposals, network, largest_proposed, largest_agreed, queue,
@@ -81,7 +80,8 @@ TypeOK ==
     /\ DOMAIN log = Receiver
     /\ \A r \in Receiver : log[r] \in Seq(Message) /\ Len(log[r]) <= 3
 
-\* Nothing is sent; the receivers have proposed up to `BASE` in the past.
+\* No message has been sent; the receivers have previously proposed up to
+\* `BASE`.
 Init ==
     /\ phase = [m \in Message |-> "IDLE"]
     /\ proposals = [m \in Message |-> {}]
@@ -91,7 +91,7 @@ Init ==
     /\ queue = [r \in Receiver |-> <<>>]
     /\ log = [r \in Receiver |-> <<>>]
 
-\* A multicaster sends its message to every receiver.
+\* A sender multicasts its message to every receiver.
 multicast(m) ==
     /\ phase[m] = "IDLE"
     /\ phase' = [phase EXCEPT ![m] = "ASKED"]
@@ -100,8 +100,7 @@ multicast(m) ==
                            : r \in Receiver}
     /\ UNCHANGED <<proposals, largest_proposed, largest_agreed, queue, log>>
 
-\* A receiver holds the message back and proposes a priority above all that it
-\* knows.
+\* A receiver queues the message and proposes a priority above any it has seen.
 propose(r, m) ==
     /\ [type |-> "Request", message |-> m, receiver |-> r] \in network
     /\ LET number == Max({largest_proposed[r], largest_agreed[r]}) + 1
@@ -119,8 +118,8 @@ propose(r, m) ==
                                 @@ @]
     /\ UNCHANGED <<phase, proposals, largest_agreed, log>>
 
-\* The multicaster takes an answer, and agrees on the largest once it has them
-\* all.
+\* The sender receives a proposal, and picks the largest once it has all of
+\* them.
 collect(m, answer) ==
     /\ answer.type = "Proposal"
     /\ answer \in network
@@ -142,8 +141,8 @@ collect(m, answer) ==
                    /\ UNCHANGED phase
     /\ UNCHANGED <<largest_proposed, largest_agreed, queue, log>>
 
-\* A receiver puts the message in its agreed place, and delivers whatever it
-\* now can.
+\* A receiver records the agreed priority, and delivers every deliverable
+\* message.
 learn(r, news) ==
     /\ news.type = "Agreement"
     /\ news \in network
@@ -200,7 +199,7 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 precedes(r, first, second) ==
     LessPriority(queue[r][first].priority, queue[r][second].priority)
 
-\* Whether no message that `r` holds back comes before `m`.
+\* Whether `m` is at the head of the hold-back queue of `r`.
 comes_first(r, m) ==
     \A other \in DOMAIN queue[r] : other # m => precedes(r, m, other)
 
@@ -213,11 +212,10 @@ are_in_order(the_log, first, second) ==
 \* Whether `r` has delivered both messages, `first` before `second`.
 delivered_in_order(r, first, second) == are_in_order(log[r], first, second)
 
-\* No message is in flight: a state with no next step is then no deadlock.
+\* No message is in flight, so a state without successors is not a deadlock.
 quiet == network = {}
 
-\* Whether one of two logs is a prefix of the other: the total order of what is
-\* delivered.
+\* Whether one log is a prefix of the other, as total order requires.
 are_comparable(first, second) ==
     IsPrefix(first, second) \/ IsPrefix(second, first)
 
@@ -236,8 +234,7 @@ no_duplication ==
     \A r \in Receiver, m \in Message :
         Cardinality({i \in DOMAIN log[r] : log[r][i] = m}) <= 1
 
-\* Once nothing is in flight, every receiver has delivered whatever was
-\* multicast.
+\* At quiescence, every receiver has delivered every multicast message.
 all_delivered_when_quiet ==
     \A r \in Receiver, m \in Message :
         quiet => phase[m] = "IDLE" \/ m \in Range(log[r])
@@ -245,24 +242,24 @@ all_delivered_when_quiet ==
 \* Every receiver has delivered every message.
 done == \A r \in Receiver : Len(log[r]) = Cardinality(Message)
 
-\* A message with an agreed priority waits behind one whose priority is still
-\* open.
+\* A message with an agreed priority waits behind one with a tentative
+\* priority.
 held_back_final ==
     \E r \in Receiver, m \in Message :
         /\ m \in DOMAIN queue[r]
         /\ queue[r][m].agreed
         /\ \E other \in Range(queue[r]) : ~other.agreed
 
-\* Every receiver delivers `second` before `first`, whichever these are.
+\* Every receiver delivers `second` before `first`, for some pair of messages.
 second_message_first ==
     \E first, second \in Message :
         \A r \in Receiver : delivered_in_order(r, second, first)
 
-\* Two messages agree on one number, the second one above `BASE`: the proposers
-\* decide.
+\* Two messages both get the agreed number `BASE` + 2, so the proposers break
+\* the tie.
 \*
-\* With `BASE` 1 this is the example of the lecture, where the priorities are
-\* (3, P4) and (3, P3).
+\* With `BASE` = 1 this is the example from the lecture notes, in which the
+\* agreed priorities are (3, P4) and (3, P3).
 worked_example_agreed ==
     \E first, second \in Message :
         LET last == [number |-> BASE + 2, proposer |-> Max(Receiver)]
@@ -279,8 +276,8 @@ worked_example_agreed ==
                     priority |-> earlier]
                    \in network
 
-\* Give the priority by which a receiver holds a message back, and the agreed
-\* one.
+\* Return the priority of `m` in the queue of `r`, and any agreed one in
+\* transit to `r`.
 priorities(r, m) ==
     {queue[r][held].priority : held \in {held \in DOMAIN queue[r] : held = m}}
     \union {news.priority : news \in {news \in network :
@@ -288,8 +285,8 @@ priorities(r, m) ==
                                         /\ news.message = m
                                         /\ news.receiver = r}}
 
-\* What was multicast is on its way to a receiver, held back or delivered, just
-\* once.
+\* Each copy of a multicast message is exactly one of: in transit, queued,
+\* delivered.
 each_copy_is_somewhere ==
     \A r \in Receiver, m \in Message :
         LET is_asked ==
@@ -301,8 +298,8 @@ each_copy_is_somewhere ==
             /\ phase[m] = "AGREED" \/ m \notin Range(log[r])
             /\ phase[m] = "ASKED" \/ ~is_asked
 
-\* Until the priority is agreed, the multicaster gets that by which the
-\* receiver goes.
+\* Before agreement, a queued priority is the one proposal of that receiver for
+\* it.
 each_receiver_proposes ==
     \A r \in Receiver, m \in Message, number \in 0..4 :
         LET is_open == phase[m] = "ASKED" /\ m \in DOMAIN queue[r]
@@ -323,7 +320,7 @@ each_receiver_proposes ==
             /\ is_open => queue[r][m].priority.proposer = r
             /\ Cardinality(proposals[m]) < Cardinality(Receiver)
 
-\* The agreed priority of a message comes once to each, and is the same for
+\* Each receiver gets a message's agreed priority once, and it is the same for
 \* all.
 one_agreed_priority ==
     \A r, other \in Receiver, m \in Message :
@@ -343,8 +340,8 @@ one_agreed_priority ==
                                 = Greatest(priorities(other, m), LessPriority)
             ELSE news = {}
 
-\* No two messages have one priority, and each proposer knows the largest of
-\* its own.
+\* Messages have distinct priorities, none above its proposer's
+\* `largest_proposed`.
 priorities_differ ==
     \A r, other \in Receiver, first, second \in Message :
         LET mine == priorities(r, first)
@@ -352,8 +349,8 @@ priorities_differ ==
                    priority.number <= largest_proposed[priority.proposer]
             /\ first = second \/ mine \intersect priorities(other, second) = {}
 
-\* What `r` has delivered comes before all that it has not, by the agreed
-\* priorities.
+\* By agreed priority, messages that `r` has delivered precede those it has
+\* not.
 delivered_by_priority ==
     \A r, other \in Receiver, first, second \in Message :
         first # second
@@ -369,14 +366,14 @@ delivered_by_priority ==
                                        Greatest(priorities(other, second),
                                                 LessPriority))))
 
-\* No number is larger than as many proposals were made.
+\* No number exceeds `BASE` plus the number of proposals made.
 numbers_are_few ==
     \A r \in Receiver :
         Max({largest_proposed[r], largest_agreed[r]})
         <= BASE + Sum([s \in Receiver |->
                            Cardinality(DOMAIN queue[s]) + Len(log[s])])
 
-\* A receiver holds back what is agreed only behind what is not, and knows its
+\* A queued agreed message is not at the head, and `largest_agreed` covers its
 \* number.
 first_is_still_open ==
     \A r \in Receiver, m \in Message :
@@ -387,7 +384,7 @@ first_is_still_open ==
 \* A run ends only where that is fine.
 NoDeadlock == quiet \/ ENABLED Next
 
-\* Whatever is multicast is delivered by every receiver in the end.
+\* Every multicast message is eventually delivered by every receiver.
 delivery ==
     \A r \in Receiver, m \in Message : phase[m] # "IDLE" ~> m \in Range(log[r])
 

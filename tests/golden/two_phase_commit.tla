@@ -1,11 +1,11 @@
 ---------------------------- MODULE TwoPhaseCommit ----------------------------
 (*****************************************************************************)
-(* No resource manager commits where another one aborts.                     *)
+(* No resource manager commits if another one aborts.                        *)
 (*****************************************************************************)
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS
-    ResourceManager,  \* A participant of the transaction.
+    ResourceManager,  \* A participant in the transaction.
     COMMIT,
     ABORT
 
@@ -31,7 +31,7 @@ TypeOK ==
     /\ prepared \subseteq ResourceManager
     /\ messages \subseteq Prepared \union Decision
 
-\* Everyone works on the transaction, and nothing is sent.
+\* All resource managers are working, and no message has been sent.
 Init ==
     /\ rm = [r \in ResourceManager |-> "WORKING"]
     /\ tm = "INIT"
@@ -53,34 +53,34 @@ tm_commit ==
     /\ messages' = messages \union {COMMIT}
     /\ UNCHANGED <<rm, prepared>>
 
-\* The transaction manager aborts of its own accord.
+\* The transaction manager aborts unilaterally.
 tm_abort ==
     /\ tm = "INIT"
     /\ tm' = "ABORTED"
     /\ messages' = messages \union {ABORT}
     /\ UNCHANGED <<rm, prepared>>
 
-\* A resource manager prepares, and says so.
+\* A resource manager prepares, and notifies the transaction manager.
 rm_prepare(r) ==
     /\ rm[r] = "WORKING"
     /\ rm' = [rm EXCEPT ![r] = "PREPARED"]
     /\ messages' = messages \union {[sender |-> r]}
     /\ UNCHANGED <<tm, prepared>>
 
-\* A resource manager that has not prepared aborts on its own, and tells
-\* nobody.
+\* A resource manager that has not prepared aborts unilaterally, without a
+\* message.
 rm_choose_to_abort(r) ==
     /\ rm[r] = "WORKING"
     /\ rm' = [rm EXCEPT ![r] = "ABORTED"]
     /\ UNCHANGED <<tm, prepared, messages>>
 
-\* A resource manager commits, as it is told to.
+\* A resource manager receives the decision to commit.
 rm_receive_commit(r) ==
     /\ COMMIT \in messages
     /\ rm' = [rm EXCEPT ![r] = "COMMITTED"]
     /\ UNCHANGED <<tm, prepared, messages>>
 
-\* A resource manager aborts, as it is told to.
+\* A resource manager receives the decision to abort.
 rm_receive_abort(r) ==
     /\ ABORT \in messages
     /\ rm' = [rm EXCEPT ![r] = "ABORTED"]
@@ -103,12 +103,13 @@ Spec == Init /\ [][Next]_vars
 tc_consistent ==
     \A a, b \in ResourceManager : ~(rm[a] = "COMMITTED" /\ rm[b] = "ABORTED")
 
-\* The transaction manager tells what it has decided, and nothing else.
+\* A decision is broadcast if and only if the transaction manager has made it.
 told_what_is_decided ==
     /\ (COMMIT \in messages) = (tm = "COMMITTED")
     /\ (ABORT \in messages) = (tm = "ABORTED")
 
-\* One that has said that it has prepared aborts only where that is decided.
+\* A resource manager that has sent Prepared aborts only if that is the
+\* decision.
 bound_by_having_prepared ==
     \A r \in ResourceManager :
         /\ r \in prepared => [sender |-> r] \in messages
@@ -116,7 +117,8 @@ bound_by_having_prepared ==
            => \/ rm[r] \in {"PREPARED", "COMMITTED"}
               \/ rm[r] = "ABORTED" /\ tm = "ABORTED"
 
-\* All have prepared for a decision to commit, and none commits without it.
+\* A commit decision requires all to have prepared, and none commits without
+\* it.
 committed_together ==
     \A r \in ResourceManager :
         /\ tm = "COMMITTED" => r \in prepared
