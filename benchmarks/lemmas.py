@@ -1,9 +1,8 @@
-"""Lemmas that are found for the specs of the project, which are looked at without their own.
+"""Benchmark lemma inference on the project's specs, with their own lemmas removed.
 
-python benchmarks/lemmas.py [--time SECONDS] [SPEC ...]      prints a table in Markdown
+python benchmarks/lemmas.py [--time SECONDS] [SPEC ...]      prints a Markdown table
 
-Seconds are of the processor, and of the whole call: reading the spec, exploring it, the search, the
-proof of what it finds.
+Times are CPU seconds for loading the spec, exploring it, inferring lemmas and proving the claims.
 """
 
 from __future__ import annotations
@@ -27,40 +26,38 @@ from modelcheck.symbolic.smt.solver import Deadline
 SPECS: Final = Path(__file__).parents[1] / "specs"
 
 
-def row(path: Path, seconds: float) -> str:
-    """Give what is found for a spec: the claims that are proved, and from how many lemmas."""
+def benchmark_inference(path: Path, seconds: float) -> str:
+    """Infer lemmas for one spec and return its table row: claims proved, lemmas and CPU time."""
     start = time.process_time()
     target = Target(path, None)
-    file, (found,) = load_target(target, ())
-    spec = prepare_spec(target, (), file, found)
+    file, (spec_class,) = load_target(target, ())
+    spec = prepare_spec(target, (), file, spec_class)
     claims = tuple(each for each in spec.loaded.module.claims if not each.lemma)
     module = Typed(replace(spec.loaded.module, claims=claims))
     names = [each.name for each in claims if each.kind.has_counterexamples]
-    bare = replace(spec, loaded=replace(spec.loaded, module=module))
-    proved, count = 0, "-"
+    without_lemmas = replace(spec, loaded=replace(spec.loaded, module=module))
+    proved, lemma_count = 0, "-"
     try:
         result = prove_with_inferred_lemmas(
-            bare, file, [*names, EVALUATION], NO_LIMITS, Deadline.of(seconds)
+            without_lemmas, file, [*names, EVALUATION], NO_LIMITS, Deadline.of(seconds)
         )
         proved = sum(isinstance(proof, Proved) for _, proof in result.proofs)
-        count = str(len(result.found))
+        lemma_count = str(len(result.found))
     except CancelledError:
         pass
-    spent = time.process_time() - start
-    return f"| {path.stem} | {proved} of {len(names) + 1} | {count} | {spent:.1f} |"
+    elapsed_s = time.process_time() - start
+    return f"| {path.stem} | {proved} of {len(names) + 1} | {lemma_count} | {elapsed_s:.1f} |"
 
 
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "specs", nargs="*", type=Path, help="those of the project, if none is named"
-    )
-    parser.add_argument("--time", type=float, default=60.0, help="the seconds for each spec")
-    given = parser.parse_args()
+    parser.add_argument("specs", nargs="*", type=Path, help="default: the project's specs")
+    parser.add_argument("--time", type=float, default=60.0, help="time limit per spec")
+    args = parser.parse_args()
     sys.stdout.write("| spec | proved | lemmas | seconds |\n|---|---|---|---|\n")
-    for path in given.specs or [each for each in find_specs(SPECS) if each.parent == SPECS]:
-        sys.stdout.write(f"{row(path, given.time)}\n")
+    for path in args.specs or [each for each in find_specs(SPECS) if each.parent == SPECS]:
+        sys.stdout.write(f"{benchmark_inference(path, args.time)}\n")
         sys.stdout.flush()
 
 

@@ -1,1 +1,1 @@
-"""Runs the same models in several checkers, one after the other, and compares what they take."""
+"""Benchmark harness: run the same models in modelcheck, TLC, SPIN and Rumur."""

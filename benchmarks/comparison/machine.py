@@ -1,4 +1,4 @@
-"""What a reader must know of the machine: its kind and size, and whether it was quiet."""
+"""Describe the benchmark machine: hardware, software and load."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ _GIB = 1 << 30
 
 
 def describe_machine() -> str:
-    """Give cores, processor, memory, system, Python, and the load before the first run."""
+    """Return the core count, CPU, memory, OS, Python version and current load average."""
     memory = psutil.virtual_memory().total / _GIB
     load = os.getloadavg()[0]
     return (
-        f"{os.cpu_count()} cores ({_processor()}), {memory:.0f} GiB of memory,"
+        f"{os.cpu_count()} cores ({_cpu_model()}), {memory:.0f} GiB of memory,"
         f" {platform.system()}, CPython {platform.python_version()};"
         f" load before the first run: {load:.1f}"
     )
 
 
-def _processor() -> str:
-    """Give the processor's model, where the system tells it."""
+def _cpu_model() -> str:
+    """Return the CPU model, or the architecture if the model is unavailable."""
     try:
         lines = Path("/proc/cpuinfo").read_text(encoding="utf-8").splitlines()
     except OSError:

@@ -1,4 +1,4 @@
-"""Runs commands one after the other, and measures time and memory of all of them together."""
+"""Run a sequence of commands and measure their total time and peak memory."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ _KIB = 1024
 
 
 class CommandFailedError(Exception):
-    """A command ended with an error, or was killed by somebody."""
+    """A command exited with an error or was killed."""
 
 
 class OutOfTimeError(Exception):
-    """A command was stopped because it took longer than it may."""
+    """A command was stopped at its time limit."""
 
 
 @dataclass(frozen=True)
 class Command:
-    """A program with its arguments, and what to add to its environment."""
+    """A command line and its extra environment variables."""
 
     arguments: tuple[str, ...]
     environment: tuple[tuple[str, str], ...] = ()
@@ -32,10 +32,10 @@ class Command:
 
 @dataclass(frozen=True)
 class Measurement:
-    """What commands took together.
+    """The resources used by a sequence of commands.
 
-    `wall_s` and `cpu_s` are sums over the commands, in seconds; `peak_bytes` is the largest
-    resident size that any process of theirs reached; `output` is what the last one printed.
+    `wall_s` and `cpu_s` are sums over the commands; `peak_bytes` is the largest resident set of any
+    one process; `output` is what the last command printed.
     """
 
     wall_s: float
@@ -45,24 +45,24 @@ class Measurement:
 
 
 def measure(commands: tuple[Command, ...], folder: Path, limit_s: float) -> Measurement:
-    """Run the commands in `folder`, in order, in at most `limit_s` seconds together.
+    """Run the commands in order in `folder`, within `limit_s` seconds in total.
 
-    Raises: `CommandFailedError` if one fails, `OutOfTimeError` if there is no time left; nothing
-    goes on running.
+    Raises: `CommandFailedError` if one fails, `OutOfTimeError` at the time limit.  No process is
+    left running.
     """
     wall_s, cpu_s, peak_bytes, output = 0.0, 0.0, 0, ""
     for command in commands:
-        part = _measure_one(command, folder, limit_s - wall_s)
-        wall_s, cpu_s = wall_s + part.wall_s, cpu_s + part.cpu_s
-        peak_bytes, output = max(peak_bytes, part.peak_bytes), part.output
+        single = _measure_one(command, folder, limit_s - wall_s)
+        wall_s, cpu_s = wall_s + single.wall_s, cpu_s + single.cpu_s
+        peak_bytes, output = max(peak_bytes, single.peak_bytes), single.output
     return Measurement(wall_s, cpu_s, peak_bytes, output)
 
 
 def _measure_one(command: Command, folder: Path, limit_s: float) -> Measurement:
-    printed = folder / "printed.txt"
-    with printed.open("wb") as file:
+    output_path = folder / "printed.txt"
+    with output_path.open("wb") as file:
         start = time.perf_counter()
-        process = subprocess.Popen(  # noqa: S603  # programs that were looked up, our own arguments
+        process = subprocess.Popen(  # noqa: S603  # trusted programs and arguments
             command.arguments,
             cwd=folder,
             env={**os.environ, **dict(command.environment)},
@@ -82,16 +82,16 @@ def _measure_one(command: Command, folder: Path, limit_s: float) -> Measurement:
         finally:
             timer.cancel()
         wall_s = time.perf_counter() - start
-        # The process is waited for here, not by `Popen`, which must know.
+        # wait4 has reaped the process, so tell Popen its exit code.
         process.returncode = os.waitstatus_to_exitcode(status)
-    output = printed.read_text(encoding="utf-8", errors="replace")
+    output = output_path.read_text(encoding="utf-8", errors="replace")
     name = Path(command.arguments[0]).name
     if process.returncode == -signal.SIGKILL and wall_s >= limit_s:
         message = f"{name} was stopped after {limit_s:.0f} s"
         raise OutOfTimeError(message)
     if process.returncode != 0:
-        last = " / ".join(output.strip().splitlines()[-2:])[:200]
-        message = f"{name} ended with exit code {process.returncode}: {last}"
+        last_lines = " / ".join(output.strip().splitlines()[-2:])[:200]
+        message = f"{name} ended with exit code {process.returncode}: {last_lines}"
         raise CommandFailedError(message)
     unit = 1 if sys.platform == "darwin" else _KIB
     return Measurement(wall_s, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * unit, output)

@@ -1,4 +1,4 @@
-"""The systems that are compared, their sizes, and the counts that every checker must find."""
+"""The benchmark systems, their sizes, and their expected state counts."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-HOME: Final = Path(__file__).resolve().parents[1]
-"""The folder `benchmarks`."""
+BENCHMARKS_DIR: Final = Path(__file__).resolve().parents[1]
+"""The `benchmarks` folder."""
 
 
 @dataclass(frozen=True)
 class Counts:
-    """Distinct states, and generated ones: the initial state and every step of every state.
+    """Distinct and generated states; generated states are initial states plus all transitions.
 
-    `generated` is `None` where it is not known.
+    `generated` is `None` if it is not known.
     """
 
     distinct: int
@@ -24,11 +24,11 @@ class Counts:
 
 @dataclass(frozen=True)
 class System:
-    """One system, and its model for each checker.
+    """A benchmark system, with its model for each checker.
 
-    `parameters` are the names of its sizes in our spec, `constants` in the models of the peers,
-    in the same order; `written` are the values that stand in the files.  A peer without a model
-    is not asked: SPIN and Rumur have none where the claim is about whole runs.
+    `parameters` names its sizes in our spec and `constants` in the peers' models, in the same
+    order; `default_sizes` has the values in those files. A peer without a model is not run: SPIN
+    and Rumur have none for the liveness benchmarks.
     """
 
     title: str
@@ -38,17 +38,17 @@ class System:
     murphi: Path | None
     parameters: tuple[str, ...]
     constants: tuple[str, ...]
-    written: tuple[int, ...]
+    default_sizes: tuple[int, ...]
     claims: tuple[str, ...] = ()
-    """What is checked: what the models of the peers check too, and no lemmas; none means all."""
+    """The claims to check: those that the peers check, without lemmas.  Empty means all."""
 
-    claims_on_states: tuple[str, ...] = ()
-    """What is left without the claim about whole runs, where there is one."""
+    safety_claims: tuple[str, ...] = ()
+    """The claims that remain without the liveness claim, if there is one."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """A system of one size, and the counts that every checker must find."""
+    """A system at one size, and the counts that every checker must report."""
 
     name: str
     title: str
@@ -59,81 +59,81 @@ class Case:
 
 GRID: Final = System(
     title="Grid: counters 0..7, each step adds one to one of them",
-    spec=HOME / "specs" / "grid.py",
-    tla=HOME / "peers" / "tlc" / "Grid.tla",
-    promela=HOME / "peers" / "spin" / "grid.pml",
-    murphi=HOME / "peers" / "rumur" / "grid.m",
+    spec=BENCHMARKS_DIR / "specs" / "grid.py",
+    tla=BENCHMARKS_DIR / "peers" / "tlc" / "Grid.tla",
+    promela=BENCHMARKS_DIR / "peers" / "spin" / "grid.pml",
+    murphi=BENCHMARKS_DIR / "peers" / "rumur" / "grid.m",
     parameters=("Counter", "TOP"),
     constants=("COUNTERS", "TOP"),
-    written=(7, 7),
+    default_sizes=(7, 7),
 )
 
 TWO_PHASE: Final = System(
     title="Two-phase commit: N resource managers, no symmetry",
-    spec=HOME.parent / "specs" / "two_phase_commit.py",
-    tla=HOME / "peers" / "tlc" / "TwoPhaseCommit.tla",
-    promela=HOME / "peers" / "spin" / "two_phase_commit.pml",
-    murphi=HOME / "peers" / "rumur" / "two_phase_commit.m",
+    spec=BENCHMARKS_DIR.parent / "specs" / "two_phase_commit.py",
+    tla=BENCHMARKS_DIR / "peers" / "tlc" / "TwoPhaseCommit.tla",
+    promela=BENCHMARKS_DIR / "peers" / "spin" / "two_phase_commit.pml",
+    murphi=BENCHMARKS_DIR / "peers" / "rumur" / "two_phase_commit.m",
     parameters=("ResourceManager",),
     constants=("N",),
-    written=(8,),
+    default_sizes=(8,),
     claims=("tc_consistent", "all_committed", "all_aborted", "deadlock"),
 )
 
 DECIDED: Final = System(
-    title="Two-phase commit: what is committed is committed everywhere in the end",
-    spec=HOME / "specs" / "decided.py",
-    tla=HOME / "peers" / "tlc" / "Decided.tla",
+    title="Two-phase commit: a commit eventually reaches every resource manager",
+    spec=BENCHMARKS_DIR / "specs" / "decided.py",
+    tla=BENCHMARKS_DIR / "peers" / "tlc" / "Decided.tla",
     promela=None,
     murphi=None,
     parameters=("ResourceManager",),
     constants=("N",),
-    written=(8,),
-    claims_on_states=("tc_consistent", "deadlock"),
+    default_sizes=(8,),
+    safety_claims=("tc_consistent", "deadlock"),
 )
 
 TURNS: Final = System(
-    title="A lock that everybody gets who asks for it",
-    spec=HOME / "specs" / "turns.py",
-    tla=HOME / "peers" / "tlc" / "Turns.tla",
+    title="A starvation-free lock",
+    spec=BENCHMARKS_DIR / "specs" / "turns.py",
+    tla=BENCHMARKS_DIR / "peers" / "tlc" / "Turns.tla",
     promela=None,
     murphi=None,
     parameters=("Client",),
     constants=("N",),
-    written=(8,),
-    claims_on_states=("deadlock",),
+    default_sizes=(8,),
+    safety_claims=("deadlock",),
 )
 
 ALTERNATING_BIT: Final = System(
-    title="The alternating bit protocol over links that lose messages",
-    spec=HOME / "specs" / "alternating_bit.py",
-    tla=HOME / "peers" / "tlc" / "AlternatingBit.tla",
+    title="The alternating bit protocol over lossy links",
+    spec=BENCHMARKS_DIR / "specs" / "alternating_bit.py",
+    tla=BENCHMARKS_DIR / "peers" / "tlc" / "AlternatingBit.tla",
     promela=None,
     murphi=None,
     parameters=("ROOM",),
     constants=("ROOM",),
-    written=(24,),
-    claims_on_states=("deadlock",),
+    default_sizes=(24,),
+    safety_claims=("deadlock",),
 )
 
 SYSTEMS: Final = (GRID, TWO_PHASE, DECIDED, TURNS, ALTERNATING_BIT)
 
 
-def with_sizes(text: str, case: Case, sign: str) -> str:
-    """Write the sizes of `case` over those in a model, where `NAME sign NUMBER` declares them.
+def substitute_sizes(text: str, case: Case, sign: str) -> str:
+    """Return the model `text` with each `NAME sign NUMBER` declaration set to the case's size.
 
     Raises: `ValueError` if a constant is not declared exactly once.
     """
     for name, size in zip(case.system.constants, case.sizes, strict=True):
-        text, times = re.subn(rf"\b{name}{sign}\d+", f"{name}{sign}{size}", text)
-        if times != 1:
-            message = f"{name} is declared {times} times"
+        text, count = re.subn(rf"\b{name}{sign}\d+", f"{name}{sign}{size}", text)
+        if count != 1:
+            message = f"{name} is declared {count} times"
             raise ValueError(message)
     return text
 
 
 def grid(counters: int, top: int) -> Case:
-    """Give the grid of `counters` counters from 0 to `top`; its counts are a formula."""
+    """Return the grid of `counters` counters from 0 to `top`, with closed-form counts."""
     distinct = (top + 1) ** counters
     steps = counters * top * (top + 1) ** (counters - 1)
     return Case(
@@ -146,11 +146,11 @@ def grid(counters: int, top: int) -> Case:
 
 
 def two_phase_commit(managers: int) -> Case:
-    """Give two-phase commit with so many resource managers, 2 to 10.
+    """Return two-phase commit with 2 to 10 resource managers, with closed-form counts.
 
-    Its counts are a formula.  A resource manager is in one of 4 situations while the manager of
-    the transaction is undecided, of 2 after commit, of 6 after abort (working; prepared, or
-    aborted after it had prepared, each known or not; aborted without having prepared).
+    A resource manager has 4 possible states while the transaction manager is undecided, 2 after
+    commit, and 6 after abort (working; prepared, or aborted after preparing, each known to the
+    transaction manager or not; aborted without preparing).
     """
     n = managers
     undecided, committed, aborted = 4**n, 2**n, 6**n
@@ -165,28 +165,28 @@ def two_phase_commit(managers: int) -> Case:
     )
 
 
-def decided(managers: int) -> Case:
-    """Give two-phase commit with a claim about whole runs; the states are the same."""
+def two_phase_commit_liveness(managers: int) -> Case:
+    """Return two-phase commit with a liveness claim; the state space is the same."""
     return replace(
         two_phase_commit(managers),
-        name=f"2pc-{managers} runs",
-        title=f"two-phase commit in whole runs, N={managers}",
+        name=f"2pc-{managers} liveness",
+        title=f"two-phase commit with liveness, N={managers}",
         system=DECIDED,
     )
 
 
 def lock(clients: int) -> Case:
-    """Give the lock with so many clients; its counts are a formula.
+    """Return the lock with `clients` clients, with closed-form counts.
 
-    Each waits or not, and one of those that do not may have the lock.
+    Each client is waiting or not, and one that is not may hold the lock.
     """
     n = clients
     free, held = 2**n, n * 2 ** (n - 1)
     asks = n * 2 ** (n - 1) + n * (n - 1) * 2 ** (n - 2)
     takes = gives_back = held
     return Case(
-        name=f"lock-{n} runs",
-        title=f"a lock in whole runs, {n} clients",
+        name=f"lock-{n} liveness",
+        title=f"a lock with liveness, {n} clients",
         system=TURNS,
         sizes=(n,),
         counts=Counts(free + held, 1 + asks + takes + gives_back),
@@ -194,8 +194,8 @@ def lock(clients: int) -> Case:
 
 
 LINKS: Final = Case(
-    name="links-48 runs",
-    title="the alternating bit protocol in whole runs, 48 messages each way",
+    name="links-48 liveness",
+    title="the alternating bit protocol with liveness, 48 messages each way",
     system=ALTERNATING_BIT,
     sizes=(48,),
     counts=Counts(240_000, 14_138_957),
@@ -203,4 +203,4 @@ LINKS: Final = Case(
 
 
 ORBITS: Final = {2: 34, 3: 80, 4: 166, 5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}
-"""Distinct states of two-phase commit up to renaming of its resource managers, by their number."""
+"""Distinct states of two-phase commit with symmetry reduction, by number of resource managers."""

@@ -1,4 +1,4 @@
-"""What came out of each run, and the medians, spreads and ratios of them."""
+"""Run benchmark jobs and summarise their outcomes as medians, ranges and ratios."""
 
 from __future__ import annotations
 
@@ -11,112 +11,126 @@ from statistics import median
 from comparison.jobs import Job
 from comparison.measure import CommandFailedError, Measurement, OutOfTimeError, measure
 from comparison.models import Counts
-from comparison.outputs import Found, UnreadableOutputError
+from comparison.outputs import SearchStatistics, UnreadableOutputError
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """One run of one checker on one row of a table.
+    """One run of one checker on one row.
 
-    Runs of one `turn` stood side by side.  Where `fault` says what went wrong there is no
-    measurement, otherwise there is everything; `stopped` says that it was the time limit.
+    Runs with the same `repetition` were consecutive.  A failed run has a `fault` and no
+    measurement; `stopped` is set if it reached its time limit.
     """
 
     row: str
     checker: str
-    turn: int
+    repetition: int
     measurement: Measurement | None = None
-    found: Found | None = None
+    statistics: SearchStatistics | None = None
     fault: str | None = None
     stopped: bool = False
 
 
 @dataclass(frozen=True)
 class Spread:
-    """The median of some values, and the least and the largest of them."""
+    """The median, minimum and maximum of a sample."""
 
     median: float
-    least: float
-    largest: float
+    minimum: float
+    maximum: float
 
 
-def run_job(job: Job, turn: int) -> Outcome:
-    """Run a job in a folder of its own; a failure, or counts that differ, is an outcome too."""
+def run_job(job: Job, repetition: int) -> Outcome:
+    """Run a job in a temporary folder; a failure or a wrong count gives an outcome with a fault."""
     with tempfile.TemporaryDirectory(prefix="benchmark-") as name:
         folder = Path(name)
         try:
             measurement = measure(job.commands(folder), folder, job.limit_s)
-            found = job.read(measurement.output)
+            statistics = job.read(measurement.output)
         except OutOfTimeError as error:
-            return Outcome(job.row, job.checker, turn, fault=str(error), stopped=True)
+            return Outcome(job.row, job.checker, repetition, fault=str(error), stopped=True)
         except (CommandFailedError, UnreadableOutputError) as error:
-            return Outcome(job.row, job.checker, turn, fault=str(error))
-    if job.counts is not None and not found.agrees_with(job.counts):
-        return Outcome(job.row, job.checker, turn, fault=_differs(found, job.counts))
-    return Outcome(job.row, job.checker, turn, measurement, found)
+            return Outcome(job.row, job.checker, repetition, fault=str(error))
+    if job.counts is not None and not statistics.agrees_with(job.counts):
+        return Outcome(
+            job.row, job.checker, repetition, fault=_format_count_mismatch(statistics, job.counts)
+        )
+    return Outcome(job.row, job.checker, repetition, measurement, statistics)
 
 
-def spread(values: Sequence[float]) -> Spread | None:
-    """Give the median, least and largest of `values`; `None` if there are none."""
+def compute_spread(values: Sequence[float]) -> Spread | None:
+    """Return the median, minimum and maximum of `values`, or `None` if there are none."""
     if not values:
         return None
     return Spread(median(values), min(values), max(values))
 
 
-def wall(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
-    """Give the wall time of a checker on a row, in seconds, compiling included."""
-    return spread([o.measurement.wall_s for o in _of(outcomes, row, checker) if o.measurement])
+def wall_time_spread(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
+    """Return a checker's wall time on a row, in seconds, including compilation."""
+    return compute_spread(
+        [o.measurement.wall_s for o in _select_outcomes(outcomes, row, checker) if o.measurement]
+    )
 
 
-def cpu(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
-    """Give the processor time of a checker on a row, in seconds, over all cores."""
-    return spread([o.measurement.cpu_s for o in _of(outcomes, row, checker) if o.measurement])
+def cpu_time_spread(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
+    """Return a checker's CPU time on a row, in seconds, summed over all cores."""
+    return compute_spread(
+        [o.measurement.cpu_s for o in _select_outcomes(outcomes, row, checker) if o.measurement]
+    )
 
 
-def peak(outcomes: Sequence[Outcome], row: str, checker: str) -> int | None:
-    """Give the most memory that a checker took on a row in any run, in bytes."""
-    sizes = [o.measurement.peak_bytes for o in _of(outcomes, row, checker) if o.measurement]
+def peak_memory_bytes(outcomes: Sequence[Outcome], row: str, checker: str) -> int | None:
+    """Return a checker's peak memory on a row over all runs, in bytes."""
+    sizes = [
+        o.measurement.peak_bytes for o in _select_outcomes(outcomes, row, checker) if o.measurement
+    ]
     return max(sizes, default=None)
 
 
-def explored(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
-    """Give the seconds that our checker says it explored, without starting and compiling."""
-    found = [o.found for o in _of(outcomes, row, checker) if o.found]
-    return spread([f.explore_s for f in found if f.explore_s is not None])
+def search_time_spread(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
+    """Return the search time that modelcheck reports, which excludes start-up and compilation."""
+    statistics = [o.statistics for o in _select_outcomes(outcomes, row, checker) if o.statistics]
+    return compute_spread([f.explore_s for f in statistics if f.explore_s is not None])
 
 
-def counts_found(outcomes: Sequence[Outcome], row: str, checker: str) -> Found | None:
-    """Give the counts that a checker found on a row; all its runs agree where they are checked."""
-    for outcome in _of(outcomes, row, checker):
-        if outcome.found is not None:
-            return outcome.found
+def reported_counts(outcomes: Sequence[Outcome], row: str, checker: str) -> SearchStatistics | None:
+    """Return the counts from a checker's first successful run on a row."""
+    for outcome in _select_outcomes(outcomes, row, checker):
+        if outcome.statistics is not None:
+            return outcome.statistics
     return None
 
 
-def ratio(outcomes: Sequence[Outcome], row: str, checker: str, base: str) -> Spread | None:
-    """Give how many times as long as `base` a checker takes: the spread of the turns' ratios."""
+def wall_time_ratio(
+    outcomes: Sequence[Outcome], row: str, checker: str, base: str
+) -> Spread | None:
+    """Return the spread, over repetitions, of the wall time of `checker` over that of `base`."""
     walls = {
-        (o.checker, o.turn): o.measurement.wall_s
+        (o.checker, o.repetition): o.measurement.wall_s
         for o in outcomes
         if o.row == row and o.measurement is not None
     }
-    turns = sorted(turn for name, turn in walls if name == checker and (base, turn) in walls)
-    return spread([walls[checker, turn] / walls[base, turn] for turn in turns])
+    repetitions = sorted(
+        repetition for name, repetition in walls if name == checker and (base, repetition) in walls
+    )
+    return compute_spread(
+        [walls[checker, repetition] / walls[base, repetition] for repetition in repetitions]
+    )
 
 
-def faults(outcomes: Sequence[Outcome]) -> tuple[str, ...]:
-    """Say, a line each, which runs failed or found other counts."""
+def format_faults(outcomes: Sequence[Outcome]) -> tuple[str, ...]:
+    """Return one line for each distinct failure or wrong count."""
     lines = [f"{o.checker}, {o.row}: {o.fault}" for o in outcomes if o.fault is not None]
     return tuple(dict.fromkeys(lines))
 
 
-def _of(outcomes: Sequence[Outcome], row: str, checker: str) -> list[Outcome]:
+def _select_outcomes(outcomes: Sequence[Outcome], row: str, checker: str) -> list[Outcome]:
     return [o for o in outcomes if o.row == row and o.checker == checker]
 
 
-def _differs(found: Found, counts: Counts) -> str:
+def _format_count_mismatch(statistics: SearchStatistics, counts: Counts) -> str:
     expected = f"{counts.distinct:,}"
     if counts.generated is not None:
         expected += f" and {counts.generated:,}"
-    counted = f"{found.distinct:,} distinct and {found.generated:,} generated states"
+    counted = f"{statistics.distinct:,} distinct and {statistics.generated:,} generated states"
     return f"found {counted}, not {expected}"

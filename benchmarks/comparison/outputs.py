@@ -1,8 +1,8 @@
-"""Reads what the checkers print, and brings their counts to ours.
+"""Parse the checkers' output and normalise their state counts.
 
-Ours and TLC's `generated` are the initial states and every step of every distinct state.  SPIN's
-`transitions` (stored + matched) are the same number, because its stored initial state counts.
-Rumur's `rules fired` are the steps alone: one less, as each model has one initial state.
+In modelcheck and TLC, `generated` is the initial states plus every transition.  SPIN's
+`transitions` (stored + matched) is the same number, because the initial state is stored.  Rumur's
+`rules fired` counts only transitions, and is one less because each model has one initial state.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ _RUMUR_INITIAL: Final = 1
 
 
 class UnreadableOutputError(Exception):
-    """A checker has not said that it searched everything and found no error."""
+    """The output does not report a complete search without errors."""
 
 
 @dataclass(frozen=True)
-class Found:
-    """What a checker says of a search in which everything held.
+class SearchStatistics:
+    """The statistics of a successful search.
 
-    `rounding` is how far `generated` may be from the truth, where it is printed in few digits;
-    `compile_s` and `explore_s` are our own checker's, in seconds.
+    `rounding` is the possible error in `generated` if it was printed with limited precision.  Only
+    modelcheck reports `compile_s` and `explore_s`.
     """
 
     distinct: int
@@ -45,41 +45,41 @@ class Found:
     explore_s: float | None = None
 
     def agrees_with(self, counts: Counts) -> bool:
-        """Say whether these counts are the expected ones, as far as they are printed."""
+        """Return whether these are the expected counts, to the printed precision."""
         expected = self.generated if counts.generated is None else counts.generated
-        off = abs(self.generated - expected)
-        return self.distinct == counts.distinct and off <= self.rounding
+        error = abs(self.generated - expected)
+        return self.distinct == counts.distinct and error <= self.rounding
 
 
-def read_tlc(text: str) -> Found:
-    """Read TLC's last line of statistics.  Raises: `UnreadableOutputError`."""
+def parse_tlc_output(text: str) -> SearchStatistics:
+    """Parse TLC's final statistics.  Raises: `UnreadableOutputError`."""
     match = _TLC.search(text)
     if match is None or "No error has been found" not in text or match[3] != "0":
         raise UnreadableOutputError(_last_lines(text))
-    return Found(distinct=int(match[2]), generated=int(match[1]))
+    return SearchStatistics(distinct=int(match[2]), generated=int(match[1]))
 
 
-def read_spin(text: str) -> Found:
-    """Read the statistics of a verifier made by SPIN.  Raises: `UnreadableOutputError`."""
+def parse_spin_output(text: str) -> SearchStatistics:
+    """Parse the statistics of a SPIN verifier.  Raises: `UnreadableOutputError`."""
     stored, transitions = _SPIN_STORED.search(text), _SPIN_TRANSITIONS.search(text)
     errors = _SPIN_ERRORS.search(text)
-    cut = "Search not completed" in text or "max search depth too small" in text
-    if stored is None or transitions is None or errors is None or errors[1] != "0" or cut:
+    is_truncated = "Search not completed" in text or "max search depth too small" in text
+    if stored is None or transitions is None or errors is None or errors[1] != "0" or is_truncated:
         raise UnreadableOutputError(_last_lines(text))
-    generated, rounding = _number(transitions[1])
-    return Found(distinct=int(stored[1]), generated=generated, rounding=rounding)
+    generated, rounding = _parse_rounded_number(transitions[1])
+    return SearchStatistics(distinct=int(stored[1]), generated=generated, rounding=rounding)
 
 
-def read_rumur(text: str) -> Found:
-    """Read the last line of a verifier made by Rumur.  Raises: `UnreadableOutputError`."""
+def parse_rumur_output(text: str) -> SearchStatistics:
+    """Parse the statistics of a Rumur verifier.  Raises: `UnreadableOutputError`."""
     match = _RUMUR.search(text)
     if match is None or "No error found" not in text:
         raise UnreadableOutputError(_last_lines(text))
-    return Found(distinct=int(match[1]), generated=int(match[2]) + _RUMUR_INITIAL)
+    return SearchStatistics(distinct=int(match[1]), generated=int(match[2]) + _RUMUR_INITIAL)
 
 
-def read_ours(text: str) -> Found:
-    """Read our own JSON report.  Raises: `UnreadableOutputError`."""
+def parse_modelcheck_output(text: str) -> SearchStatistics:
+    """Parse modelcheck's JSON report.  Raises: `UnreadableOutputError`."""
     try:
         report = json.loads(text)
     except json.JSONDecodeError:
@@ -89,7 +89,7 @@ def read_ours(text: str) -> Found:
     if report["engine"] != "native":
         message = f"explored by the {report['engine']} engine, which is not what is measured"
         raise UnreadableOutputError(message)
-    return Found(
+    return SearchStatistics(
         distinct=report["distinct"],
         generated=report["generated"],
         compile_s=report["seconds"]["compile"],
@@ -97,8 +97,8 @@ def read_ours(text: str) -> Found:
     )
 
 
-def _number(text: str) -> tuple[int, int]:
-    """Read `123` or `1.235584e+08`: the number, and the value of its last digit if rounded."""
+def _parse_rounded_number(text: str) -> tuple[int, int]:
+    """Parse `123` or `1.235584e+08` into its value and the unit of its last digit if rounded."""
     mantissa, _, exponent = text.partition("e")
     if not exponent:
         return int(mantissa), 0

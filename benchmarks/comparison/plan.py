@@ -1,4 +1,4 @@
-"""Which jobs are run how often: the whole comparison, or the quick one."""
+"""The benchmark schedule, full or quick: which jobs run, in what order and how often."""
 
 from __future__ import annotations
 
@@ -6,32 +6,32 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from comparison.jobs import Job, case_arguments, our_job_on_states, our_jobs
+from comparison.jobs import Job, case_arguments, our_jobs, our_safety_only_job
 from comparison.models import (
-    HOME,
+    BENCHMARKS_DIR,
     LINKS,
     ORBITS,
     Case,
     Counts,
-    decided,
     grid,
     lock,
     two_phase_commit,
+    two_phase_commit_liveness,
 )
 from comparison.peers import Tools, peer_jobs
 
 LIMIT_S: Final = 300.0
-LIMIT_ON_RUNS_S: Final = 1200.0
-SPECS: Final = HOME.parent / "specs"
-MAIN: Final = (grid(7, 7), two_phase_commit(8))
-"""The cases that are measured most often."""
+LIVENESS_LIMIT_S: Final = 1200.0
+SPECS: Final = BENCHMARKS_DIR.parent / "specs"
+MAIN_CASES: Final = (grid(7, 7), two_phase_commit(8))
+"""The cases with the most repetitions."""
 
-RUNS: Final = (lock(8), LINKS, decided(8))
-"""The cases with claims about whole runs, of which TLC takes minutes for the last."""
+LIVENESS_CASES: Final = (lock(8), LINKS, two_phase_commit_liveness(8))
+"""The liveness cases; TLC takes minutes on the last one."""
 
-GROWTH: Final = tuple(two_phase_commit(n) for n in range(4, 11))
-ALONE: Final = "2pc-10"
-"""The case that only our own checker runs."""
+SCALING_CASES: Final = tuple(two_phase_commit(n) for n in range(4, 11))
+OURS_ONLY_ROW: Final = "2pc-10"
+"""The case that only modelcheck runs."""
 
 ORBIT_SIZES: Final = (*ORBITS, 20)
 ISIS: Final = "isis"
@@ -40,56 +40,72 @@ ISIS_LARGE: Final = "isis-3x3"
 
 @dataclass(frozen=True)
 class Group:
-    """Jobs that are run one after the other, `turns` times."""
+    """Jobs that run in sequence, `repetitions` times."""
 
     name: str
     jobs: tuple[Job, ...]
-    turns: int
+    repetitions: int
 
 
-def orbit_row(managers: int) -> str:
-    """Name the row of two-phase commit with symmetry."""
+def symmetry_row_name(managers: int) -> str:
+    """Return the row name for two-phase commit with symmetry reduction."""
     return f"2pc-{managers} orbits"
 
 
-def plan(tools: Tools, cache: Path, turns: int, *, quick: bool) -> tuple[Group, ...]:
-    """Give the groups in the order in which they are run; the largest models come last.
+def plan_benchmarks(
+    tools: Tools, cache: Path, repetitions: int, *, quick: bool
+) -> tuple[Group, ...]:
+    """Return the groups in running order, with the largest models last.
 
-    Requires: `cache` is a folder of this run alone.
+    Requires: no other process uses the `cache` folder.
     """
-    few = 1 if quick else min(turns, 3)
-    main = [Group(case.name, _jobs(case, tools, cache), turns) for case in MAIN]
-    isis = Group(ISIS, _own(ISIS, (str(SPECS / "isis.py"),), cache), turns)
-    orbits = [Group(orbit_row(n), _orbit_jobs(n, cache), few) for n in ORBIT_SIZES]
-    small = [c for c in GROWTH if c.counts.distinct < MAIN[1].counts.distinct]
-    large = [c for c in GROWTH if c.counts.distinct > MAIN[1].counts.distinct]
-    growth = [Group(case.name, _jobs(case, tools, cache), few) for case in small]
+    reduced_repetitions = 1 if quick else min(repetitions, 3)
+    main = [Group(case.name, _case_jobs(case, tools, cache), repetitions) for case in MAIN_CASES]
+    isis = Group(
+        ISIS, _jobs_without_expected_counts(ISIS, (str(SPECS / "isis.py"),), cache), repetitions
+    )
+    orbits = [
+        Group(symmetry_row_name(n), _symmetry_jobs(n, cache), reduced_repetitions)
+        for n in ORBIT_SIZES
+    ]
+    small = [c for c in SCALING_CASES if c.counts.distinct < MAIN_CASES[1].counts.distinct]
+    large = [c for c in SCALING_CASES if c.counts.distinct > MAIN_CASES[1].counts.distinct]
+    growth = [
+        Group(case.name, _case_jobs(case, tools, cache), reduced_repetitions) for case in small
+    ]
     if quick:
         return (isis, *main, *orbits, *growth)
     sizes = ("-p", "Message=3", "-p", "Receiver=3")
-    larger = _own(ISIS_LARGE, (str(SPECS / "isis.py"), *sizes), cache)
-    growth += [Group(case.name, _jobs(case, tools, cache), 1) for case in large]
-    runs = [Group(case.name, _jobs_on_runs(case, tools, cache), few) for case in RUNS[:-1]]
-    runs.append(Group(RUNS[-1].name, _jobs_on_runs(RUNS[-1], tools, cache), 1))
-    return (isis, *main, *orbits, Group(ISIS_LARGE, larger[:1], 1), *runs, *growth)
+    larger = _jobs_without_expected_counts(ISIS_LARGE, (str(SPECS / "isis.py"), *sizes), cache)
+    growth += [Group(case.name, _case_jobs(case, tools, cache), 1) for case in large]
+    liveness = [
+        Group(case.name, _liveness_jobs(case, tools, cache), reduced_repetitions)
+        for case in LIVENESS_CASES[:-1]
+    ]
+    liveness.append(
+        Group(LIVENESS_CASES[-1].name, _liveness_jobs(LIVENESS_CASES[-1], tools, cache), 1)
+    )
+    return (isis, *main, *orbits, Group(ISIS_LARGE, larger[:1], 1), *liveness, *growth)
 
 
-def _jobs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
+def _case_jobs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
     ours = our_jobs(case.name, case_arguments(case), case.counts, cache, LIMIT_S)
-    return ours if case.name == ALONE else (*ours, *peer_jobs(case, tools, LIMIT_S))
+    return ours if case.name == OURS_ONLY_ROW else (*ours, *peer_jobs(case, tools, LIMIT_S))
 
 
-def _jobs_on_runs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
-    jobs = (our_job_on_states(case, cache, LIMIT_S), *_jobs(case, tools, cache))
-    return tuple(replace(job, limit_s=LIMIT_ON_RUNS_S) for job in jobs)
+def _liveness_jobs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
+    jobs = (our_safety_only_job(case, cache, LIMIT_S), *_case_jobs(case, tools, cache))
+    return tuple(replace(job, limit_s=LIVENESS_LIMIT_S) for job in jobs)
 
 
-def _own(row: str, arguments: tuple[str, ...], cache: Path) -> tuple[Job, ...]:
+def _jobs_without_expected_counts(
+    row: str, arguments: tuple[str, ...], cache: Path
+) -> tuple[Job, ...]:
     return our_jobs(row, arguments, None, cache, LIMIT_S)
 
 
-def _orbit_jobs(managers: int, cache: Path) -> tuple[Job, ...]:
+def _symmetry_jobs(managers: int, cache: Path) -> tuple[Job, ...]:
     arguments = (str(SPECS / "two_phase_commit.py"), "-p", f"ResourceManager={managers}")
     orbits = ORBITS.get(managers)
     counts = None if orbits is None else Counts(orbits, None)
-    return our_jobs(orbit_row(managers), arguments, counts, cache, LIMIT_S)
+    return our_jobs(symmetry_row_name(managers), arguments, counts, cache, LIMIT_S)

@@ -1,4 +1,4 @@
-"""The tables of the report; a table in which nothing was measured is empty text."""
+"""Markdown tables for the benchmark report; a table without measurements is the empty string."""
 
 from __future__ import annotations
 
@@ -7,36 +7,37 @@ from typing import Final
 
 from tabulate import tabulate
 
-from comparison.figures import Figure
-from comparison.jobs import OURS, OURS_CACHED, OURS_ON_STATES
+from comparison.jobs import OURS, OURS_CACHED, OURS_SAFETY_ONLY
 from comparison.models import Case
-from comparison.outcomes import Outcome, Spread, counts_found, cpu, explored, peak, ratio, wall
+from comparison.outcomes import (
+    Outcome,
+    Spread,
+    cpu_time_spread,
+    peak_memory_bytes,
+    reported_counts,
+    search_time_spread,
+    wall_time_ratio,
+    wall_time_spread,
+)
 from comparison.peers import RUMUR, SPIN_BFS, SPIN_DFS, TLC
-from comparison.plan import GROWTH, MAIN, RUNS
+from comparison.plan import LIVENESS_CASES, MAIN_CASES, SCALING_CASES
 
 CHECKERS: Final = (OURS, OURS_CACHED, TLC, SPIN_BFS, SPIN_DFS, RUMUR)
 _MIB: Final = 1 << 20
 _NS: Final = 1e9
 _NONE: Final = "-"
-_REACHED: Final = {True: "yes", False: "**no**", None: _NONE}
 
 
-def _table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    """Align a table; nothing if no row says anything."""
+def _format_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    """Format the rows that have a measurement, or return "" if none has."""
     filled = [row for row in rows if any(cell != _NONE for cell in row[1:])]
     if not filled:
         return ""
     return tabulate(filled, headers, tablefmt="github", disable_numparse=True)
 
 
-def show_figures(figures: Sequence[Figure]) -> str:
-    """Show what was asked for and what was measured."""
-    rows = [(f.asked, f.measured, _REACHED[f.reached]) for f in figures]
-    return _table(("asked", "measured", "reached"), rows)
-
-
-def compare(outcomes: Sequence[Outcome], case: Case) -> str:
-    """Show what each checker takes for one case."""
+def format_comparison_table(outcomes: Sequence[Outcome], case: Case) -> str:
+    """Format the time and memory of each checker on one case."""
     headers = (
         "checker",
         "wall s",
@@ -47,104 +48,113 @@ def compare(outcomes: Sequence[Outcome], case: Case) -> str:
         "ns/new",
         "peak MiB",
     )
-    rows = [(name, *_cost(outcomes, case, name)) for name in (OURS_ON_STATES, *CHECKERS)]
-    return _table(headers, rows)
+    rows = [
+        (name, *_comparison_cells(outcomes, case, name)) for name in (OURS_SAFETY_ONLY, *CHECKERS)
+    ]
+    return _format_table(headers, rows)
 
 
-def _cost(outcomes: Sequence[Outcome], case: Case, checker: str) -> tuple[str, ...]:
-    took, size = wall(outcomes, case.name, checker), peak(outcomes, case.name, checker)
-    found = counts_found(outcomes, case.name, checker)
-    busy = cpu(outcomes, case.name, checker)
-    if took is None or size is None or found is None or busy is None:
+def _comparison_cells(outcomes: Sequence[Outcome], case: Case, checker: str) -> tuple[str, ...]:
+    wall_time, peak_size = (
+        wall_time_spread(outcomes, case.name, checker),
+        peak_memory_bytes(outcomes, case.name, checker),
+    )
+    statistics = reported_counts(outcomes, case.name, checker)
+    cpu_time = cpu_time_spread(outcomes, case.name, checker)
+    if wall_time is None or peak_size is None or statistics is None or cpu_time is None:
         return (_NONE,) * 7
     return (
-        _spread(took, 2),
-        _spread(ratio(outcomes, case.name, checker, OURS), 1),
-        f"{busy.median:.1f}",
-        f"{found.distinct / took.median:,.0f}",
-        f"{took.median * _NS / found.generated:,.0f}",
-        f"{took.median * _NS / found.distinct:,.0f}",
-        f"{size / _MIB:,.0f}",
+        _format_spread(wall_time, 2),
+        _format_spread(wall_time_ratio(outcomes, case.name, checker, OURS), 1),
+        f"{cpu_time.median:.1f}",
+        f"{statistics.distinct / wall_time.median:,.0f}",
+        f"{wall_time.median * _NS / statistics.generated:,.0f}",
+        f"{wall_time.median * _NS / statistics.distinct:,.0f}",
+        f"{peak_size / _MIB:,.0f}",
     )
 
 
-def growth_in_seconds(outcomes: Sequence[Outcome]) -> str:
-    """Show the wall time of each checker as the model grows."""
-    return _growth(outcomes, _seconds)
+def format_time_scaling_table(outcomes: Sequence[Outcome]) -> str:
+    """Format each checker's wall time by model size."""
+    return _format_scaling_table(outcomes, _wall_time_cell)
 
 
-def growth_in_memory(outcomes: Sequence[Outcome]) -> str:
-    """Show the peak memory of each checker as the model grows."""
-    return _growth(outcomes, _mebibytes)
+def format_memory_scaling_table(outcomes: Sequence[Outcome]) -> str:
+    """Format each checker's peak memory by model size."""
+    return _format_scaling_table(outcomes, _peak_memory_cell)
 
 
-def _growth(outcomes: Sequence[Outcome], cell: Callable[[Sequence[Outcome], str, str], str]) -> str:
+def _format_scaling_table(
+    outcomes: Sequence[Outcome], cell: Callable[[Sequence[Outcome], str, str], str]
+) -> str:
     rows = [
         (case.title, *(cell(outcomes, case.name, c) for c in CHECKERS), f"{case.counts.distinct:,}")
-        for case in GROWTH
+        for case in SCALING_CASES
     ]
     measured = [row for row in rows if any(value != _NONE for value in row[1:-1])]
-    return _table(("", *CHECKERS, "distinct"), measured)
+    return _format_table(("", *CHECKERS, "distinct"), measured)
 
 
-def _seconds(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
-    took = wall(outcomes, row, checker)
-    return _NONE if took is None else f"{took.median:.2f}"
+def _wall_time_cell(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
+    wall_time = wall_time_spread(outcomes, row, checker)
+    return _NONE if wall_time is None else f"{wall_time.median:.2f}"
 
 
-def _mebibytes(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
-    size = peak(outcomes, row, checker)
-    return _NONE if size is None else f"{size / _MIB:,.0f}"
+def _peak_memory_cell(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
+    peak_size = peak_memory_bytes(outcomes, row, checker)
+    return _NONE if peak_size is None else f"{peak_size / _MIB:,.0f}"
 
 
-def show_own(outcomes: Sequence[Outcome], rows: Sequence[tuple[str, str]]) -> str:
-    """Show rows, each with its title, that only our own checker ran."""
+def format_modelcheck_table(outcomes: Sequence[Outcome], rows: Sequence[tuple[str, str]]) -> str:
+    """Format rows that only modelcheck ran, given as (title, row name) pairs."""
     headers = (
         "",
         "distinct",
         "generated",
         "wall s",
         "wall s, cached",
-        "of it exploring",
+        "search s, cached",
         "peak MiB",
     )
-    return _table(headers, [(title, *_own_cost(outcomes, row)) for title, row in rows])
-
-
-def _own_cost(outcomes: Sequence[Outcome], row: str) -> tuple[str, ...]:
-    found = counts_found(outcomes, row, OURS)
-    return (
-        _NONE if found is None else f"{found.distinct:,}",
-        _NONE if found is None else f"{found.generated:,}",
-        _spread(wall(outcomes, row, OURS), 2),
-        _spread(wall(outcomes, row, OURS_CACHED), 2),
-        _spread(explored(outcomes, row, OURS_CACHED), 3),
-        _mebibytes(outcomes, row, OURS),
+    return _format_table(
+        headers, [(title, *_modelcheck_cells(outcomes, row)) for title, row in rows]
     )
 
 
-def show_counts(outcomes: Sequence[Outcome]) -> str:
-    """Show the counts that each checker found, brought to ours, for each case."""
-    rows = dict.fromkeys(case.name for case in (*MAIN, *RUNS, *GROWTH))
-    return _table(
+def _modelcheck_cells(outcomes: Sequence[Outcome], row: str) -> tuple[str, ...]:
+    statistics = reported_counts(outcomes, row, OURS)
+    return (
+        _NONE if statistics is None else f"{statistics.distinct:,}",
+        _NONE if statistics is None else f"{statistics.generated:,}",
+        _format_spread(wall_time_spread(outcomes, row, OURS), 2),
+        _format_spread(wall_time_spread(outcomes, row, OURS_CACHED), 2),
+        _format_spread(search_time_spread(outcomes, row, OURS_CACHED), 3),
+        _peak_memory_cell(outcomes, row, OURS),
+    )
+
+
+def format_counts_table(outcomes: Sequence[Outcome]) -> str:
+    """Format the normalised state counts that each checker reported for each case."""
+    rows = dict.fromkeys(case.name for case in (*MAIN_CASES, *LIVENESS_CASES, *SCALING_CASES))
+    return _format_table(
         ("", *(name for name in CHECKERS if name != OURS_CACHED)),
         [
-            (row, *(_found(outcomes, row, name) for name in CHECKERS if name != OURS_CACHED))
+            (row, *(_counts_cell(outcomes, row, name) for name in CHECKERS if name != OURS_CACHED))
             for row in rows
         ],
     )
 
 
-def _found(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
-    found = counts_found(outcomes, row, checker)
-    if found is None:
+def _counts_cell(outcomes: Sequence[Outcome], row: str, checker: str) -> str:
+    statistics = reported_counts(outcomes, row, checker)
+    if statistics is None:
         return _NONE
-    about = "about " if found.rounding else ""
-    return f"{found.distinct:,} / {about}{found.generated:,}"
+    about = "about " if statistics.rounding else ""
+    return f"{statistics.distinct:,} / {about}{statistics.generated:,}"
 
 
-def _spread(values: Spread | None, digits: int) -> str:
+def _format_spread(values: Spread | None, digits: int) -> str:
     if values is None:
         return _NONE
-    low, high = f"{values.least:.{digits}f}", f"{values.largest:.{digits}f}"
+    low, high = f"{values.minimum:.{digits}f}", f"{values.maximum:.{digits}f}"
     return f"{values.median:.{digits}f} ({low} to {high})"

@@ -1,9 +1,9 @@
-"""The alternating bit protocol over links that lose messages, and deliver some of them.
+"""The alternating bit protocol over fair-loss FIFO links.
 
 Source: K. A. Bartlett, R. A. Scantlebury and P. T. Wilkinson, "A note on reliable full-duplex
 transmission over half-duplex links", 1969.
 
-Assumptions: of what is sent for ever, some arrives; messages do not overtake each other.
+Assumptions: a message that is sent infinitely often eventually arrives; links do not reorder.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from modelcheck.lang import (
 )
 
 ROOM: Final[int] = 24
-"""How many messages are on their way at most, in each direction."""
+"""The capacity of each link, in messages."""
 
 Bit: TypeAlias = Annotated[int, Interval(ge=0, le=1)]
 Link: TypeAlias = Annotated[list[Bit], MaxLen(ROOM)]
 
 
 class AlternatingBit(Spec):
-    """A message is sent until its bit comes back; then comes the next one."""
+    """The sender retransmits each message until its bit is acknowledged."""
 
     sending: Bit
     awaited: Bit
@@ -42,7 +42,7 @@ class AlternatingBit(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is sent."""
+        """No message has been sent."""
         self.sending = 0
         self.awaited = 0
         self.there = []
@@ -50,13 +50,13 @@ class AlternatingBit(Spec):
 
     @action(fair="weak")
     def send(self) -> None:
-        """The message is sent, perhaps not for the first time."""
+        """The sender transmits or retransmits the current message."""
         require(len(self.there) < ROOM)
         self.there.append(self.sending)
 
     @action(fair="strong")
     def receive(self) -> None:
-        """A message arrives, new or not, and its bit is sent back."""
+        """The receiver gets a message, possibly a duplicate, and acknowledges its bit."""
         require(len(self.there) > 0 and len(self.back) < ROOM)
         self.awaited = 1 - self.there[0]
         self.back.append(self.there[0])
@@ -64,7 +64,7 @@ class AlternatingBit(Spec):
 
     @action(fair="strong")
     def hear(self) -> None:
-        """A bit comes back; if it is that of the message, the next one is sent."""
+        """The sender gets an acknowledgement, and advances if it is for the current message."""
         require(len(self.back) > 0)
         self.sending = 1 - self.back[0]
         self.back.pop(0)
@@ -77,13 +77,13 @@ class AlternatingBit(Spec):
 
     @action
     def lose_answer(self) -> None:
-        """A bit is lost on its way back."""
+        """An acknowledgement is lost."""
         require(len(self.back) > 0)
         self.back.pop(oneof(range(len(self.back))))
 
     @temporal
     def goes_on(self) -> Formula:
-        """There is always a next message that arrives."""
+        """New messages are received infinitely often."""
         return all_of(
             always(eventually(lambda: self.awaited == 0)),
             always(eventually(lambda: self.awaited == 1)),

@@ -1,10 +1,10 @@
-"""Two-phase commit in which everybody learns of a decision to commit.
+"""Two-phase commit with a liveness claim: every resource manager learns of a commit.
 
-Source: J. Gray and L. Lamport, "Consensus on transaction commit", ACM TODS 31(1), 2006, whose
-TLA+ module TwoPhase this follows.
+Source: J. Gray and L. Lamport, "Consensus on transaction commit", ACM TODS 31(1), 2006, whose TLA+
+module TwoPhase this follows.
 
-Assumptions: messages are never lost and may be received again and again; a resource manager does
-not put off for ever to receive the decision.
+Assumptions: messages are never lost and may be received repeatedly; receiving the commit decision
+is weakly fair.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from modelcheck.lang import (
 
 
 class ResourceManager(Symmetric, size=8):
-    """A participant of the transaction."""
+    """A participant in the transaction."""
 
 
 class Participant(Enum):
@@ -60,7 +60,7 @@ class Prepared(NamedTuple):
 
 
 class Decided(Spec):
-    """What is committed is committed everywhere in the end."""
+    """A commit eventually reaches every resource manager."""
 
     rm: dict[ResourceManager, Participant]
     tm: Coordinator
@@ -69,7 +69,7 @@ class Decided(Spec):
 
     @init
     def start(self) -> None:
-        """Everyone works on the transaction, and nothing is sent."""
+        """All resource managers are working, and no message has been sent."""
         self.rm = {r: Participant.WORKING for r in ResourceManager}
         self.tm = Coordinator.INIT
         self.prepared = set()
@@ -90,33 +90,33 @@ class Decided(Spec):
 
     @action
     def tm_abort(self) -> None:
-        """The transaction manager aborts of its own accord."""
+        """The transaction manager aborts unilaterally."""
         require(self.tm == Coordinator.INIT)
         self.tm = Coordinator.ABORTED
         self.messages.add(Decision.ABORT)
 
     @action
     def rm_prepare(self, r: ResourceManager) -> None:
-        """A resource manager prepares, and says so."""
+        """A resource manager prepares, and notifies the transaction manager."""
         require(self.rm[r] == Participant.WORKING)
         self.rm[r] = Participant.PREPARED
         self.messages.add(Prepared(r))
 
     @action
     def rm_choose_to_abort(self, r: ResourceManager) -> None:
-        """A resource manager that has not prepared aborts on its own, and tells nobody."""
+        """A resource manager that has not prepared aborts unilaterally, without a message."""
         require(self.rm[r] == Participant.WORKING)
         self.rm[r] = Participant.ABORTED
 
     @action(fair="weak")
     def rm_receive_commit(self, r: ResourceManager) -> None:
-        """A resource manager commits, as it is told to."""
+        """A resource manager receives the decision to commit."""
         require(Decision.COMMIT in self.messages)
         self.rm[r] = Participant.COMMITTED
 
     @action
     def rm_receive_abort(self, r: ResourceManager) -> None:
-        """A resource manager aborts, as it is told to."""
+        """A resource manager receives the decision to abort."""
         require(Decision.ABORT in self.messages)
         self.rm[r] = Participant.ABORTED
 
@@ -127,7 +127,7 @@ class Decided(Spec):
 
     @temporal
     def committed_everywhere(self, r: ResourceManager) -> Formula:
-        """If the transaction commits, each resource manager does in the end."""
+        """If the transaction commits, every resource manager eventually does."""
         return leads_to(
             lambda: self.tm == Coordinator.COMMITTED, lambda: self.rm[r] == Participant.COMMITTED
         )

@@ -1,6 +1,6 @@
-"""Counters that only grow: the plainest state space of its size.
+"""A grid of increasing counters: a large state space with trivial transitions.
 
-Source: none; a step costs next to nothing, so what is left is the price of a state.
+Source: none; transitions cost almost nothing, so this measures the cost per state.
 
 Assumptions: none.
 """
@@ -17,7 +17,7 @@ TOP: Final[int] = 7
 
 
 class Counter(Ordered, size=7):
-    """One direction of the grid."""
+    """One dimension of the grid."""
 
 
 class Grid(Spec):
@@ -32,18 +32,18 @@ class Grid(Spec):
 
     @action
     def increment(self, c: Counter) -> None:
-        """One counter goes up by one."""
+        """One counter is incremented."""
         require(self.count[c] < TOP)
         self.count[c] += 1
 
     @final
     def full(self) -> bool:
-        """All counters are at the top."""
+        """All counters are at their maximum."""
         return all(self.count[c] == TOP for c in Counter)
 
     @invariant
     def in_range(self, c: Counter) -> bool:
-        """No counter is above the top."""
+        """No counter exceeds its maximum."""
         return self.count[c] <= TOP
 
     @cover

@@ -1,8 +1,8 @@
-"""A lock that everybody gets who asks for it: many strongly fair sets of steps.
+"""A starvation-free lock, with one strong fairness constraint per client.
 
 Source: none.
 
-Assumptions: nobody keeps the lock, and who could take it again and again does.
+Assumptions: releasing the lock is weakly fair, and acquiring it is strongly fair.
 """
 
 from __future__ import annotations
@@ -11,41 +11,41 @@ from modelcheck.lang import Formula, Spec, Symmetric, action, init, leads_to, re
 
 
 class Client(Symmetric, size=8):
-    """Somebody who wants the lock now and then."""
+    """A client that repeatedly requests the lock."""
 
 
 class Turns(Spec):
-    """A client asks, waits, has the lock, and gives it back."""
+    """A client requests the lock, waits, holds it and releases it."""
 
     waiting: set[Client]
     holder: Client | None
 
     @init
     def start(self) -> None:
-        """The lock is free, and nobody wants it."""
+        """The lock is free, and no client is waiting."""
         self.waiting = set()
         self.holder = None
 
     @action
     def ask(self, c: Client) -> None:
-        """A client wants the lock."""
+        """A client requests the lock."""
         require(c not in self.waiting and self.holder != c)
         self.waiting.add(c)
 
     @action(fair="strong")
     def take(self, c: Client) -> None:
-        """A client that waits gets the lock."""
+        """A waiting client acquires the lock."""
         require(c in self.waiting and self.holder is None)
         self.waiting.discard(c)
         self.holder = c
 
     @action(fair="weak")
     def give_back(self) -> None:
-        """The lock is free again."""
+        """The holder releases the lock."""
         require(self.holder is not None)
         self.holder = None
 
     @temporal
     def served(self, c: Client) -> Formula:
-        """Who waits for the lock gets it."""
+        """Every waiting client eventually acquires the lock."""
         return leads_to(lambda: c in self.waiting, lambda: self.holder == c)

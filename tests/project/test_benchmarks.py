@@ -7,15 +7,14 @@ import sys
 from pathlib import Path
 
 import pytest
-from comparison.figures import judge
 from comparison.jobs import (
     OURS,
     OURS_CACHED,
-    OURS_ON_STATES,
+    OURS_SAFETY_ONLY,
     Job,
     case_arguments,
-    our_job_on_states,
     our_jobs,
+    our_safety_only_job,
 )
 from comparison.measure import Command, CommandFailedError, Measurement, OutOfTimeError, measure
 from comparison.models import (
@@ -25,24 +24,32 @@ from comparison.models import (
     Case,
     Counts,
     System,
-    decided,
     grid,
     lock,
+    substitute_sizes,
     two_phase_commit,
-    with_sizes,
+    two_phase_commit_liveness,
 )
-from comparison.outcomes import Outcome, Spread, faults, ratio, run_job, spread, wall
+from comparison.outcomes import (
+    Outcome,
+    Spread,
+    compute_spread,
+    format_faults,
+    run_job,
+    wall_time_ratio,
+    wall_time_spread,
+)
 from comparison.outputs import (
-    Found,
+    SearchStatistics,
     UnreadableOutputError,
-    read_ours,
-    read_rumur,
-    read_spin,
-    read_tlc,
+    parse_modelcheck_output,
+    parse_rumur_output,
+    parse_spin_output,
+    parse_tlc_output,
 )
-from comparison.peers import TLC, Tools, find_tools, missing, peer_jobs
-from comparison.plan import GROWTH, RUNS, plan
-from comparison.text import Circumstances, show_report
+from comparison.peers import TLC, Tools, describe_missing_tools, find_tools, peer_jobs
+from comparison.plan import LIVENESS_CASES, SCALING_CASES, plan_benchmarks
+from comparison.report import ReportMetadata, format_report
 
 NOTHING = Tools(java=None, jar=None, spin=None, rumur=None, cc=None)
 
@@ -94,50 +101,52 @@ def our_report(**changes: object) -> str:
     return json.dumps(report | changes)
 
 
-def took(row: str, checker: str, turn: int, wall_s: float) -> Outcome:
+def took(row: str, checker: str, repetition: int, wall_s: float) -> Outcome:
     measurement = Measurement(wall_s, wall_s, 100 << 20, "")
-    return Outcome(row, checker, turn, measurement, Found(1000, 5000, explore_s=wall_s / 2))
+    return Outcome(
+        row, checker, repetition, measurement, SearchStatistics(1000, 5000, explore_s=wall_s / 2)
+    )
 
 
 def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None:
     expected = two_phase_commit(4).counts
-    assert read_tlc(TLC_SAYS).agrees_with(expected)
-    assert read_spin(SPIN_SAYS).agrees_with(expected)
-    assert read_rumur(RUMUR_SAYS).agrees_with(expected)
-    assert read_ours(our_report()).agrees_with(expected)
+    assert parse_tlc_output(TLC_SAYS).agrees_with(expected)
+    assert parse_spin_output(SPIN_SAYS).agrees_with(expected)
+    assert parse_rumur_output(RUMUR_SAYS).agrees_with(expected)
+    assert parse_modelcheck_output(our_report()).agrees_with(expected)
 
 
 def test_a_rounded_transition_count_agrees_to_its_printed_precision() -> None:
     text = SPIN_SAYS.replace("8258 trans", "1.235584e+08 trans").replace("1568 st", "10340352 st")
-    found = read_spin(text)
-    assert found == Found(10_340_352, 123_558_400, rounding=100)
-    assert found.agrees_with(two_phase_commit(9).counts)
-    assert not found.agrees_with(Counts(10_340_352, 123_558_501))
-    assert not found.agrees_with(Counts(10_340_351, 123_558_400))
+    statistics = parse_spin_output(text)
+    assert statistics == SearchStatistics(10_340_352, 123_558_400, rounding=100)
+    assert statistics.agrees_with(two_phase_commit(9).counts)
+    assert not statistics.agrees_with(Counts(10_340_352, 123_558_501))
+    assert not statistics.agrees_with(Counts(10_340_351, 123_558_400))
 
 
 def test_the_output_of_a_failed_or_truncated_search_is_rejected() -> None:
     with pytest.raises(UnreadableOutputError):
-        read_spin(SPIN_FINDS_AN_ERROR)
+        parse_spin_output(SPIN_FINDS_AN_ERROR)
     with pytest.raises(UnreadableOutputError):
-        read_spin("error: max search depth too small\n" + SPIN_SAYS)
+        parse_spin_output("error: max search depth too small\n" + SPIN_SAYS)
     with pytest.raises(UnreadableOutputError):
-        read_tlc(TLC_SAYS.replace("0 states left", "7 states left"))
+        parse_tlc_output(TLC_SAYS.replace("0 states left", "7 states left"))
     with pytest.raises(UnreadableOutputError):
-        read_tlc(TLC_SAYS.replace("No error has", "Some error has"))
+        parse_tlc_output(TLC_SAYS.replace("No error has", "Some error has"))
     with pytest.raises(UnreadableOutputError):
-        read_rumur(RUMUR_SAYS.replace("No error found", "1 error(s) found"))
+        parse_rumur_output(RUMUR_SAYS.replace("No error found", "1 error(s) found"))
     with pytest.raises(UnreadableOutputError):
-        read_ours(our_report(verdict="violated"))
+        parse_modelcheck_output(our_report(verdict="violated"))
     with pytest.raises(UnreadableOutputError):
-        read_ours(our_report(complete=False))
+        parse_modelcheck_output(our_report(complete=False))
     with pytest.raises(UnreadableOutputError):
-        read_ours("Killed")
+        parse_modelcheck_output("Killed")
 
 
 def test_a_result_of_the_python_engine_is_rejected() -> None:
     with pytest.raises(UnreadableOutputError, match="python engine"):
-        read_ours(our_report(engine="python"))
+        parse_modelcheck_output(our_report(engine="python"))
 
 
 def test_the_counts_are_the_known_ones() -> None:
@@ -147,14 +156,14 @@ def test_the_counts_are_the_known_ones() -> None:
     assert two_phase_commit(6).counts == Counts(50_816, 402_306)
     assert two_phase_commit(8).counts == Counts(1_745_408, 18_507_778)
     assert two_phase_commit(9).counts.distinct == 10_340_352
-    assert decided(8).counts == two_phase_commit(8).counts
+    assert two_phase_commit_liveness(8).counts == two_phase_commit(8).counts
     assert lock(3).counts == Counts(20, 49)
     assert lock(8).counts == Counts(1_280, 6_657)
 
 
 def test_spread_is_median_minimum_and_maximum() -> None:
-    assert spread([3.0, 1.0, 2.0, 10.0]) == Spread(2.5, 1.0, 10.0)
-    assert spread([]) is None
+    assert compute_spread([3.0, 1.0, 2.0, 10.0]) == Spread(2.5, 1.0, 10.0)
+    assert compute_spread([]) is None
 
 
 def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
@@ -166,30 +175,9 @@ def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
         took("grid", TLC, 2, 99.0),
         took("other", TLC, 0, 99.0),
     )
-    assert ratio(outcomes, "grid", TLC, OURS) == Spread(7.5, 5.0, 10.0)
-    assert ratio(outcomes, "grid", OURS_CACHED, OURS) is None
-    assert wall(outcomes, "grid", OURS) == Spread(2.5, 1.0, 4.0)
-
-
-def test_a_target_is_reached_missed_or_not_measured() -> None:
-    outcomes = (
-        took("grid-7x7", OURS, 0, 1.0),
-        took("grid-7x7", TLC, 0, 10.0),
-        took("2pc-8", OURS, 0, 1.0),
-        took("2pc-8", TLC, 0, 14.9),
-        Outcome("2pc-10", OURS, 0, fault="mc was stopped after 300 s"),
-        took("2pc-8 runs", OURS, 0, 3.0),
-        took("2pc-8 runs", OURS_ON_STATES, 0, 2.0),
-    )
-    figures = {figure.asked: figure for figure in judge(outcomes)}
-    assert figures["grid-7x7: TLC takes at least 10 times as long"].reached is True
-    assert figures["2pc-8: TLC takes at least 15 times as long"].reached is False
-    assert figures["2pc-8: Rumur takes at least 4 times as long"].reached is None
-    assert figures["2pc-8 runs: at most 4 times as long as the states alone"].measured == (
-        "1.5 (1.5 to 1.5)"
-    )
-    assert figures["2pc-10 finishes"].reached is False
-    assert figures["2pc-10 finishes"].measured == "mc was stopped after 300 s"
+    assert wall_time_ratio(outcomes, "grid", TLC, OURS) == Spread(7.5, 5.0, 10.0)
+    assert wall_time_ratio(outcomes, "grid", OURS_CACHED, OURS) is None
+    assert wall_time_spread(outcomes, "grid", OURS) == Spread(2.5, 1.0, 4.0)
 
 
 def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
@@ -198,8 +186,8 @@ def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
         took("grid-7x7", TLC, 0, 10.0),
         Outcome("grid-7x7", TLC, 1, fault="java ended with exit code 1"),
     )
-    about = Circumstances("2 cores", "python run.py", ("SPIN: get it",), ("TLC, 2pc-9, turn 1",))
-    page = show_report(outcomes, about)
+    about = ReportMetadata("2 cores", "python run.py", ("SPIN: get it",), ("TLC, 2pc-9, turn 1",))
+    page = format_report(outcomes, about)
     cells = [[cell.strip() for cell in line.split("|")[1:-1]] for line in page.splitlines()]
     row = ["10.00 (10.00 to 10.00)", "10.0 (10.0 to 10.0)", "10.0", "100", "2,000,000"]
     assert [TLC, *row, "10,000,000", "100"] in cells
@@ -207,38 +195,31 @@ def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
     for line in ("TLC, grid-7x7: java ended with exit code 1", *about.missing, *about.skipped):
         assert f"- {line}\n" in page
     assert "## ISIS" not in page
-    assert page == show_report(outcomes, about)
-
-
-def test_a_partial_report_omits_the_targets_of_other_benchmarks() -> None:
-    about = Circumstances("2 cores", "python run.py", (), ())
-    page = show_report((took("isis", OURS, 0, 0.1),), about)
-    part = show_report((took("isis", OURS, 0, 0.1),), dataclasses.replace(about, is_part=True))
-    assert "isis within" in part
-    assert "2pc-10 finishes" in page
-    assert "2pc-10 finishes" not in part
+    assert page == format_report(outcomes, about)
 
 
 def test_a_repeated_failure_is_reported_once() -> None:
     failed = Outcome("grid", TLC, 0, fault="no memory")
-    assert faults([failed, dataclasses.replace(failed, turn=1)]) == ("TLC, grid: no memory",)
+    assert format_faults([failed, dataclasses.replace(failed, repetition=1)]) == (
+        "TLC, grid: no memory",
+    )
 
 
 def python_job(code: str, counts: Counts) -> Job:
     command = Command((sys.executable, "-c", code))
-    return Job("row", TLC, lambda _: (command,), read_tlc, counts, limit_s=60)
+    return Job("row", TLC, lambda _: (command,), parse_tlc_output, counts, limit_s=60)
 
 
 def test_a_job_with_the_expected_counts_is_measured() -> None:
-    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8258)), turn=3)
-    assert outcome.turn == 3
-    assert outcome.found == Found(1568, 8258)
+    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8258)), repetition=3)
+    assert outcome.repetition == 3
+    assert outcome.statistics == SearchStatistics(1568, 8258)
     assert outcome.measurement is not None
     assert outcome.measurement.peak_bytes > 1 << 20
 
 
 def test_a_job_with_wrong_counts_is_a_fault_without_a_measurement() -> None:
-    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8259)), turn=0)
+    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8259)), repetition=0)
     assert outcome.measurement is None
     assert outcome.fault is not None
     assert "not 1,568 and 8,259" in outcome.fault
@@ -252,7 +233,7 @@ def test_a_command_is_stopped_at_its_time_limit(tmp_path: Path) -> None:
 
 def test_a_job_that_times_out_is_marked_as_stopped() -> None:
     job = dataclasses.replace(python_job("import time; time.sleep(600)", Counts(1, 1)), limit_s=0.5)
-    outcome = run_job(job, turn=0)
+    outcome = run_job(job, repetition=0)
     assert outcome.stopped
     assert outcome.measurement is None
 
@@ -267,18 +248,18 @@ def test_a_command_that_fails_ends_the_row(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.spec.stem)
 def test_every_peer_model_declares_the_expected_constants(system: System) -> None:
-    case = Case("", "", system, system.written, Counts(1, 1))
+    case = Case("", "", system, system.default_sizes, Counts(1, 1))
     config = system.tla.with_suffix(".cfg").read_text(encoding="utf-8")
     modules = "".join(each.read_text(encoding="utf-8") for each in system.tla.parent.glob("*.tla"))
-    assert with_sizes(config, case, " = ") == config
-    for name, size in zip(system.constants, system.written, strict=True):
+    assert substitute_sizes(config, case, " = ") == config
+    for name, size in zip(system.constants, system.default_sizes, strict=True):
         assert re.search(rf"^CONSTANTS? .*\b{name}\b", modules, re.MULTILINE)
         if system.promela is not None:
             promela = system.promela.read_text(encoding="utf-8")
             assert re.findall(rf"^#define {name} (\d+)$", promela, re.MULTILINE) == [str(size)]
     if system.murphi is not None:
         murphi = system.murphi.read_text(encoding="utf-8")
-        assert with_sizes(murphi, case, ": ") == murphi
+        assert substitute_sizes(murphi, case, ": ") == murphi
 
 
 def test_the_sizes_of_our_grid_are_those_of_the_peers() -> None:
@@ -292,15 +273,17 @@ def test_the_promela_model_has_an_option_for_every_resource_manager_of_every_cas
     text = TWO_PHASE.promela.read_text(encoding="utf-8")
     options = re.findall(r"^ *:: ([A-Z_]+)\((\d+)\)$", text, re.MULTILINE)
     names = sorted({name for name, _ in options})
-    managers = max(case.sizes[0] for case in GROWTH)
+    managers = max(case.sizes[0] for case in SCALING_CASES)
     assert len(names) == 5
     assert sorted(options) == sorted((name, str(r)) for name in names for r in range(managers))
 
 
 def test_sizes_replace_the_constants_of_a_model() -> None:
-    assert with_sizes("CONSTANT\n  N = 8\n", two_phase_commit(4), " = ") == "CONSTANT\n  N = 4\n"
+    assert (
+        substitute_sizes("CONSTANT\n  N = 8\n", two_phase_commit(4), " = ") == "CONSTANT\n  N = 4\n"
+    )
     with pytest.raises(ValueError, match="N is declared 0 times"):
-        with_sizes("COUNTERS = 7", two_phase_commit(4), " = ")
+        substitute_sizes("COUNTERS = 7", two_phase_commit(4), " = ")
 
 
 def test_our_spec_gets_its_sizes_and_no_symmetry() -> None:
@@ -321,9 +304,9 @@ def test_our_first_job_starts_with_an_empty_cache(tmp_path: Path) -> None:
 
 
 def test_the_safety_only_job_omits_the_liveness_claim(tmp_path: Path) -> None:
-    job = our_job_on_states(decided(3), tmp_path, 1.0)
+    job = our_safety_only_job(two_phase_commit_liveness(3), tmp_path, 1.0)
     (command,) = job.commands(tmp_path)
-    assert job.checker == OURS_ON_STATES
+    assert job.checker == OURS_SAFETY_ONLY
     assert command.arguments[-5:] == (
         "--property",
         "tc_consistent",
@@ -335,7 +318,7 @@ def test_the_safety_only_job_omits_the_liveness_claim(tmp_path: Path) -> None:
 
 def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
-    (job,) = peer_jobs(decided(3), everything, 1.0)
+    (job,) = peer_jobs(two_phase_commit_liveness(3), everything, 1.0)
     (command,) = job.commands(tmp_path)
     assert job.checker == TLC
     assert command.arguments[-1] == "Decided.tla"
@@ -344,11 +327,11 @@ def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
 
 
 def test_missing_peers_are_reported_and_not_run(tmp_path: Path) -> None:
-    assert len(missing(NOTHING)) == 5
+    assert len(describe_missing_tools(NOTHING)) == 5
     assert peer_jobs(grid(7, 7), NOTHING, 1.0) == ()
     assert find_tools(tmp_path / "no.jar").jar is None
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
-    assert missing(everything) == ()
+    assert describe_missing_tools(everything) == ()
     assert len(peer_jobs(grid(7, 7), everything, 1.0)) == 4
 
 
@@ -365,9 +348,14 @@ def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
 
 
 def test_a_quick_plan_omits_the_largest_models(tmp_path: Path) -> None:
-    quick = [group.name for group in plan(NOTHING, tmp_path, 2, quick=True)]
-    full = [group.name for group in plan(NOTHING, tmp_path, 5, quick=False)]
-    assert set(full) - set(quick) == {"isis-3x3", "2pc-9", "2pc-10", *(case.name for case in RUNS)}
+    quick = [group.name for group in plan_benchmarks(NOTHING, tmp_path, 2, quick=True)]
+    full = [group.name for group in plan_benchmarks(NOTHING, tmp_path, 5, quick=False)]
+    assert set(full) - set(quick) == {
+        "isis-3x3",
+        "2pc-9",
+        "2pc-10",
+        *(case.name for case in LIVENESS_CASES),
+    }
     assert quick[:3] == full[:3] == ["isis", "grid-7x7", "2pc-8"]
     assert full[-2:] == ["2pc-9", "2pc-10"]
     assert {f"2pc-{n} orbits" for n in ORBITS} < set(quick)

@@ -1,6 +1,6 @@
 /* Counters from 0 to TOP; each step adds one to a counter that is below TOP.
-   -DCOUNTERS=1..7 -DTOP=... give the size.  One process with one place, each step a
-   d_step: a stored state of the search is a state of the system. */
+   -DCOUNTERS=1..7 -DTOP=... give the size.  One process with one control state, and each
+   step a d_step, so that every stored state is a state of the system. */
 
 #ifndef COUNTERS
 #define COUNTERS 7

@@ -2,8 +2,8 @@
    ACM TODS 31(1), 2006.  -DN=2..10 gives the number of resource managers.
 
    Sets of resource managers are bit masks: the smallest and fastest state that we found for
-   this checker; the claim is then one comparison, made after each step that can break it.
-   One process with one place, each step a d_step: a stored state is a state of the system. */
+   this checker; the claim is then one comparison, made after each step that can violate it.
+   One process with one control state, each step a d_step: every stored state is a system state. */
 
 #ifndef N
 #define N 8
@@ -25,7 +25,7 @@
 SET working = ALL;  /* a resource manager is in at most one of working, committed, aborted; */
 SET committed;      /* in none of them it is prepared */
 SET aborted;
-SET prepared;       /* those of which the transaction manager knows that they are prepared */
+SET prepared;       /* those that the transaction manager knows to be prepared */
 SET sent_prepared;
 byte tm = TM_INIT;
 bit sent_commit;

@@ -1,5 +1,5 @@
 --------------------------- MODULE AlternatingBit ---------------------------
-(* The alternating bit protocol over links that lose messages, and deliver some of them. *)
+(* The alternating bit protocol over fair-loss FIFO links. *)
 EXTENDS Naturals, Sequences
 
 CONSTANT ROOM

@@ -1,5 +1,5 @@
 -------------------------------- MODULE Turns -------------------------------
-(* A lock that everybody gets who asks for it.  Nobody holds it if `holder` is 0. *)
+(* A starvation-free lock.  It is free if `holder` is 0. *)
 EXTENDS Naturals
 
 CONSTANT N
