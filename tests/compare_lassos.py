@@ -1,8 +1,8 @@
-"""Compare the search for runs with the definition: `python tests/compare_lassos.py --seed K`.
+"""Fuzz the lasso search against brute force: `python tests/compare_lassos.py --seed K`.
 
-Formulas, fair sets and small graphs are made up, the same for a seed on every machine; see
-`brute_force_lassos.py` for how the answer is known.  Each difference is printed; in the end, how
-much was compared.  The exit code is 1 if there was one.
+Formulas, fairness constraints and small graphs are generated from the seed, identically on every
+machine; `brute_force_lassos.py` is the oracle. Each disagreement is printed, followed by a tally.
+The exit code is 1 if there was a disagreement.
 """
 
 from __future__ import annotations
@@ -17,32 +17,31 @@ from fuzz.source.draw import Pen, roll_of
 from support.oracles.brute_force_lassos import compare, compare_only_run
 
 ONLY_RUNS: Final = 10
-"""How many graphs with a single fair run are made up for each other one: they are quick."""
+"""Graphs with a single fair behaviour per general graph; they are cheap to check."""
 
 
-def compared(pen: Pen) -> Counter[str]:
-    """Make a case up, and count what is compared in it."""
-    tally = compare(question(pen))
+def compared(rng: Pen) -> Counter[str]:
+    """Generate and compare one case, and return its tally."""
+    tally = compare(question(rng))
     for _ in range(ONLY_RUNS):
-        tally += compare_only_run(*only_run(pen))
+        tally += compare_only_run(*only_run(rng))
     return tally
 
 
 def main(arguments: list[str]) -> int:
-    """Compare, and say what was compared; give the exit code."""
-    parser = argparse.ArgumentParser(description="Compare the search for runs with the definition.")
-    parser.add_argument("--seed", type=int, required=True, help="which cases to make up")
-    parser.add_argument("--cases", type=int, default=1000, help="how many (default: 1000)")
-    given = parser.parse_args(arguments)
+    parser = argparse.ArgumentParser(description="Compare the lasso search with brute force.")
+    parser.add_argument("--seed", type=int, required=True, help="seed of the case generator")
+    parser.add_argument("--cases", type=int, default=1000, help="number of cases (default: 1000)")
+    options = parser.parse_args(arguments)
     tally: Counter[str] = Counter()
-    for number in range(given.cases):
+    for number in range(options.cases):
         try:
-            tally += compared(Pen(roll_of(given.seed, number)))
-        except Exception as error:  # noqa: BLE001  # whatever it is, it is to be looked at
+            tally += compared(Pen(roll_of(options.seed, number)))
+        except Exception as error:  # noqa: BLE001  # any exception is a failure to report
             tally["different"] += 1
-            sys.stdout.write(f"seed {given.seed}, case {number}: {error}\n\n")
-    told = ", ".join(f"{many} {what}" for what, many in sorted(tally.items()))
-    sys.stdout.write(f"seed {given.seed}: {told}\n")
+            sys.stdout.write(f"seed {options.seed}, case {number}: {error}\n\n")
+    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    sys.stdout.write(f"seed {options.seed}: {summary}\n")
     return 1 if tally["different"] else 0
 
 

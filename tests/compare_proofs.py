@@ -1,13 +1,13 @@
-"""Look for proofs that the explorer refutes: `python tests/compare_proofs.py --seed K --specs N`.
+"""Fuzz the prover for unsound proofs: `python tests/compare_proofs.py --seed K --specs N`.
 
-Each spec is made up (`tests/made_up`).  Its claims are proved by induction over one step, false
-ones as well: the explorer has no say in that.  Then it looks for runs that break them, at the size
-that the proof is about, or at all small ones where it is about every size.  Of some specs lemmas
-are found first, and pasted into the class.  The same seed gives the same specs on every machine.
+Every claim of a generated spec (`tests/fuzz`), true or false, is attempted by 1-induction alone.
+Explicit search then looks for counterexamples at the size of the proof, or at all small sizes for a
+parameterised proof. For some specs, lemmas are first inferred and pasted into the class. A seed
+gives the same specs on every machine.
 
-With `--for-all`, only proofs for every size are compared; they have a record of their own.
-With `--kept FILE`, what is found is kept there, and a call that was ended goes on where it was.
-With `--write`, the record in `reports/` is written.  The exit code is 1 if a proof is refuted.
+`--for-all` compares only parameterised proofs, which have their own report. `--kept FILE`
+checkpoints the results, so that an interrupted run can resume. `--write` updates the report in
+`reports/`. The exit code is 1 if a proof is refuted.
 """
 
 from __future__ import annotations
@@ -50,38 +50,38 @@ from modelcheck.symbolic.induction.k_induction import EVALUATION
 
 REPORTS: Final = Path(__file__).parents[1] / "reports"
 STATES: Final = 500
-"""How many states the explorer looks at, of each size."""
+"""The state limit of the explicit search, per size."""
 FOUND: Final = 3
-"""Of one spec in so many lemmas are found."""
+"""Lemmas are inferred for one spec in this many."""
 _NO_HURRY: Final = 3600.0
 _CLAIMS: Final = {ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT}
 
 
 @dataclass(frozen=True)
 class Family:
-    """Specs that are made up in one way; `for_all` names the constants of which proofs are."""
+    """A spec generator and its sizes. `for_all` names the parameters left symbolic in proofs."""
 
     name: str
     make: Callable[[Pen], specs.MadeUp]
     sizes: tuple[RawParameters, ...]
     for_all: tuple[str, ...] = ()
     finds_for_all: bool = True
-    """Whether lemmas are found for every size as well, or at the size that the text says."""
+    """Whether lemma inference is parameterised too, or uses the spec's default size."""
 
 
-def _of_everything(pen: Pen) -> specs.MadeUp:
-    """Make a spec up with anything that the language has, and more claims than others have."""
+def _of_everything(rng: Pen) -> specs.MadeUp:
+    """Generate specs from the whole language until one is valid and has a small state."""
     while True:
-        made = specs.written(pen)
+        generated = specs.written(rng)
         with TemporaryDirectory() as folder:
             path = Path(folder) / "made_up.py"
-            path.write_text(made.text, encoding="utf-8")
+            path.write_text(generated.text, encoding="utf-8")
             try:
-                fields = lower(load_spec_file(path, {}), made.name).module.fields
+                fields = lower(load_spec_file(path, {}), generated.name).module.fields
             except SpecError:
                 continue
         if sum(bit_width(each.type) for each in fields) <= methods.SMALL:
-            return made
+            return generated
 
 
 FAMILIES: Final = (
@@ -171,64 +171,70 @@ their bounds, and choices inside short circuits. `tests/fuzz/partial_operations.
 )
 
 
-def compared(suite: Suite, made: specs.MadeUp, folder: Path, number: int) -> Counter[str]:
-    """Prove the claims of a spec, and look for runs that break them; count what came of it.
+def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -> Counter[str]:
+    """Prove a spec's claims, search for counterexamples to them, and return a tally.
 
-    Raises: `AssertionError` where a run breaks what is proved.
+    Raises: `AssertionError` if a proved claim is violated.
     """
     family, path = suite.family(number), folder / "made_up.py"
-    path.write_text(made.text, encoding="utf-8")
-    spec = f"{path}::{made.name}"
+    path.write_text(generated.text, encoding="utf-8")
+    spec = f"{path}::{generated.name}"
     size = () if family.for_all else family.sizes[number // len(suite.turns) % len(family.sizes)]
-    told, found = Counter({"specs": 1}), frozenset[str]()
+    tally, proved_with_lemmas = Counter({"specs": 1}), frozenset[str]()
     if suite.finds_lemmas and number % FOUND == 1:
-        of = family.for_all if family.finds_for_all else ()
-        (outcome,) = prove_all(ProveRequest(spec, size, for_all=of, find=True))
+        symbolic = family.for_all if family.finds_for_all else ()
+        (outcome,) = prove_all(ProveRequest(spec, size, for_all=symbolic, find=True))
         if isinstance(outcome, Outcome):
             lemmas = [*_methods(outcome)]
-            path.write_text("\n\n".join([made.text.rstrip("\n"), *lemmas, ""]), encoding="utf-8")
-            told["lemmas found"] += len(lemmas)
-            found = _holding(outcome) if of == family.for_all else frozenset()
-            told["claims proved from lemmas that were found"] += sum(
-                bool(each.found) for each in outcome.result.proofs if each.name in found
+            path.write_text(
+                "\n\n".join([generated.text.rstrip("\n"), *lemmas, ""]), encoding="utf-8"
+            )
+            tally["lemmas found"] += len(lemmas)
+            proved_with_lemmas = _holding(outcome) if symbolic == family.for_all else frozenset()
+            tally["claims proved from lemmas that were found"] += sum(
+                bool(each.found)
+                for each in outcome.result.proofs
+                if each.name in proved_with_lemmas
             )
     results = {
         size: _explored(spec, size) for size in (family.sizes if family.for_all else (size,))
     }
-    told["sizes explored"] = len(results)
-    told["states"] = sum(each.figures.distinct for each in results.values())
+    tally["sizes explored"] = len(results)
+    tally["states"] = sum(each.figures.distinct for each in results.values())
     claims = [each for each in next(iter(results.values())).properties if each.kind in _CLAIMS]
     names = {*(each.name for each in claims), EVALUATION}
     try:
-        shown = found | reprove_claims(
+        proved = proved_with_lemmas | reprove_claims(
             prepare_single_spec(spec, size), sorted(names), _NO_HURRY, family.for_all
         )
     except ConfigError as error:
         if [each.code for each in error.diagnostics] != ["MC356"]:
             raise
-        return told + Counter(["specs without formulas"])
-    broken = {name: size for size, result in results.items() for name in _broken(result)}
-    for name in shown & broken.keys():
-        message = f"{name} is proved, and a run breaks it with {broken[name]}"
+        return tally + Counter(["specs without formulas"])
+    violated = {name: size for size, result in results.items() for name in _broken(result)}
+    for name in proved & violated.keys():
+        message = f"{name} is proved, but violated with {violated[name]}"
         raise AssertionError(message)
-    told["claims"] = len(names)
-    told["claims proved"] = len(shown)
-    told["claims proved of steps"] = sum(
-        each.name in shown for each in claims if each.kind is ClaimKind.STEP_INVARIANT
+    tally["claims"] = len(names)
+    tally["claims proved"] = len(proved)
+    tally["claims proved of steps"] = sum(
+        each.name in proved for each in claims if each.kind is ClaimKind.STEP_INVARIANT
     )
-    told["claims broken by a run"] = len(broken.keys() & names)
-    told["claims neither proved nor broken"] = len(names - shown - broken.keys())
-    return told
+    tally["claims broken by a run"] = len(violated.keys() & names)
+    tally["claims neither proved nor broken"] = len(names - proved - violated.keys())
+    return tally
 
 
 def _holding(outcome: Outcome) -> frozenset[str]:
-    """Give the names of what is proved."""
-    every = outcome.result.properties
-    return frozenset(each.name for each in every if isinstance(each.verdict, Holds))
+    properties = outcome.result.properties
+    return frozenset(each.name for each in properties if isinstance(each.verdict, Holds))
 
 
 def _methods(outcome: Outcome) -> Iterator[str]:
-    """Give what was found as methods to paste; of counted specs it is found as conditions."""
+    """Yield the source of a method for each inferred lemma.
+
+    For threshold specs the prover reports bare conditions, which are wrapped here.
+    """
     if outcome.result.lemmas:
         yield from (indent(each.method, "    ") for each in outcome.result.lemmas)
         return
@@ -239,24 +245,23 @@ def _methods(outcome: Outcome) -> Iterator[str]:
 
 
 def _explored(spec: str, size: RawParameters) -> Result:
-    """Look at the states of a spec, as the class in CPython has them."""
-    by = EngineOptions(Engine.PYTHON)  # to compile takes longer than so few states
+    engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
     limits = Limits(states=STATES)
-    (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, means=by))
+    (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, means=engine))
     assert isinstance(outcome, Outcome), outcome.error
     return outcome.result
 
 
 def _broken(result: Result) -> frozenset[str]:
-    every = result.properties
-    return frozenset(each.name for each in every if isinstance(each.verdict, Violated))
+    properties = result.properties
+    return frozenset(each.name for each in properties if isinstance(each.verdict, Violated))
 
 
-# The record
+# The report
 
 
 def record(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
-    """Give the record of all that was compared, by the names of the families."""
+    """Render the report from the tallies, which are keyed by family name."""
     total = sum(tallies.values(), Counter[str]())
     names = suite.names
     rows = [
@@ -312,45 +317,44 @@ $ python tests/compare_proofs.py --seed {seed} --specs {count}{suite.option} --w
 
 
 def main(arguments: list[str]) -> int:
-    """Compare, and say what was compared; give the exit code."""
-    parser = argparse.ArgumentParser(description="Look for proofs that the explorer refutes.")
-    parser.add_argument("--seed", type=int, required=True, help="which specs to make up")
-    parser.add_argument("--specs", type=int, default=2000, help="how many (default: 2000)")
-    parser.add_argument("--kept", type=Path, help="a file to go on from, and to keep what is found")
-    parser.add_argument("--write", action="store_true", help="write the record in reports/")
+    parser = argparse.ArgumentParser(description="Fuzz the prover against explicit search.")
+    parser.add_argument("--seed", type=int, required=True, help="seed of the spec generator")
+    parser.add_argument("--specs", type=int, default=2000, help="number of specs (default: 2000)")
+    parser.add_argument("--kept", type=Path, help="checkpoint file to resume from and append to")
+    parser.add_argument("--write", action="store_true", help="write the report in reports/")
     parser.add_argument("--for-all", action="store_true", help="only proofs for every size")
-    given = parser.parse_args(arguments)
-    suite = FOR_ALL if given.for_all else MIXED
-    tallies = compare_all(given.seed, given.specs, given.kept, suite)
-    text = record(suite, given.seed, tallies)
+    options = parser.parse_args(arguments)
+    suite = FOR_ALL if options.for_all else MIXED
+    tallies = compare_all(options.seed, options.specs, options.kept, suite)
+    text = record(suite, options.seed, tallies)
     sys.stdout.write(text)
-    if given.write:
+    if options.write:
         (REPORTS / suite.page).write_text(text, encoding="utf-8")
     return 1 if any(each[WRONG] for each in tallies.values()) else 0
 
 
 def compare_all(
-    seed: int, count: int, kept: Path | None = None, suite: Suite = MIXED
+    seed: int, count: int, checkpoint: Path | None = None, suite: Suite = MIXED
 ) -> dict[str, Counter[str]]:
-    """Compare so many specs; give what came of each family."""
+    """Compare `count` specs, and return a tally per family."""
     tallies = {name: Counter[str]() for name in suite.names}
-    known = _known(kept)
+    finished = _known(checkpoint)
     with methods.limited_z3(), _short_searches(), TemporaryDirectory() as folder:
         for number in range(count):
-            told = known.get(number)
-            if told is None:
-                told = told_of(seed, number, Path(folder), suite)
-                if kept is not None:
-                    with kept.open("a", encoding="utf-8") as file:
-                        file.write(f"{json.dumps([number, told])}\n")
-            tallies[suite.family(number).name] += told
+            tally = finished.get(number)
+            if tally is None:
+                tally = told_of(seed, number, Path(folder), suite)
+                if checkpoint is not None:
+                    with checkpoint.open("a", encoding="utf-8") as file:
+                        file.write(f"{json.dumps([number, tally])}\n")
+            tallies[suite.family(number).name] += tally
     return tallies
 
 
 @contextmanager
 def _short_searches() -> Generator[None]:
-    """Let a proof for every size that takes long be given up, after the same work everywhere."""
-    before = induction._SHORT, induction._RESTART_SCHEDULE  # noqa: SLF001  # nobody else sets them
+    """Shrink the deterministic resource budget of parameterised proofs."""
+    before = induction._SHORT, induction._RESTART_SCHEDULE  # noqa: SLF001  # no public setting
     induction._SHORT, induction._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
     try:
         yield
@@ -358,20 +362,20 @@ def _short_searches() -> Generator[None]:
         induction._SHORT, induction._RESTART_SCHEDULE = before  # noqa: SLF001
 
 
-def _known(kept: Path | None) -> dict[int, Counter[str]]:
-    if kept is None or not kept.exists():
+def _known(checkpoint: Path | None) -> dict[int, Counter[str]]:
+    if checkpoint is None or not checkpoint.exists():
         return {}
-    lines = kept.read_text(encoding="utf-8").splitlines()
-    return {number: Counter(told) for number, told in map(json.loads, lines)}
+    lines = checkpoint.read_text(encoding="utf-8").splitlines()
+    return {number: Counter(tally) for number, tally in map(json.loads, lines)}
 
 
 def told_of(seed: int, number: int, folder: Path, suite: Suite = MIXED) -> Counter[str]:
-    """Compare one spec; one that differs is printed."""
-    made = suite.family(number).make(Pen(roll_of(seed, number), is_brief=True))
+    """Generate and compare one spec, printing it if the comparison fails."""
+    generated = suite.family(number).make(Pen(roll_of(seed, number), is_brief=True))
     try:
-        return compared(suite, made, folder, number)
-    except Exception as error:  # noqa: BLE001  # whatever it is, it is to be looked at
-        sys.stdout.write(f"{made.text}\nseed {seed}, spec {number}: {error!r}\n\n")
+        return compared(suite, generated, folder, number)
+    except Exception as error:  # noqa: BLE001  # any exception is a failure to report
+        sys.stdout.write(f"{generated.text}\nseed {seed}, spec {number}: {error!r}\n\n")
         return Counter({"specs": 1, WRONG: 1})
 
 

@@ -1,13 +1,13 @@
-"""Compare with TLC: every spec and twin, `python tests/compare_with_tlc.py`, or made-up graphs.
+"""Compare with TLC on `specs/` or on random graphs: `python tests/compare_with_tlc.py`.
 
-Each class of `specs` is exported as a TLA+ module, and TLC must find the same states and judge
-every claim alike; `reports/tlc.md` has a row for each.  `raft` or `raft::Raft` compares these only,
-and renews their rows.
+Each spec and variant is exported to TLA+, and TLC must report the same states and verdicts;
+`reports/tlc.md` has a row for each. An argument such as `raft` or `raft::Raft` compares and updates
+only those rows.
 
-With `--seed K`, small graphs with fair sets are made up, and formulas about their runs, the same
-for a seed on every machine; both engines must agree with TLC.
+With `--seed K`, small graphs, fairness constraints and LTL formulas are generated instead,
+identically on every machine, and both engines must agree with TLC.
 
-Each difference is printed.  The exit code is 1 if there was one.
+Each disagreement is printed. The exit code is 1 if there was one.
 """
 
 from __future__ import annotations
@@ -38,38 +38,38 @@ from modelcheck.explicit.options import Options
 PAGE: Final = Path(__file__).parents[1] / "reports" / "tlc.md"
 
 
-def compare_graph(asked: Question, folder: Path) -> str:
-    """Give the verdict on which all agree.  Raises: `AssertionError` if they do not."""
-    (folder / "graph.py").write_text(spec_of(asked), encoding="utf-8")
-    (folder / "Graph.tla").write_text(module_of(asked), encoding="utf-8")
+def compare_graph(problem: Question, folder: Path) -> str:
+    """Assert that both engines and TLC agree, and return the name of the verdict."""
+    (folder / "graph.py").write_text(spec_of(problem), encoding="utf-8")
+    (folder / "Graph.tla").write_text(module_of(problem), encoding="utf-8")
     (folder / "Graph.cfg").write_text(CONFIG, encoding="utf-8")
     program = program_of(folder / "graph.py", "Graph")
     options = Options(properties=frozenset({"claimed"}))
     theirs = ask_tlc(folder, "Graph.tla", "Graph.cfg").verdict
-    for found in (explore(program, options), natively(program, options, 1, (OptLevel.QUICK,))):
-        (claim,) = found.properties
-        assert type(claim.verdict) is theirs, f"{claim}\n\nTLC: {theirs}\n\n{module_of(asked)}"
+    for result in (explore(program, options), natively(program, options, 1, (OptLevel.QUICK,))):
+        (claim,) = result.properties
+        assert type(claim.verdict) is theirs, f"{claim}\n\nTLC: {theirs}\n\n{module_of(problem)}"
     return theirs.__name__
 
 
 def graphs(seed: int, cases: int) -> int:
-    """Compare made-up graphs, and say what was compared; give the exit code."""
+    """Compare generated graphs, print a tally, and return the exit code."""
     tally: Counter[str] = Counter()
     for number in range(cases):
         with TemporaryDirectory() as folder:
             try:
-                asked = about_states(question(Pen(roll_of(seed, number))))
-                tally[compare_graph(asked, Path(folder))] += 1
+                problem = about_states(question(Pen(roll_of(seed, number))))
+                tally[compare_graph(problem, Path(folder))] += 1
             except AssertionError as error:
                 tally["different"] += 1
                 sys.stdout.write(f"seed {seed}, case {number}: {error}\n\n")
-    told = ", ".join(f"{many} {what}" for what, many in sorted(tally.items()))
-    sys.stdout.write(f"seed {seed}: {told}\n")
+    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    sys.stdout.write(f"seed {seed}: {summary}\n")
     return 1 if tally["different"] else 0
 
 
 def library(names: list[str], workers: int) -> int:
-    """Compare the specs and twins of these names, or all; write the page, give the exit code."""
+    """Compare the named specs (default: all), update the report, and return the exit code."""
     files = {name.partition("::")[0] for name in names}
     paths = [each for each in SPECS if each.parent.name == "specs"]
     chosen = [
@@ -79,32 +79,32 @@ def library(names: list[str], workers: int) -> int:
         for name in library_names(path)
         if not names or {path.stem, _title(path, name)} & set(names)
     ]
-    found: list[Row] = []
-    before = lines_in(PAGE.read_text(encoding="utf-8")) if names and PAGE.exists() else []
+    rows: list[Row] = []
+    old_rows = lines_in(PAGE.read_text(encoding="utf-8")) if names and PAGE.exists() else []
     failed = False
     with ThreadPoolExecutor(workers) as pool:
-        asked = {pool.submit(_compared, *each): _title(*each) for each in chosen}
-        for done in as_completed(asked):
+        futures = {pool.submit(_compared, *each): _title(*each) for each in chosen}
+        for done in as_completed(futures):
             try:
                 row = done.result()
-            except Exception as error:  # noqa: BLE001  # whatever it is, the others go on
-                sys.stdout.write(f"{asked[done]}: {type(error).__name__}: {error}\n")
+            except Exception as error:  # noqa: BLE001  # report it and continue with the others
+                sys.stdout.write(f"{futures[done]}: {type(error).__name__}: {error}\n")
                 failed = True
                 continue
-            found.append(row)
+            rows.append(row)
             sys.stdout.write(f"{line_of(row)}\n")
             for each in row.differences:
                 sys.stdout.write(f"  different: {each}\n")
             sys.stdout.flush()
-            _write(found, before)
-    return 1 if failed or any(each.differences for each in found) else 0
+            _write(rows, old_rows)
+    return 1 if failed or any(each.differences for each in rows) else 0
 
 
-def _write(found: list[Row], before: list[str]) -> None:
-    """Write the page: what agrees now, and the rows `before` of what was not asked for."""
-    renewed = {each.spec for each in found}
-    kept = [each for each in before if spec_in(each) not in renewed]
-    equal = [line_of(each) for each in found if not each.differences]
+def _write(rows: list[Row], old_rows: list[str]) -> None:
+    """Write the report from the agreeing new rows and the old rows that were not rerun."""
+    renewed = {each.spec for each in rows}
+    kept = [each for each in old_rows if spec_in(each) not in renewed]
+    equal = [line_of(each) for each in rows if not each.differences]
     PAGE.write_text(page([*kept, *equal]), encoding="utf-8")
 
 
@@ -118,16 +118,15 @@ def _compared(path: Path, name: str) -> Row:
 
 
 def main(arguments: list[str]) -> int:
-    """Compare what is asked for; give the exit code."""
     parser = argparse.ArgumentParser(description="Compare with TLC.")
     parser.add_argument("names", nargs="*", help="specs, as `raft` or `raft::Raft`; default: all")
     parser.add_argument("--workers", type=int, default=2, help="how many at a time (default: 2)")
-    parser.add_argument("--seed", type=int, help="make graphs up instead: which ones")
+    parser.add_argument("--seed", type=int, help="compare random graphs from this seed instead")
     parser.add_argument("--cases", type=int, default=100, help="how many graphs (default: 100)")
-    given = parser.parse_args(arguments)
-    if given.seed is not None:
-        return graphs(given.seed, given.cases)
-    return library(given.names, given.workers)
+    options = parser.parse_args(arguments)
+    if options.seed is not None:
+        return graphs(options.seed, options.cases)
+    return library(options.names, options.workers)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-"""What all tests share: reviewed text, the option that writes it anew, and how cases are drawn.
+"""Shared pytest configuration: golden files, Hypothesis profiles and speed-ups.
 
-Made-up cases are the same in every run, so that a change is what turns a test red.
-`pytest --hypothesis-profile=search` draws others.
+Generated cases are deterministic, so that only a code change can make a test fail. `pytest
+--hypothesis-profile=search` draws new ones.
 """
 
 from __future__ import annotations
@@ -26,20 +26,19 @@ from support.json_schema import faults
 from modelcheck.report import json_diagnostics
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
-    # As of a shell's job in the background, which hands it on: Ctrl-C is tested all the same.
+    # A shell's background job inherits an ignored SIGINT, but Ctrl-C must still be testable.
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
-os.environ.pop("COLUMNS", None)  # reports are as wide as they are where nothing says how wide
+os.environ.pop("COLUMNS", None)  # use the default report width
 
 _ROOM: Final = 33_000
-"""How many values the stack of the frame around a test may have: a little over 256 KiB, for which
-the next piece has 512 KiB."""
+"""Stack slots of the frame around a test: just over 256 KiB, so that it gets a 512 KiB chunk."""
 
 _LONG: Final = 20_000
-"""How many characters a report has that is too long to be held to its schema."""
+"""Reports of this many characters or more are not validated against the schema."""
 
 _GARBAGE: Final = 100_000
-"""After how many new objects there is a search for garbage among them."""
+"""Allocations between garbage collections."""
 
 settings.register_profile("fixed", derandomize=True)
 settings.register_profile("search", derandomize=False)
@@ -50,20 +49,20 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--update-golden",
         action="store_true",
-        help="write what is printed now into the golden files; then read the diff",
+        help="rewrite the golden files with the current output; then review the diff",
     )
 
 
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
-    """Leave specs that tests are about to these: as tests of their own, many would fail."""
+    """Do not collect helper modules and sample specs, many of which fail on purpose."""
     is_other = collection_path.suffix == ".py" and not collection_path.name.startswith("test_")
     return True if is_other else None
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Measure no coverage where two ways to one answer are compared: it takes twice the time.
+    """Disable coverage for differential tests, where it doubles the time.
 
-    All other tests of a file run in one worker, where what they share is made once.
+    The tests of any other file share a worker, so that their caches are filled once.
     """
     differential = Path(__file__).parent / "differential"
     for each in items:
@@ -74,18 +73,18 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_collection_finish() -> None:
-    """Search for garbage seldom, and not in what stays: it takes a fifth of the time otherwise."""
+    """Freeze long-lived objects and collect rarely; GC otherwise takes a fifth of the time."""
     gc.collect()
     gc.freeze()
     gc.set_threshold(_GARBAGE)
 
 
 def _roomy(test: Callable[..., object]) -> Callable[..., object]:
-    """Give a test that is called with room for deep calls.
+    """Wrap a test in a frame that makes CPython allocate one large stack chunk.
 
-    CPython keeps frames in pieces of memory of 16 KiB, and takes and frees one in each call that
-    crosses their border: deep in pytest that can be most calls of an interpreter that calls
-    itself, and takes a fifth of the time.  A frame with a large stack gets a large piece.
+    CPython stores frames in 16 KiB chunks, and allocates and frees one on every call that crosses a
+    chunk boundary. Under pytest's deep stack, that can cost a recursive interpreter a fifth of its
+    time.
     """
 
     def call(**arguments: object) -> object:
@@ -115,10 +114,10 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _described() -> Generator[None]:
-    """Hold every report in JSON that the tests make in their own process to its schema.
+def _validate_json_reports() -> Generator[None]:
+    """Validate every JSON report that the tests produce in-process against the schema.
 
-    Of long ones, which take long, there are shorter ones of the same form.
+    Long reports are skipped for speed; shorter ones have the same shape.
     """
     if find_spec("jsonschema") is None:
         yield
@@ -137,5 +136,4 @@ def _described() -> Generator[None]:
 
 @pytest.fixture
 def golden(request: pytest.FixtureRequest) -> Golden:
-    """Give the comparison of text with a reviewed file of `tests/golden`."""
     return Golden(update=bool(request.config.getoption("--update-golden")))

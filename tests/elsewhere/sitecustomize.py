@@ -1,7 +1,7 @@
-"""With this folder in PYTHONPATH, the code of `modelcheck` finds what every system has, no more.
+"""Simulate a platform without Linux-specific APIs, for `modelcheck`'s own code only.
 
-Python runs this file at the start of each process, those that `mc gate` starts too.  The libraries
-of Python and of others still find what this system has: they are made for it.
+With this folder on PYTHONPATH, Python runs this file at the start of every process, including the
+workers of `mc gate`. The standard library and third-party packages still see the real platform.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 from types import ModuleType
 
 LACKING = {
-    "ctypes": "CDLL",  # which has no functions of the system's under these names
+    "ctypes": "CDLL",  # libc's functions are not portable
     "fcntl": None,
     "grp": None,
     "mmap": "MADV_HUGEPAGE MAP_ANON MAP_ANONYMOUS MAP_NORESERVE MAP_PRIVATE MAP_SHARED PROT_READ",
@@ -29,11 +29,11 @@ LACKING = {
     " pthread_kill pthread_sigmask setitimer siginterrupt sigwait",
     "termios": None,
 }
-"""Names that macOS or Windows does not have, by module; `None` where there is no such module."""
+"""Names missing on macOS or Windows, by module; `None` if the whole module is missing."""
 
 
 class Elsewhere(ModuleType):
-    """A module of Python's without some names; what is set in it is set in the module itself."""
+    """A proxy that hides some attributes of a module and forwards assignments to it."""
 
     def __init__(self, module: ModuleType, lacking: str) -> None:
         own = {"module": module, "lacking": frozenset(lacking.split())}
@@ -63,14 +63,14 @@ def importing(name: str, globals=None, locals=None, fromlist=(), level=0):  # no
 
 
 def opening(file, *others, **named):
-    caller = sys._getframe(1).f_globals  # noqa: SLF001  # no other way to know who asks
+    caller = sys._getframe(1).f_globals  # noqa: SLF001  # the only way to identify the caller
     if str(file).startswith("/proc") and is_ours(caller.get("__name__")):
         raise FileNotFoundError(file)
     return open_any(file, *others, **named)
 
 
 def waking(number: int, **named: object) -> int:
-    """Take a pipe that blocks, as Windows does."""
+    """Accept a blocking descriptor, as `signal.set_wakeup_fd` does on Windows."""
     if number >= 0 and hasattr(os, "set_blocking"):
         os.set_blocking(number, False)
     return signal.set_wakeup_fd(number, **named)

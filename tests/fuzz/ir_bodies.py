@@ -1,7 +1,7 @@
-"""Hypothesis makes up bodies: well typed, definitely assigned, over the fields of `builder`.
+"""Hypothesis strategies for well-typed IR function bodies over `ir_builder.FIELDS`.
 
-Everything a body may do is in them: guards between assignments, choices, failures, helpers
-that change the state and return early, loops that are left.
+They cover guards between assignments, choices, failures, helpers that mutate the state and return
+early, and loops with `break` and `continue`. Every local is definitely assigned.
 """
 
 from __future__ import annotations
@@ -82,14 +82,14 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 _LATEST = 256
-"""How many strategies are kept of a kind: Hypothesis looks at each new one for long."""
+"""Strategies are cached because Hypothesis is slow to validate each new one."""
 
 ELEMENTS = tuple(Atom("P", f"P{index + 1}", index) for index in range(3))
 
 
 @dataclass(frozen=True)
 class Around:
-    """What a statement may use: the locals by type, helpers, and whether it stands in a loop."""
+    """The locals, helpers and effects that a generated statement may use."""
 
     ints: tuple[str, ...] = ()
     elements: tuple[str, ...] = ()
@@ -112,18 +112,18 @@ def one_of(kinds: tuple[str, ...]) -> st.SearchStrategy[str]:
 
 @lru_cache(_LATEST)
 @st.composite
-def int_exprs(draw: st.DrawFn, around: Around) -> Expr:
-    inner = around.deeper()
-    kinds = ["number", "n", *(["local"] * 2 if around.ints else [])]
-    if around.depth > 0:
+def int_exprs(draw: st.DrawFn, context: Around) -> Expr:
+    inner = context.deeper()
+    kinds = ["number", "n", *(["local"] * 2 if context.ints else [])]
+    if context.depth > 0:
         kinds += ["plus", "minus", "divide", "count", "get", "size", "if", "sum", "negate"]
-        kinds += ["choice"] if around.chooses else []
-        kinds += ["helper"] if around.pure else []
+        kinds += ["choice"] if context.chooses else []
+        kinds += ["helper"] if context.pure else []
     match draw(one_of(tuple(kinds))):
         case "n":
             return read("n")
         case "local":
-            return local(draw(st.sampled_from(around.ints)))
+            return local(draw(st.sampled_from(context.ints)))
         case "plus":
             return plus(draw(int_exprs(inner)), draw(int_exprs(inner)))
         case "minus":
@@ -148,47 +148,47 @@ def int_exprs(draw: st.DrawFn, around: Around) -> Expr:
         case "choice":
             return OneOf(ListLiteral(draw(some_ints(inner)), ListType(INT)), INT)
         case "helper":
-            return call(draw(st.sampled_from(around.pure)), draw(int_exprs(inner)))
+            return call(draw(st.sampled_from(context.pure)), draw(int_exprs(inner)))
         case _:
             return num(draw(st.integers(0, 3)))
 
 
-def some_ints(around: Around) -> st.SearchStrategy[tuple[Expr, ...]]:
-    return st.lists(int_exprs(around), max_size=2).map(tuple)
+def some_ints(context: Around) -> st.SearchStrategy[tuple[Expr, ...]]:
+    return st.lists(int_exprs(context), max_size=2).map(tuple)
 
 
-def bound(around: Around, name: str) -> Around:
-    return replace(around, elements=(*around.elements, name), chooses=False)
+def bound(context: Around, name: str) -> Around:
+    return replace(context, elements=(*context.elements, name), chooses=False)
 
 
 @lru_cache(_LATEST)
 @st.composite
-def element_exprs(draw: st.DrawFn, around: Around) -> Expr:
-    kinds = ["literal", *(["local"] * 3 if around.elements else [])]
-    if around.depth > 0:
+def element_exprs(draw: st.DrawFn, context: Around) -> Expr:
+    kinds = ["literal", *(["local"] * 3 if context.elements else [])]
+    if context.depth > 0:
         kinds += ["item", "if"]
-        kinds += ["choice"] if around.chooses else []
+        kinds += ["choice"] if context.chooses else []
     match draw(one_of(tuple(kinds))):
         case "local":
-            return local(draw(st.sampled_from(around.elements)), P)
+            return local(draw(st.sampled_from(context.elements)), P)
         case "item":
-            return Index(read("log"), draw(int_exprs(around.deeper())), P)
+            return Index(read("log"), draw(int_exprs(context.deeper())), P)
         case "if":
-            test = draw(bool_exprs(around.deeper()))
-            then, otherwise = (draw(element_exprs(around.deeper())) for _ in range(2))
+            test = draw(bool_exprs(context.deeper()))
+            then, otherwise = (draw(element_exprs(context.deeper())) for _ in range(2))
             return Conditional(test, then, otherwise, P)
         case "choice":
-            return OneOf(draw(set_exprs(around.deeper())), P)
+            return OneOf(draw(set_exprs(context.deeper())), P)
         case _:
             return element(draw(st.integers(0, 2)))
 
 
 @lru_cache(_LATEST)
 @st.composite
-def set_exprs(draw: st.DrawFn, around: Around) -> Expr:
-    inner = around.deeper()
+def set_exprs(draw: st.DrawFn, context: Around) -> Expr:
+    inner = context.deeper()
     kinds = ["seen", "some"]
-    if around.depth > 0:
+    if context.depth > 0:
         kinds += ["union", "without", "heard", "of", "removed"]
     match draw(one_of(tuple(kinds))):
         case "some":
@@ -211,10 +211,10 @@ def set_exprs(draw: st.DrawFn, around: Around) -> Expr:
 
 @lru_cache(_LATEST)
 @st.composite
-def bool_exprs(draw: st.DrawFn, around: Around) -> Expr:
-    inner = around.deeper()
+def bool_exprs(draw: st.DrawFn, context: Around) -> Expr:
+    inner = context.deeper()
     kinds = ["less", "in", "done"]
-    if around.depth > 0:
+    if context.depth > 0:
         kinds += ["and", "or", "not", "all", "any", "equals"]
     match draw(one_of(tuple(kinds))):
         case "less":
@@ -240,30 +240,30 @@ def bool_exprs(draw: st.DrawFn, around: Around) -> Expr:
 
 @lru_cache(_LATEST)
 @st.composite
-def statements(draw: st.DrawFn, around: Around) -> tuple[Stmt, ...]:
-    """A block, at the end of which `k`, a local integer, still has a value."""
-    found: list[Stmt] = []
+def statements(draw: st.DrawFn, context: Around) -> tuple[Stmt, ...]:
+    """Draw a block after which the integer local `k` is still assigned."""
+    stmts: list[Stmt] = []
     for _ in range(draw(st.integers(1, 3))):
-        found += draw(statement(around))
+        stmts += draw(statement(context))
     ending = draw(st.integers(0, 5))
-    if around.in_loop and ending <= 1:
-        found.append(Break() if ending else Continue())
-    elif around.returns and ending <= 3:
-        found.append(Return(draw(int_exprs(around.deeper()))))
-    return tuple(found)
+    if context.in_loop and ending <= 1:
+        stmts.append(Break() if ending else Continue())
+    elif context.returns and ending <= 3:
+        stmts.append(Return(draw(int_exprs(context.deeper()))))
+    return tuple(stmts)
 
 
 @lru_cache(_LATEST)
 @st.composite
-def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
-    inner = around.deeper()
+def statement(draw: st.DrawFn, context: Around) -> list[Stmt]:
+    inner = context.deeper()
     kinds = ["local", "require"]
-    if around.writes:
+    if context.writes:
         kinds += ["n", "seen", "count", "heard", "add", "log", "done"]
-    if around.depth > 0:
+    if context.depth > 0:
         kinds += ["if", "if", "for", "range", "fail"]
-        kinds += ["perform"] if around.helpers else []
-        kinds += ["fill"] if around.writes else []
+        kinds += ["perform"] if context.helpers else []
+        kinds += ["fill"] if context.writes else []
     match draw(one_of(tuple(kinds))):
         case "local":
             return [to_local("k", draw(int_exprs(inner)))]
@@ -304,7 +304,7 @@ def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
             iterable = Range(num(0), stop, num(1), IterableType(INT, ordered=True))
             return [For(("i",), False, iterable, draw(statements(inside)))]
         case "perform":
-            helper = draw(st.sampled_from(around.helpers))
+            helper = draw(st.sampled_from(context.helpers))
             result = LocalPlace("k", INT) if draw(st.booleans()) else None
             return [CallStmt(call(helper, draw(int_exprs(inner))), result)]
         case _:
@@ -312,63 +312,63 @@ def statement(draw: st.DrawFn, around: Around) -> list[Stmt]:
 
 
 @st.composite
-def helpers(draw: st.DrawFn, name: str, around: Around) -> Function:
-    """A helper of an integer, `k`, that gives one."""
-    body = draw(statements(replace(around, ints=("k",), returns=True)))
-    last = Return(draw(int_exprs(replace(around, ints=("k",), depth=1))))
+def helpers(draw: st.DrawFn, name: str, context: Around) -> Function:
+    """Draw a helper from an integer `k` to an integer."""
+    body = draw(statements(replace(context, ints=("k",), returns=True)))
+    last = Return(draw(int_exprs(replace(context, ints=("k",), depth=1))))
     return function(name, *body, last, parameters=(parameter("k", INT),), result=INT)
 
 
 @st.composite
 def actions(draw: st.DrawFn) -> Function:
-    """An action of an element, `p`."""
+    """Draw an action with one sort parameter, `p`."""
     pure = draw(helpers("measure", Around(depth=2, writes=False)))
     inner = Around(depth=2, elements=(), pure=(pure,))
     helper = draw(helpers("change", inner))
-    around = Around(
+    context = Around(
         ints=("k",), elements=("p",), helpers=(helper,), pure=(pure,), depth=3, returns=False
     )
-    start = to_local("k", draw(int_exprs(replace(around, ints=(), depth=1))))
-    body = draw(statements(around))
+    start = to_local("k", draw(int_exprs(replace(context, ints=(), depth=1))))
+    body = draw(statements(context))
     return function("act", start, *body, parameters=(parameter("p"),))
 
 
 @st.composite
 def claims(draw: st.DrawFn) -> Function:
-    """A claim about two elements, `p` and `e`, of which loops hide the second."""
-    around = Around(ints=("k",), elements=("p", "e"), depth=3, writes=False, chooses=False)
-    pure = draw(helpers("measure", replace(around, elements=(), depth=2)))
+    """Draw a claim with sort parameters `p` and `e`; loops shadow `e`."""
+    context = Around(ints=("k",), elements=("p", "e"), depth=3, writes=False, chooses=False)
+    pure = draw(helpers("measure", replace(context, elements=(), depth=2)))
     pure = replace(pure, body=without_guards(pure.body))
-    around = replace(around, pure=(pure,))
+    context = replace(context, pure=(pure,))
     body = [
-        to_local("k", draw(int_exprs(replace(around, ints=(), depth=1)))),
-        *without_guards(draw(statements(around))),
-        If(draw(bool_exprs(around)), (Return(draw(bool_exprs(around))),), ()),
-        *without_guards(draw(statements(around))),
-        Return(draw(bool_exprs(around))),
+        to_local("k", draw(int_exprs(replace(context, ints=(), depth=1)))),
+        *without_guards(draw(statements(context))),
+        If(draw(bool_exprs(context)), (Return(draw(bool_exprs(context))),), ()),
+        *without_guards(draw(statements(context))),
+        Return(draw(bool_exprs(context))),
     ]
     return function("claim", *body, parameters=(parameter("p"), parameter("e")), result=BOOL)
 
 
 def without_guards(body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
-    """A claim has no guards: the same statements without them."""
-    found: list[Stmt] = []
+    """Remove every `Require`, since claims may not have guards."""
+    stmts: list[Stmt] = []
     for each in body:
         match each:
             case Require():
                 continue
             case If(test, then, otherwise):
-                found.append(If(test, without_guards(then), without_guards(otherwise)))
+                stmts.append(If(test, without_guards(then), without_guards(otherwise)))
             case For():
-                found.append(replace(each, body=without_guards(each.body)))
+                stmts.append(replace(each, body=without_guards(each.body)))
             case _:
-                found.append(each)
-    return tuple(found)
+                stmts.append(each)
+    return tuple(stmts)
 
 
 @st.composite
 def states(draw: st.DrawFn) -> State:
-    """A value for each of the fields, within its bounds."""
+    """Draw an in-bounds value for each field."""
     elements = st.sampled_from(ELEMENTS)
     sets: st.SearchStrategy[Value] = st.frozensets(elements)
     full = draw(st.integers(0, 3)) > 0

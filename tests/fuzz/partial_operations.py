@@ -50,7 +50,7 @@ COUNTS: Final = frozenset({Count(0), Count(3)})
 """
 
 _MAX_BRANCHING: Final = 100
-"""Choices in nested loops have so many outcomes that the explorer takes minutes."""
+"""Choices in nested loops can have so many outcomes that the search takes minutes."""
 
 # In templates, `<bool>`, `<int>` and so on stand for random expressions of that kind.  `<x>` and
 # `<c>` are the process and the phase that a comprehension in the template binds.
@@ -224,31 +224,31 @@ class _Grammar:
 
     def draw(self, kind: str) -> str:
         """Return a random expression of a kind."""
-        pen = self.pen
+        rng = self.pen
         if kind in {"proc", "phase"}:
-            return pen.pick(self.procs if kind == "proc" else self.phases)
-        if self.depth <= 0 or pen.one_in(5):
-            return self.expand(pen.pick(_LEAVES[kind]))
-        if self.may_choose and pen.may_choose():
+            return rng.pick(self.procs if kind == "proc" else self.phases)
+        if self.depth <= 0 or rng.one_in(5):
+            return self.expand(rng.pick(_LEAVES[kind]))
+        if self.may_choose and rng.may_choose():
             kind = f"{kind} choice"
         reads = [each for shape in self.shapes for each in shape.reads.get(kind, ())]
-        return self.expand(pen.pick(reads if reads and pen.one_in(2) else _COMMON[kind]))
+        return self.expand(rng.pick(reads if reads and rng.one_in(2) else _COMMON[kind]))
 
 
-def partial_protocol(pen: Pen) -> MadeUp:
+def partial_protocol(rng: Pen) -> MadeUp:
     """Return a protocol over two of the fields above and a flag; `Proc` may have any size."""
     while True:
-        made = _candidate(pen)
-        if _branching(ast.parse(made.text)) > _MAX_BRANCHING:
+        spec = _candidate(rng)
+        if _branching(ast.parse(spec.text)) > _MAX_BRANCHING:
             continue
         with TemporaryDirectory() as folder:
             path = Path(folder) / "made_up.py"
-            path.write_text(made.text, encoding="utf-8")
+            path.write_text(spec.text, encoding="utf-8")
             try:
-                lower(load_spec_file(path, {}), made.name)
+                lower(load_spec_file(path, {}), spec.name)
             except SpecError:  # such as a choice in a loop over a set, or `require(False)`
                 continue
-        return made
+        return spec
 
 
 def _branching(node: ast.AST) -> int:
@@ -265,20 +265,20 @@ def _branching(node: ast.AST) -> int:
             return prod(parts)
 
 
-def _candidate(pen: Pen) -> MadeUp:
-    shapes = pen.some(_SHAPES, 2, 2)
+def _candidate(rng: Pen) -> MadeUp:
+    shapes = rng.some(_SHAPES, 2, 2)
 
     def statement(template: str) -> str:
-        pen.choices = 2
-        return _Grammar(pen, shapes, may_choose=True, depth=4).expand(template)
+        rng.choices = 2
+        return _Grammar(rng, shapes, may_choose=True, depth=4).expand(template)
 
     def condition() -> str:
-        return _Grammar(pen, shapes, may_choose=False).draw("bool")
+        return _Grammar(rng, shapes, may_choose=False).draw("bool")
 
     def field(shape: _Shape, fact: Callable[[], str]) -> Field:
-        deeds = tuple(Deed(statement(each), fact()) for each in shape.writes)
-        return Field(shape.declared, pen.pick(shape.starts), deeds, (condition(),), ())
+        effects = tuple(Deed(statement(each), fact()) for each in shape.writes)
+        return Field(shape.declared, rng.pick(shape.starts), effects, (condition(),), ())
 
     flag = _Shape("hit: bool", ("False",), ("self.hit = <bool>",) * 2, {})
     fields = (*(field(each, condition) for each in shapes), field(flag, lambda: "self.hit"))
-    return protocol(pen, World(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))
+    return protocol(rng, World(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))

@@ -1,7 +1,7 @@
-"""Made-up protocols: processes tell each other things, and keep what they learn.
+"""Generate random protocols whose invariants need lemmas.
 
-A step mostly asks for what another one has done, and little is taken back.  So many claims are
-true, and only because of what was so before: an induction needs lemmas for them.
+An action usually requires the effect of an earlier one, and effects are rarely undone. So many
+claims hold only because of the history, and are not inductive on their own.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ class Note(NamedTuple):
 _CLASS: Final = '''
 
 class Made(Spec):
-    """Made up."""
+    """Generated."""
 
 '''
 
 
 @dataclass(frozen=True)
 class Deed:
-    """Something that a step of `p` does, after which `fact` is so."""
+    """A statement executed by process `p`, its postcondition `fact`, and its guard."""
 
     text: str
     fact: str
@@ -48,9 +48,9 @@ class Deed:
 
 @dataclass(frozen=True)
 class Field:
-    """A field, with what is done to it, and what else can be said of it, of `p` and `q`.
+    """A field, with its updates and other predicates about it, over processes `p` and `q`.
 
-    `PHASE` stands for a phase, the same in all of a deed.
+    `PHASE` is a placeholder for one phase, the same throughout an effect.
     """
 
     declared: str
@@ -58,7 +58,7 @@ class Field:
     deeds: tuple[Deed, ...]
     facts: tuple[str, ...]
     careless: tuple[Deed, ...]
-    """What raises in some states, or leaves a bound."""
+    """Updates that may raise or exceed a bound."""
 
 
 SETS: Final = (
@@ -154,7 +154,7 @@ _LOG: Final = Field(
 
 @dataclass(frozen=True)
 class World:
-    """What protocols are made of; `names` are the arguments of methods, with their sorts."""
+    """The building blocks of a protocol. `names` maps method parameters to their sorts."""
 
     declared: str
     fields: tuple[Field, ...]
@@ -167,80 +167,85 @@ PROCESSES: Final = World(DECLARED, (*SETS, _LOG), {"p": "Proc", "q": "Proc"})
 _CLAIMS: Final = 4
 
 
-def protocol(pen: Pen, world: World = PROCESSES) -> MadeUp:
-    """Make a protocol up; `Proc` may have any size, and the class is called `Made`."""
-    names, fields = world.names, pen.some(world.fields, 3, 4)
+def protocol(rng: Pen, world: World = PROCESSES) -> MadeUp:
+    """Generate a protocol class named `Made`, valid for any size of `Proc`."""
+    names, fields = world.names, rng.some(world.fields, 3, 4)
     chosen = [
-        _of_a_phase(pen, deed)
+        _of_a_phase(rng, effect)
         for each in fields
-        for deed in pen.some(each.deeds, 1, pen.pick((1, 1, 2)))
+        for effect in rng.some(each.deeds, 1, rng.pick((1, 1, 2)))
     ]
-    chosen += [_of_a_phase(pen, deed) for each in fields for deed in each.careless if pen.one_in(8)]
+    chosen += [
+        _of_a_phase(rng, effect) for each in fields for effect in each.careless if rng.one_in(8)
+    ]
     facts = [each.fact for each in chosen]
-    others = facts + [_phase(pen, fact) for each in fields for fact in each.facts]
+    others = facts + [_phase(rng, fact) for each in fields for fact in each.facts]
     start = ["@init", "def start(self) -> None:"]
     start += [f"    self.{each.declared.split(':')[0]} = {each.start}" for each in fields]
     parts = [
         [each.declared for each in fields],
         start,
         *([world.assumed] if world.assumed else []),
-        *(_action(pen, names, at, each, facts[:at], others) for at, each in enumerate(chosen)),
-        *(_claim(pen, names, at, facts, others) for at in range(_CLAIMS)),
-        _of_steps(pen, names, others),
+        *(
+            _action(rng, names, index, each, facts[:index], others)
+            for index, each in enumerate(chosen)
+        ),
+        *(_claim(rng, names, index, facts, others) for index in range(_CLAIMS)),
+        _of_steps(rng, names, others),
     ]
     text = "\n\n".join("\n".join(indented(each)) for each in parts)
     return MadeUp(f"{HEADER}{world.declared}{_CLASS}{text}\n", "Made")
 
 
-def _phase(pen: Pen, text: str) -> str:
-    return text.replace("PHASE", f"Phase.{pen.pick(('BUSY', 'DONE', 'IDLE'))}")
+def _phase(rng: Pen, text: str) -> str:
+    return text.replace("PHASE", f"Phase.{rng.pick(('BUSY', 'DONE', 'IDLE'))}")
 
 
-def _of_a_phase(pen: Pen, deed: Deed) -> Deed:
-    return Deed(*_phase(pen, f"{deed.text}\n{deed.fact}\n{deed.condition}").split("\n"))
+def _of_a_phase(rng: Pen, effect: Deed) -> Deed:
+    return Deed(*_phase(rng, f"{effect.text}\n{effect.fact}\n{effect.condition}").split("\n"))
 
 
 def _action(
-    pen: Pen,
+    rng: Pen,
     names: Mapping[str, str],
     number: int,
-    deed: Deed,
+    effect: Deed,
     before: list[str],
     others: list[str],
 ) -> Lines:
-    """Give an action of `p` that mostly asks for what an earlier one does."""
-    guards = [pen.pick(before)] if before and pen.mostly() else []
-    guards += [f"not ({pen.pick(others)})"] if pen.one_in(4) else []
-    guards += [deed.condition] if deed.condition else []
-    body = [*(f"require({each})" for each in guards), deed.text]
+    """Generate an action that usually requires the postcondition of an earlier one."""
+    guards = [rng.pick(before)] if before and rng.mostly() else []
+    guards += [f"not ({rng.pick(others)})"] if rng.one_in(4) else []
+    guards += [effect.condition] if effect.condition else []
+    body = [*(f"require({each})" for each in guards), effect.text]
     return _method(names, "@action", f"act_{number}", "None", body)
 
 
 def _claim(
-    pen: Pen, names: Mapping[str, str], number: int, facts: list[str], others: list[str]
+    rng: Pen, names: Mapping[str, str], number: int, facts: list[str], others: list[str]
 ) -> Lines:
-    """Give a claim: mostly that something was done only after something else."""
-    if pen.one_in(3):
-        said = [
-            f"not ({each})" if pen.one_in(2) else f"({each})" for each in pen.some(others, 2, 3)
+    """Generate an invariant, usually that one effect implies an earlier one."""
+    if rng.one_in(3):
+        disjuncts = [
+            f"not ({each})" if rng.one_in(2) else f"({each})" for each in rng.some(others, 2, 3)
         ]
     else:
-        first, *then = reversed(pen.some(facts, 2, 3))
-        said = [f"not ({first})", *(f"({each})" for each in then)]
-    kind = "@invariant(lemma=True)" if pen.one_in(8) else "@invariant"
-    return _method(names, kind, f"claim_{number}", "bool", [f"return {' or '.join(said)}"])
+        first, *then = reversed(rng.some(facts, 2, 3))
+        disjuncts = [f"not ({first})", *(f"({each})" for each in then)]
+    kind = "@invariant(lemma=True)" if rng.one_in(8) else "@invariant"
+    return _method(names, kind, f"claim_{number}", "bool", [f"return {' or '.join(disjuncts)}"])
 
 
-def _of_steps(pen: Pen, names: Mapping[str, str], facts: list[str]) -> Lines:
-    """Give a claim that a fact stays so once it is, mostly under a condition."""
-    fact, *others = pen.some(facts, 1, 2)
-    said = [f"not ({fact})".replace("self", "old(self)"), f"({fact})"]
-    said += [f"({each})" for each in others]
-    return _method(names, "@step_invariant", "steps", "bool", [f"return {' or '.join(said)}"])
+def _of_steps(rng: Pen, names: Mapping[str, str], facts: list[str]) -> Lines:
+    """Generate a step invariant that a fact is stable, possibly under a condition."""
+    fact, *others = rng.some(facts, 1, 2)
+    disjuncts = [f"not ({fact})".replace("self", "old(self)"), f"({fact})"]
+    disjuncts += [f"({each})" for each in others]
+    return _method(names, "@step_invariant", "steps", "bool", [f"return {' or '.join(disjuncts)}"])
 
 
-def _method(names: Mapping[str, str], kind: str, name: str, gives: str, body: Lines) -> Lines:
-    """Give a method of the elements that its body names."""
+def _method(names: Mapping[str, str], kind: str, name: str, return_type: str, body: Lines) -> Lines:
+    """Render a method with the parameters that its body mentions."""
     named = [each for each in names if re.search(rf"\b{each}\b", "\n".join(body))]
-    given = "".join(f", {each}: {names[each]}" for each in named)
-    return [kind, f"def {name}(self{given}) -> {gives}:", *indented(body)]
+    parameters = "".join(f", {each}: {names[each]}" for each in named)
+    return [kind, f"def {name}(self{parameters}) -> {return_type}:", *indented(body)]

@@ -1,4 +1,4 @@
-"""Made-up protocols of any number of processes, which go through any number of ranks."""
+"""Generate random protocols over any number of processes and ordered ranks."""
 
 from __future__ import annotations
 
@@ -143,6 +143,6 @@ RANKS: Final = World(
 )
 
 
-def ranked(pen: Pen) -> MadeUp:
-    """Make a protocol up, for any sizes of `Proc` and `Rank`, of which two quorums meet."""
-    return protocol(pen, RANKS)
+def ranked(rng: Pen) -> MadeUp:
+    """Generate a protocol for any sizes of `Proc` and `Rank`, with intersecting quorums."""
+    return protocol(rng, RANKS)

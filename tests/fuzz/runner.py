@@ -1,4 +1,4 @@
-"""A test on many made-up specs."""
+"""Run a test on many generated specs."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from fuzz.source.specs import MadeUp, written
 
 
 def try_specs(
-    test: Callable[[MadeUp], None], usual: int, which: int, *, shrinks: bool = False
+    test: Callable[[MadeUp], None], default_count: int, which: int, *, shrinks: bool = False
 ) -> None:
-    """Run a test on so many made-up specs, the same every time: `which` of all that there are.
+    """Run `test` on `default_count` specs, generated deterministically from `seed`.
 
-    Where all is compared, they are others every time, and Hypothesis draws them, which takes longer
-    than to write them; if it `shrinks`, it makes one that fails smaller.
+    With `FUZZ_SPECS` set, Hypothesis draws new specs on every run instead, which is slower. If
+    `shrinks`, it also shrinks a failing spec.
     """
     if not IS_FULL:
-        for number in range(usual):
+        for number in range(default_count):
             test(written(Pen(roll_of(which, number))))
         return
     chosen = settings(
-        max_examples=made_up(usual),
+        max_examples=made_up(default_count),
         deadline=None,
         database=None,
         suppress_health_check=[
@@ -41,13 +41,13 @@ def try_specs(
 
 
 def _specs() -> st.SearchStrategy[MadeUp]:
-    """Make specs up.
+    """Return a strategy for specs.
 
-    Decisions come from a `Random` that Hypothesis is behind: it makes a failing spec smaller
-    all the same, but does not make one spec of parts of another, so that all are different.
+    Decisions come from a Hypothesis-backed `Random`. Failures still shrink, but examples are not
+    spliced from earlier ones, so all are different.
     """
 
-    def made(random: Random) -> MadeUp:
+    def generate(random: Random) -> MadeUp:
         return written(Pen(random.randint))
 
-    return st.randoms(use_true_random=False).map(made)
+    return st.randoms(use_true_random=False).map(generate)

@@ -1,7 +1,7 @@
-"""Made-up protocols that count, for every number `N` of processes, of which `F` are faulty.
+"""Generate threshold-guarded protocols for `N` processes, of which `F` are faulty.
 
-Processes go from one phase to another, some only once enough others have: more than `F`, most, or
-all but `F`.
+Processes move between phases, some only after a threshold of others have: more than `F`, a
+majority, or all but `F`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class Phase(Enum):
 
 
 class Made(Spec):
-    """Made up."""
+    """Generated."""
 
     at: dict[Phase, Annotated[int, Interval(ge=0, le=N)]]
     votes: Annotated[int, Interval(ge=0, le=N)]
@@ -51,22 +51,22 @@ _CLAIMS: Final = 4
 
 @dataclass(frozen=True)
 class _Move:
-    """An action by which a process goes to another phase, where there are enough of something."""
+    """A threshold-guarded transition of one process between two phases."""
 
     source: str
     target: str
     condition: str
     votes: bool
-    """Whether it votes as well."""
+    """Whether it also casts a vote."""
 
 
-def counted(pen: Pen) -> MadeUp:
-    """Make a protocol up; `N` and `F` may be any numbers that its assumption allows."""
-    first = pen.pick(("N", "N", "N - F"))
+def counted(rng: Pen) -> MadeUp:
+    """Generate a protocol for any `N` and `F` that its assumption allows."""
+    first = rng.pick(("N", "N", "N - F"))
     starts = {"IDLE": first, "BUSY": "0", "DONE": "0", "GONE": "0" if first == "N" else "F"}
-    listed = ", ".join(f"Phase.{name}: {many}" for name, many in starts.items())
-    moves = [_move(pen, "IDLE", "BUSY"), _move(pen, pen.pick(("IDLE", "BUSY")), "DONE")]
-    moves += [_move(pen, pen.pick(("IDLE", "BUSY", "DONE")), "GONE")] if pen.one_in(3) else []
+    listed = ", ".join(f"Phase.{name}: {count}" for name, count in starts.items())
+    moves = [_move(rng, "IDLE", "BUSY"), _move(rng, rng.pick(("IDLE", "BUSY")), "DONE")]
+    moves += [_move(rng, rng.pick(("IDLE", "BUSY", "DONE")), "GONE")] if rng.one_in(3) else []
     start = [
         "@init",
         "def start(self) -> None:",
@@ -75,45 +75,47 @@ def counted(pen: Pen) -> MadeUp:
     ]
     parts = [
         start,
-        *(_action(pen, number, each) for number, each in enumerate(moves)),
-        *(_claim(pen, number, moves) for number in range(_CLAIMS)),
+        *(_action(rng, number, each) for number, each in enumerate(moves)),
+        *(_claim(rng, number, moves) for number in range(_CLAIMS)),
     ]
     text = "\n\n".join("\n".join(indented(each)) for each in parts)
     return MadeUp(f"{HEADER}{_DECLARED}{text}\n", "Made")
 
 
-def _amount(pen: Pen) -> str:
-    """Give how many processes are in a phase, or in two, or have voted."""
-    if pen.one_in(3):
+def _amount(rng: Pen) -> str:
+    """Generate a count of the processes in one or two phases, or of the votes."""
+    if rng.one_in(3):
         return "self.votes"
-    one, other = pen.some(_PHASES, 2, 2)
+    one, other = rng.some(_PHASES, 2, 2)
     both = f"(self.at[Phase.{one}] + self.at[Phase.{other}])"
-    return both if pen.one_in(3) else f"self.at[Phase.{one}]"
+    return both if rng.one_in(3) else f"self.at[Phase.{one}]"
 
 
-def _move(pen: Pen, source: str, target: str) -> _Move:
-    condition = "True" if target == "BUSY" else pen.pick(_ENOUGH).format(_amount(pen))
-    return _Move(source, target, condition, votes=pen.one_in(2))
+def _move(rng: Pen, source: str, target: str) -> _Move:
+    condition = "True" if target == "BUSY" else rng.pick(_ENOUGH).format(_amount(rng))
+    return _Move(source, target, condition, votes=rng.one_in(2))
 
 
-def _action(pen: Pen, number: int, move: _Move) -> Lines:
+def _action(rng: Pen, number: int, move: _Move) -> Lines:
     body = [f"require(self.at[Phase.{move.source}] > 0 and {move.condition})"]
     body += [f"self.at[Phase.{move.source}] -= 1", f"self.at[Phase.{move.target}] += 1"]
     if move.votes:
-        body += ["require(self.votes < N)"] if pen.mostly() else []
+        body += ["require(self.votes < N)"] if rng.mostly() else []
         body += ["self.votes += 1"]
     return ["@action", f"def act_{number}(self) -> None:", *indented(body)]
 
 
-def _claim(pen: Pen, number: int, moves: list[_Move]) -> Lines:
-    """Give a claim: mostly that nobody is in a phase but after enough of something."""
-    move = pen.pick(moves)
-    match pen.number(1, 4):
+def _claim(rng: Pen, number: int, moves: list[_Move]) -> Lines:
+    """Generate an invariant, usually that an occupied phase implies its threshold guard."""
+    move = rng.pick(moves)
+    match rng.number(1, 4):
         case 1:
-            said = f"sum(self.at.values()) {pen.pick(('==', '<=', '>='))} {pen.pick(('N', 'F'))}"
+            condition = (
+                f"sum(self.at.values()) {rng.pick(('==', '<=', '>='))} {rng.pick(('N', 'F'))}"
+            )
         case 2:
-            said = f"{_amount(pen)} == 0 or {pen.pick(_ENOUGH).format(_amount(pen))}"
+            condition = f"{_amount(rng)} == 0 or {rng.pick(_ENOUGH).format(_amount(rng))}"
         case _:
-            said = f"self.at[Phase.{move.target}] == 0 or {move.condition}"
-    kind = "@invariant(lemma=True)" if pen.one_in(4) else "@invariant"
-    return [kind, f"def claim_{number}(self) -> bool:", f"    return {said}"]
+            condition = f"self.at[Phase.{move.target}] == 0 or {move.condition}"
+    kind = "@invariant(lemma=True)" if rng.one_in(4) else "@invariant"
+    return [kind, f"def claim_{number}(self) -> bool:", f"    return {condition}"]

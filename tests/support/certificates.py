@@ -1,4 +1,4 @@
-"""Certificates of inductions that are named by hand, as no search for proofs would make them."""
+"""Certificates for explicitly listed inductions, bypassing proof search."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ def certificate_of(
     made: Iterable[InductionProof] | None = None,
     tick: CancellationCheck = never_cancel,
 ) -> Certificate:
-    """Give the certificate of these inductions, which need not be proofs.
+    """Build a certificate for the given inductions, which need not be valid.
 
-    Without any: of all lemmas together, and then of each claim, over one step.
+    The default is 1-induction on all lemmas together, then on each claim alone.
     """
     target = one_target(spec)
-    file, (found,) = load_target(target, ())
-    of = prepare_spec(target, (), file, found)
-    theory = encode_spec(of, file, for_all, Deadline(None))
+    file, (spec_class,) = load_target(target, ())
+    prepared = prepare_spec(target, (), file, spec_class)
+    theory = encode_spec(prepared, file, for_all, Deadline(None))
     if made is None:
         together = InductionProof(tuple(each.name for each in lemmas(theory.system)), 1)
         alone = (*goals(theory.system), no_error_goal(theory.system))
         made = [together, *(InductionProof((each.name,), 1) for each in alone)]
-    return build_certificate(of, theory, made, tick)
+    return build_certificate(prepared, theory, made, tick)
 
 
 def obligations_of(certificate: Certificate) -> list[Obligation]:
-    """Give every obligation, in the order in which a recheck asks for answers."""
-    inner = (each for one in certificate.inductions for each in one.obligations)
+    """Return all obligations, in the order in which a recheck solves them."""
+    inner = (each for induction in certificate.inductions for each in induction.obligations)
     return [*certificate.sizes, *inner]

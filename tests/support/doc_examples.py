@@ -1,10 +1,10 @@
-"""The pages that teach: the files that they show, and the sessions with what these print.
+"""Extract example files and console sessions from the documentation.
 
-A `python` block whose first line is a comment with a file's name makes that file.  One that begins
-with `# lock.py, changed` changes it: a method or class stands in the place of that of its name, or
-after the others; where its body is `...`, only its marks change.  A `console` block has commands
-after `$ `, what they print, and `[exit N]` where that is not 0.  A command sees the files as they
-are at its place on the page.
+A `python` block whose first line is a file name in a comment creates that file. A block that starts
+with `# lock.py, changed` patches it: each class or method replaces the one of the same name or is
+appended, and a body of `...` replaces only the decorators. A `console` block holds commands after
+`$ `, their output, and `[exit N]` unless N is 0. A command sees the files as they are at that point
+of the page.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _Definition: TypeAlias = ast.FunctionDef | ast.ClassDef
 
 @dataclass(frozen=True)
 class Session:
-    """A command of `mc`, what is printed below it, and the files that it sees, by name."""
+    """An `mc` command, its documented output, and the files that it sees."""
 
     command: str
     printed: str
@@ -40,32 +40,31 @@ class Session:
 
 
 def blocks(page: Path, language: str) -> list[str]:
-    """Return the blocks of a page that are in `language`."""
-    return [text for written, text in _blocks(page) if written == language]
+    return [text for block_language, text in _blocks(page) if block_language == language]
 
 
 def files(page: Path) -> dict[str, str]:
-    """Return the files that a page shows, by name, as they are at its end."""
-    found: dict[str, str] = {}
+    """Return the final contents of a page's example files, by name."""
+    contents: dict[str, str] = {}
     for block in blocks(page, "python"):
-        found |= _shown(found, block)
-    return found
+        contents |= _shown(contents, block)
+    return contents
 
 
 def sessions(page: Path) -> Iterator[Session]:
-    """Yield the commands of `mc` on a page, from top to bottom."""
-    found: dict[str, str] = {}
+    """Yield a page's `mc` sessions in order."""
+    contents: dict[str, str] = {}
     for language, text in _blocks(page):
         if language == "python":
-            found |= _shown(found, text)
+            contents |= _shown(contents, text)
         elif language == "console":
             for part in f"\n{text}".split("\n$ ")[1:]:
                 command, _, printed = part.partition("\n")
                 if command.startswith("mc "):
-                    yield Session(command[3:], printed, dict(found))
+                    yield Session(command[3:], printed, dict(contents))
                 if command.startswith("mc init "):
-                    made = starter_files(command.split()[2])
-                    found |= {str(path): made[path] for path in made}
+                    starter = starter_files(command.split()[2])
+                    contents |= {str(path): starter[path] for path in starter}
 
 
 def _blocks(page: Path) -> list[tuple[str, str]]:
@@ -73,42 +72,42 @@ def _blocks(page: Path) -> list[tuple[str, str]]:
     return [(block[1], block[2]) for block in _BLOCK.finditer(text)]
 
 
-def _shown(found: dict[str, str], block: str) -> dict[str, str]:
-    """Return the file that a block makes or changes, if it does."""
+def _shown(contents: dict[str, str], block: str) -> dict[str, str]:
+    """Return the file that `block` creates or patches, if any."""
     match = _NAME.match(block)
     if match is None:
         return {}
-    return {match[1]: _changed(found[match[1]], block) if match[2] else block}
+    return {match[1]: _changed(contents[match[1]], block) if match[2] else block}
 
 
-def _changed(text: str, part: str) -> str:
-    """Return `text` with the classes and methods of `part`."""
+def _changed(text: str, patch: str) -> str:
+    """Return `text` patched with the classes and methods of `patch`."""
     lines = text.splitlines()
-    edits = _edits(ast.parse(text).body, ast.parse(part).body, part, gap="\n\n")
+    edits = _edits(ast.parse(text).body, ast.parse(patch).body, patch, gap="\n\n")
     downwards = sorted(edits, key=itemgetter(0))
-    for start, end, source in reversed(downwards):  # so that the places above stay where they are
+    for start, end, source in reversed(downwards):  # bottom up, so that line numbers stay valid
         lines[start:end] = source.splitlines()
     return "\n".join(lines) + "\n"
 
 
 def _edits(
-    old: list[ast.stmt], new: list[ast.stmt], part: str, gap: str
+    old: list[ast.stmt], new: list[ast.stmt], patch: str, gap: str
 ) -> Iterator[tuple[int, int, str]]:
-    """Yield for each definition in `new` the lines in whose place it stands, and its text."""
-    known = {each.name: each for each in old if isinstance(each, _Definition)}
+    """Yield a (start line, end line, replacement) edit for each definition in `new`."""
+    existing = {each.name: each for each in old if isinstance(each, _Definition)}
     end = old[-1].end_lineno or 0
     added = ""
     for node in new:
         assert isinstance(node, _Definition)
-        source = "\n".join(part.splitlines()[_first(node) - 1 : node.end_lineno])
-        same = known.get(node.name)
+        source = "\n".join(patch.splitlines()[_first(node) - 1 : node.end_lineno])
+        same = existing.get(node.name)
         if same is None:
             added += f"{gap}{source}\n"
         elif isinstance(same, ast.ClassDef):
-            yield from _edits(same.body, node.body, part, gap="\n")
+            yield from _edits(same.body, node.body, patch, gap="\n")
         elif ast.unparse(node.body[0]) == "...":
-            marks = "\n".join(part.splitlines()[_first(node) - 1 : node.lineno - 1])
-            yield _first(same) - 1, same.lineno - 1, marks
+            decorators = "\n".join(patch.splitlines()[_first(node) - 1 : node.lineno - 1])
+            yield _first(same) - 1, same.lineno - 1, decorators
         else:
             yield _first(same) - 1, same.end_lineno or 0, source
     if added:
@@ -116,5 +115,5 @@ def _edits(
 
 
 def _first(node: _Definition) -> int:
-    """Return the line in which a definition begins, with its marks."""
-    return min([node.lineno, *(mark.lineno for mark in node.decorator_list)])
+    """Return the first line of a definition, including its decorators."""
+    return min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)])

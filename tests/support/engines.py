@@ -1,4 +1,4 @@
-"""Both engines on one program: what compiled code says, as the class would say it."""
+"""Helpers for running one program on both the native and the Python engine."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _PROJECT: Final = Path(__file__).parents[2]
 
 
 def program_of(path: Path, name: str, **parameters: str) -> Program:
-    """Give what the class of a spec runs; files of the project are opened once."""
+    """Load a spec as a `Program`. Files inside the project are cached."""
     if path.is_relative_to(_PROJECT):
         return loader.program_of(spec_of(path, name, *parameters.items()))
     return loader.program_of(lower(load_spec_file(path, parameters), name))
@@ -33,17 +33,14 @@ def program_of(path: Path, name: str, **parameters: str) -> Program:
 def means(
     workers: int = 1, *, is_symmetric: bool = True, care: OptLevel | None = None
 ) -> NativeOptions:
-    """Tell how to explore; what is compiled is kept, as `mc check` does.
-
-    Most specs share a kernel, and many tests a spec.
-    """
+    """Return native engine options that use the compiled-code cache, as `mc check` does."""
     return NativeOptions(workers, is_symmetric, default_cache(), care)
 
 
 def one_of(program: Program) -> tuple[OptLevel, ...]:
-    """Give one way to compile a spec, the slow one for one in three.
+    """Return the optimisation levels to test: both in a thorough run, otherwise one.
 
-    That is enough where many specs are alike; where all is compared, it gives both.
+    The spec's digest selects the slower, full optimisation for one spec in three.
     """
     if IS_FULL:
         return OptLevel.QUICK, OptLevel.FULL
@@ -56,14 +53,15 @@ def natively(
     workers: int,
     cares: Sequence[OptLevel] = (OptLevel.QUICK, OptLevel.FULL),
 ) -> Result:
-    """Give what compiled code finds without symmetry, under the other engine's name.
+    """Run the native engine without symmetry, and relabel the result as the Python engine's.
 
-    That is the same with whichever of `cares` it is compiled.
+    Asserts that all the optimisation levels give the same result.
     """
-    found, *others = (
-        explore(program, options, means(workers, is_symmetric=False, care=care)) for care in cares
+    result, *others = (
+        explore(program, options, means(workers, is_symmetric=False, care=opt_level))
+        for opt_level in cares
     )
-    assert all(other == found for other in others)
-    assert found.engine == "native"
-    assert found.symmetry == NO_SYMMETRY
-    return replace(found, engine="python", note=None)
+    assert all(other == result for other in others)
+    assert result.engine == "native"
+    assert result.symmetry == NO_SYMMETRY
+    return replace(result, engine="python", note=None)

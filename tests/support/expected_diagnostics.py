@@ -1,6 +1,6 @@
-"""Findings of the front end beside the comments that expect them: `# error: MC180` on the line.
+"""Compare front-end diagnostics with `# error: MC180` comments in a spec.
 
-`# for all: N, F` makes the constants stand for any integer.
+A `# for all: N, F` comment makes those constants symbolic.
 """
 
 from __future__ import annotations
@@ -16,14 +16,13 @@ from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
 Places: TypeAlias = list[tuple[int, str]]
-"""Lines and codes, in order."""
+"""Sorted (line, code) pairs."""
 
 _COMMENT = re.compile(r"# error: (MC\d{3}(?:, MC\d{3})*)")
 _FOR_ALL = re.compile(r"^# for all: (.+)$", re.MULTILINE)
 
 
 def expected_in(text: str) -> Places:
-    """Give the findings that the comments of a spec expect."""
     return sorted(
         (number, code)
         for number, line in enumerate(text.splitlines(), 1)
@@ -32,33 +31,32 @@ def expected_in(text: str) -> Places:
     )
 
 
-def places_of(found: Iterable[Diagnostic]) -> Places:
-    """Give the lines and codes of findings."""
-    return sorted((each.span.line, each.code) for each in found)
+def places_of(diagnostics: Iterable[Diagnostic]) -> Places:
+    return sorted((each.span.line, each.code) for each in diagnostics)
 
 
 def diagnostics_of(path: Path) -> tuple[Diagnostic, ...]:
-    """Give the findings in the main class of the file at `path`, and in its variants."""
+    """Return the diagnostics for a file's main spec and its variants."""
     try:
         loaded = load_spec_file(path, {}, shown=path.name)
         specs = [loaded.main(), *(each for each in loaded.specs if each.variant is not None)]
     except ModelcheckError as error:
         return error.diagnostics
-    found: dict[Diagnostic, None] = {}
+    diagnostics: dict[Diagnostic, None] = {}
     for spec in specs:
         try:
             lowered = lower(loaded, spec.name)
             for names in _FOR_ALL.findall(loaded.source.text):
                 analyse_symbolic_parameters(loaded, lowered, tuple(names.split(", ")))
         except ModelcheckError as error:
-            found.update(dict.fromkeys(error.diagnostics))
-    return tuple(found)
+            diagnostics.update(dict.fromkeys(error.diagnostics))
+    return tuple(diagnostics)
 
 
 def compare(text: str, folder: Path) -> tuple[Places, Places]:
-    """Give what is found in a spec and what its comments expect; `folder` is for the file.
+    """Write a spec into `folder`, and return its actual and expected diagnostics.
 
-    MC280 is left out: the helpers of a template are each for some of its bodies only.
+    MC280 is ignored, because each body of a template uses only some of its helpers.
     """
     path = folder / "spec.py"
     path.write_text(text, encoding="utf-8")

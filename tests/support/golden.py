@@ -1,4 +1,4 @@
-"""Text that was reviewed: the files of `tests/golden`."""
+"""Golden-file comparison against `tests/golden`."""
 
 from __future__ import annotations
 
@@ -10,12 +10,11 @@ _FOLDER = Path(__file__).parents[1] / "golden"
 
 @dataclass(frozen=True)
 class Golden:
-    """Compares text with a reviewed file, or writes the file anew."""
+    """Compares text with a golden file, or rewrites the file if `update` is set."""
 
     update: bool
 
     def __call__(self, name: str, text: str) -> None:
-        """Fail unless `text` is what the file `name` holds."""
         path = _FOLDER / name
         if self.update:
             path.write_text(text, encoding="utf-8")

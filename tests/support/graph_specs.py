@@ -1,4 +1,4 @@
-"""Small graphs of states as specs, so that engines can be asked what is asked of the graphs."""
+"""Render a small state graph and an LTL formula as a spec, to test the engines on it."""
 
 from __future__ import annotations
 
@@ -67,50 +67,56 @@ _SET: Final = """
 """
 
 
-def spec_of(question: Question) -> str:
-    """Give a spec that claims the formula of a graph.
+def spec_of(problem: Question) -> str:
+    """Return the source of a spec with the graph's transitions, fairness and formula.
 
-    A state of its own, outside of the constraint, is where those steps lead that begin in a state
-    and are not way on.
+    A fair action that is enabled but has no edge in the graph leads to an extra state, which a
+    constraint excludes.
     """
-    graph, outside = question.graph, len(question.graph.steps)
-    many = outside + 1
-    steps = [(a, b) for a, ways in enumerate(graph.steps) for b in ways]
-    beyond = dict[tuple[int, int], int]()
-    for state, can in enumerate(graph.can):
-        here = 0
+    graph, outside = problem.graph, len(problem.graph.steps)
+    state_count = outside + 1
+    steps = [(a, b) for a, successors in enumerate(graph.steps) for b in successors]
+    excluded_edges = dict[tuple[int, int], int]()
+    for state, enabled in enumerate(graph.can):
+        taken = 0
         for after in graph.steps[state]:
-            here |= graph.taken(state, after)
-        if can & ~here:
-            beyond[state, outside] = can & ~here
+            taken |= graph.taken(state, after)
+        if enabled & ~taken:
+            excluded_edges[state, outside] = enabled & ~taken
     conditions = [
-        _numbers((a * many + b for (a, b), (truths, _) in graph.labels.items() if truths >> n & 1))
+        _numbers(
+            (a * state_count + b for (a, b), (truths, _) in graph.labels.items() if truths >> n & 1)
+        )
         for n in range(3)
     ]
     head = _HEAD.format(
         outside=outside,
-        many=many,
-        code=f"self.at * {many} + to",
+        many=state_count,
+        code=f"self.at * {state_count} + to",
         starts=_numbers(graph.starts),
-        steps=_numbers(a * many + b for a, b in (*steps, *beyond)),
-        formula=_text(question.formula, conditions),
+        steps=_numbers(a * state_count + b for a, b in (*steps, *excluded_edges)),
+        formula=_text(problem.formula, conditions),
     )
     sets = [
         _SET.format(
             kind=kind,
             number=number,
             steps=_numbers(
-                [a * many + b for a, b in steps if graph.taken(a, b) >> number & 1]
-                + [a * many + b for (a, b), sets in beyond.items() if sets >> number & 1]
+                [a * state_count + b for a, b in steps if graph.taken(a, b) >> number & 1]
+                + [
+                    a * state_count + b
+                    for (a, b), sets in excluded_edges.items()
+                    if sets >> number & 1
+                ]
             ),
         )
-        for number, kind in enumerate(question.kinds)
+        for number, kind in enumerate(problem.kinds)
     ]
     return "".join([head, *sets])
 
 
 def _numbers(numbers: Iterable[int]) -> str:
-    # A set that is never empty: no type has to be guessed.
+    # Never empty, so that the element type can be inferred.
     return f"{{{', '.join(map(str, sorted({-1, *numbers} - {-1}))) or '99'}}}"
 
 
@@ -118,8 +124,8 @@ def _text(formula: Formula, conditions: list[str]) -> str:
     match formula:
         case Proposition(number=number):
             return f"lambda: self.came() in {conditions[number]}"
-        case Always(of=of) | Eventually(of=of):
-            return f"{_WORDS[type(formula)]}({_text(of, conditions)})"
+        case Always(of=operand) | Eventually(of=operand):
+            return f"{_WORDS[type(formula)]}({_text(operand, conditions)})"
         case Implies(first=first, then=then):
             return f"implies({_text(first, conditions)}, {_text(then, conditions)})"
         case Conjunction(of=parts) | Disjunction(of=parts):

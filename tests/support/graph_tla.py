@@ -1,4 +1,4 @@
-"""Small graphs of states as modules of TLA+, beside the specs of `graph_specs.py`."""
+"""Render a small state graph and an LTL formula as a TLA+ module; see `graph_specs.py`."""
 
 from __future__ import annotations
 
@@ -35,26 +35,26 @@ Claimed == {formula}
 """
 
 
-def about_states(question: Question) -> Question:
-    """Ask of the states what is asked of the steps to them, and leave out what leads elsewhere.
+def about_states(problem: Question) -> Question:
+    """Turn edge propositions into state propositions, and drop edges that leave the graph.
 
-    TLA+ has no formula about single steps, and TLC means something else by a constraint.
+    TLA+ has no formulas about single steps, and TLC's constraints have different semantics.
     """
-    graph = question.graph
+    graph = problem.graph
     labels = {(a, b): (graph.truths(b, b), sets) for (a, b), (_, sets) in graph.labels.items()}
-    can = [0] * len(graph.steps)
+    enabled = [0] * len(graph.steps)
     for (a, _), (_, sets) in labels.items():
-        can[a] |= sets
-    return replace(question, graph=replace(graph, labels=labels, can=tuple(can)))
+        enabled[a] |= sets
+    return replace(problem, graph=replace(graph, labels=labels, can=tuple(enabled)))
 
 
-def module_of(question: Question) -> str:
-    """Give a module that claims the formula of a graph, in which conditions are about states."""
-    graph = question.graph
-    steps = [(a, b) for a, ways in enumerate(graph.steps) for b in ways]
+def module_of(problem: Question) -> str:
+    """Return the TLA+ module for a problem whose propositions are state predicates."""
+    graph = problem.graph
+    steps = [(a, b) for a, successors in enumerate(graph.steps) for b in successors]
     fair = [
         f"\n  /\\ {kind[0].upper()}F_at(Go({_steps(s for s in steps if graph.taken(*s) >> n & 1)}))"
-        for n, kind in enumerate(question.kinds)
+        for n, kind in enumerate(problem.kinds)
     ]
     conditions = [
         f"at \\in {_braces(s for s in range(len(graph.steps)) if graph.truths(s, s) >> n & 1)}"
@@ -65,7 +65,7 @@ def module_of(question: Question) -> str:
         starts=_braces(graph.starts),
         steps=_steps(steps),
         fair="".join(fair),
-        formula=_text(question.formula, conditions),
+        formula=_text(problem.formula, conditions),
     )
 
 
@@ -73,26 +73,26 @@ def _steps(steps: Iterable[tuple[int, int]]) -> str:
     return _braces(f"<<{a}, {b}>>" for a, b in steps)
 
 
-def _braces(things: Iterable[object]) -> str:
-    return f"{{{', '.join(map(str, things))}}}"
+def _braces(items: Iterable[object]) -> str:
+    return f"{{{', '.join(map(str, items))}}}"
 
 
 def _text(formula: Formula, conditions: list[str]) -> str:
     match formula:
         case Proposition(number=number):
             return f"({conditions[number]})"
-        case Always(of=of):
-            return f"[]{_text(of, conditions)}"
-        case Eventually(of=of):
-            return f"<>{_text(of, conditions)}"
+        case Always(of=operand):
+            return f"[]{_text(operand, conditions)}"
+        case Eventually(of=operand):
+            return f"<>{_text(operand, conditions)}"
         case Implies(first=first, then=then):
             return f"({_text(first, conditions)} => {_text(then, conditions)})"
-        # TLC 2.15 says that `<>TRUE` is violated: what is always true is said of the state.
+        # TLC 2.15 reports `<>TRUE` as violated, so constants are written as state predicates.
         case Conjunction(of=parts):
             return _joined(" /\\ ", parts, conditions, "at >= 0")
         case Disjunction(of=parts):
             return _joined(" \\/ ", parts, conditions, "at < 0")
 
 
-def _joined(word: str, parts: tuple[Formula, ...], conditions: list[str], none: str) -> str:
-    return f"({word.join(_text(each, conditions) for each in parts) or none})"
+def _joined(operator: str, parts: tuple[Formula, ...], conditions: list[str], if_empty: str) -> str:
+    return f"({operator.join(_text(each, conditions) for each in parts) or if_empty})"

@@ -1,4 +1,4 @@
-"""Short ways to write the IR by hand: a node is inferred as far as its operands tell."""
+"""Shorthand constructors for IR nodes; types are inferred from the operands where possible."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ FIELDS: dict[str, Type] = {
     "heard": MapType(P, SetType(P)),
     "log": ListType(P, 3),
 }
-"""The state of the specs of these tests."""
+"""The state fields of the sample module."""
 
 
 def num(value: int) -> Expr:
@@ -183,7 +183,7 @@ def module(
     init: Function | None = None,
     doc: str = "",
 ) -> Typed:
-    """Give a spec over `FIELDS` with these actions, and these bodies as invariants."""
+    """Return a module over `FIELDS` with the given actions, and `claims` as invariants."""
     return Typed(
         Module(
             name="Sample",

@@ -1,4 +1,4 @@
-"""Which kinds of nodes, operators and types of the IR a spec uses."""
+"""Measure which IR node kinds, operators and types a spec uses."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ from modelcheck.passes.coverage_instrumentation import instrument_claims
 MADE_BY_PASSES: Final = frozenset(
     each.__name__ for each in (Let, Fold, MakeTuple, TupleItem, *get_args(Clause))
 )
-"""Nodes that are never written: they are seen in normal forms only."""
+"""Nodes that appear only in normal forms."""
 
 ABOUT_RUNS: Final = frozenset(each.__name__ for each in (Happened, Possible))
-"""What is asked by claims about whole runs, which only `made_up.endless` makes up."""
+"""Nodes of temporal claims, which only `fuzz.source.temporal` generates."""
 
 _OPERATORS: Final = (ArithOp, BagOp, Extremum, Quantifier, Relation, SetOp)
 _KINDS: Final = frozenset(
@@ -57,37 +57,36 @@ EVERYTHING: Final = (
     )
     | frozenset(f"{ClaimKind.__name__}.{each.name}" for each in ClaimKind if each.has_decorator)
 )
-"""The names of all kinds of nodes and types, and of all operators and kinds of claims."""
+"""The names of all node kinds, types, operators and claim kinds."""
 
 
 def seen_in_module(module: Module) -> set[str]:
-    """Give what a spec as written uses, by name, and whether its claims have marks."""
+    """Return the IR features that a module uses, including coverage probes in its claims."""
     return set(_names(module)) | (
         set(_names(instrument_claims(module).claims)) & {CoverageProbe.__name__}
     )
 
 
 def seen_in_normal(normal: NormalModule) -> set[str]:
-    """Give what the normal form of a spec has that is never written."""
-    found = set(_names((normal.init, normal.actions, normal.claims)))
-    return found & MADE_BY_PASSES
+    """Return the pass-generated node kinds in a normal form."""
+    features = set(_names((normal.init, normal.actions, normal.claims)))
+    return features & MADE_BY_PASSES
 
 
 def _names(root: object) -> Iterator[str]:
     pending, done = [root], set[int]()
     while pending:
-        thing = pending.pop()
-        if isinstance(thing, tuple):
-            pending.extend(cast("tuple[object, ...]", thing))
-        elif isinstance(thing, Enum):
-            yield f"{type(thing).__name__}.{thing.name}"
-        elif (parts := _parts(type(thing))) is not None and id(thing) not in done:
-            done.add(id(thing))
-            yield type(thing).__name__
-            pending.extend(getattr(thing, each) for each in parts)
+        node = pending.pop()
+        if isinstance(node, tuple):
+            pending.extend(cast("tuple[object, ...]", node))
+        elif isinstance(node, Enum):
+            yield f"{type(node).__name__}.{node.name}"
+        elif (field_names := _parts(type(node))) is not None and id(node) not in done:
+            done.add(id(node))
+            yield type(node).__name__
+            pending.extend(getattr(node, each) for each in field_names)
 
 
 @cache
 def _parts(kind: type) -> tuple[str, ...] | None:
-    """Give the names of the fields, if values of this kind have some."""
     return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else None

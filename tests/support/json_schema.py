@@ -1,4 +1,4 @@
-"""The schema of reports in JSON: `docs/modelcheck-1.schema.json`, and a stricter one for tests."""
+"""Validate JSON reports against `docs/modelcheck-1.schema.json`, and document the schema."""
 
 from __future__ import annotations
 
@@ -13,32 +13,31 @@ FILE: Final = Path(__file__).parents[2] / "docs" / "modelcheck-1.schema.json"
 
 @cache
 def schema() -> dict[str, Any]:  # Any: JSON
-    """Give the schema as it is."""
-    found: dict[str, Any] = json.loads(FILE.read_text(encoding="utf-8"))
-    return found
+    document: dict[str, Any] = json.loads(FILE.read_text(encoding="utf-8"))
+    return document
 
 
 @cache
-def validator() -> Any:  # Any: the package is not installed everywhere
-    """Give a validator for which a key that is not described is wrong."""
+def validator() -> Any:  # Any: the package is optional
+    """Return a validator that also rejects undocumented keys."""
     from jsonschema import Draft202012Validator
 
     return Draft202012Validator(_closed(schema()))
 
 
 def faults(report: object) -> list[str]:
-    """Give what is wrong with a report, each with its place."""
-    found = sorted(validator().iter_errors(report), key=lambda each: str(each.json_path))
-    return [f"{each.json_path}: {each.message[:300]}" for each in found]
+    """Return a report's schema violations, each with its JSON path."""
+    errors = sorted(validator().iter_errors(report), key=lambda each: str(each.json_path))
+    return [f"{each.json_path}: {each.message[:300]}" for each in errors]
 
 
-def _closed(part: Any) -> Any:
-    if isinstance(part, list):
-        return [_closed(each) for each in part]
-    if not isinstance(part, dict):
-        return part
-    inner = {key: _closed(value) for key, value in part.items()}
-    if part.get("type") == "object" and isinstance(part.get("properties"), dict):
+def _closed(subschema: Any) -> Any:
+    if isinstance(subschema, list):
+        return [_closed(each) for each in subschema]
+    if not isinstance(subschema, dict):
+        return subschema
+    inner = {key: _closed(value) for key, value in subschema.items()}
+    if subschema.get("type") == "object" and isinstance(subschema.get("properties"), dict):
         return {"additionalProperties": False, **inner}
     return inner
 
@@ -56,12 +55,12 @@ Keys in *italics* are optional. This page is generated from the schema by
 
 
 def page() -> str:
-    """Give the page that explains every key, by the kind of object that has it."""
+    """Render the reference page, with one section per object type."""
     parts = [_HEAD]
-    for name, part in schema()["$defs"].items():
-        parts.append(f"## {_title(name)}\n\n{part['description']}\n")
-        if "properties" in part:
-            rows = "\n".join(_rows(part))
+    for name, subschema in schema()["$defs"].items():
+        parts.append(f"## {_title(name)}\n\n{subschema['description']}\n")
+        if "properties" in subschema:
+            rows = "\n".join(_rows(subschema))
             parts.append(f"| key | type | description |\n|---|---|---|\n{rows}\n")
     return "\n".join(parts)
 
@@ -70,19 +69,19 @@ def _title(name: str) -> str:
     return name.replace("_", " ").capitalize()
 
 
-def _rows(part: dict[str, Any], before: str = "") -> Iterator[str]:
-    """Give a row for each key, those of objects that have no name below the key that has them."""
-    for key, value in part["properties"].items():
-        shown = f"`{before}{key}`" if key in part["required"] else f"*`{before}{key}`*"
-        yield f"| {shown} | {_kind(value)} | {value['description']} |"
+def _rows(subschema: dict[str, Any], prefix: str = "") -> Iterator[str]:
+    """Yield a table row per key; keys of anonymous objects follow their parent's row."""
+    for key, value in subschema["properties"].items():
+        label = f"`{prefix}{key}`" if key in subschema["required"] else f"*`{prefix}{key}`*"
+        yield f"| {label} | {_kind(value)} | {value['description']} |"
         inner = value.get("items", value)
         if isinstance(inner, dict) and "properties" in inner:
-            yield from _rows(inner, f"{before}{key}.")
+            yield from _rows(inner, f"{prefix}{key}.")
 
 
-def _kind(part: Any) -> str:
-    """Say in a few words which values there may be."""
-    match part:
+def _kind(subschema: Any) -> str:
+    """Describe the values that a subschema allows."""
+    match subschema:
         case {"$ref": str(to)}:
             name = to.rpartition("/")[2]
             return f"[{_title(name).lower()}](#{name.replace('_', '-')})"
@@ -93,7 +92,7 @@ def _kind(part: Any) -> str:
         case {"anyOf": parts}:
             return " or ".join(map(_kind, parts))
         case {"type": [*kinds]}:
-            return " or ".join(_kind({**part, "type": each}) for each in kinds)
+            return " or ".join(_kind({**subschema, "type": each}) for each in kinds)
         case {"type": "array", "prefixItems": _}:
             return "pairs"
         case {"type": "array", "items": items}:

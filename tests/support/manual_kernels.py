@@ -1,4 +1,4 @@
-"""Kernels of small specs written as machine code by hand, and what they must find."""
+"""Search kernels written directly in LLVM IR, and a reference BFS to compare them with."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from modelcheck.explicit.kernel.entry_points import add_kernel
 from modelcheck.explicit.search.interface import SearchConfig, SearchResult, Successors
 from modelcheck.semantics.results.verdict import Reason
 
-# The claims of graphs, as bits.
+# Claim bits of the test graphs.
 OUTSIDE, FINAL, CLAIM, COVER = 1, 2, 4, 8
 STEP_CLAIM = 1
 ACTIONS = 3
@@ -32,10 +32,10 @@ _SLOW = 1 << RAISED
 
 @dataclass(frozen=True)
 class Node:
-    """A state of a graph: its bits, its steps, and what of it is left to the fallback.
+    """A graph state: its claim bits, its edges, and which parts take the slow path.
 
-    A step is an action and a node; `marked` are the nodes to which a step breaks the claim.
-    `raises` is how many steps come before one that raises.
+    An edge is an (action, target) pair. Edges to `violating_targets` violate the step claim.
+    `raises` is the number of edges before the one that raises.
     """
 
     bits: int = 0
@@ -49,25 +49,24 @@ class Node:
 
 @dataclass(frozen=True)
 class Graph:
-    """States, and the initial ones; a state has `words` words, all of which matter."""
+    """A state graph whose packed states are `words` words wide."""
 
     nodes: tuple[Node, ...]
     initial: tuple[int, ...]
     words: int = 1
 
     def packed(self, node: int) -> int:
-        """Give a node as a state: its number is spread over the first and the last word."""
+        """Pack a node id, splitting it between the first and the last word."""
         if self.words == 1:
             return node
         return node >> 2 | (node & 3) << 64 * (self.words - 1)
 
     def node(self, packed: int) -> int:
-        """Give the node that a state is."""
         if self.words == 1:
             return packed
         return (packed & 0xFF) << 2 | packed >> 64 * (self.words - 1)
 
-    # The fallback
+    # The slow-path interface
 
     def expand(self, state: int) -> Successors:
         node = self.nodes[self.node(state)]
@@ -78,7 +77,7 @@ class Graph:
         return self.nodes[self.node(state)].bits
 
     def keep(self) -> None:
-        """Nothing is noted."""
+        """Do nothing: there is no coverage to record."""
 
     def judge_step(self, before: int, after: int, seen: int) -> int:  # nor here
         return STEP_CLAIM if self.node(after) in self.nodes[self.node(before)].marked else 0
@@ -94,7 +93,7 @@ class Graph:
 def _graph_kernel(
     words: int, indexes: StateIdFormat
 ) -> tuple[Kernel, ctypes.Array[ctypes.c_int64]]:
-    """Give a kernel that reads its graph from memory, and the memory."""
+    """Return a kernel that reads its graph from a buffer, and that buffer."""
     memory = (ctypes.c_int64 * (_NODES * _ROW))()
     address = ctypes.addressof(memory)
 
@@ -104,20 +103,22 @@ def _graph_kernel(
         places[0] = address
         return places.array(0).from_(number * _ROW)
 
-    def expand(code: FunctionBuilder, state: Array, out: Array, actions: Array, room: U64) -> None:
+    def expand(
+        code: FunctionBuilder, state: Array, out: Array, actions: Array, capacity: U64
+    ) -> None:
         node = row(code, state)
         with code.when(node[1].equals(-2)):
             code.give(-2)
-        with code.when(node[1] > room):
+        with code.when(node[1] > capacity):
             code.give(-1)
-        with code.span(0, node[1]) as at:
-            actions[at] = node[at * 2 + 3]
-            after = node[at * 2 + 4]
+        with code.span(0, node[1]) as index:
+            actions[index] = node[index * 2 + 3]
+            after = node[index * 2 + 4]
             for word in range(words):
-                out[at * words + word] = 0
-            out[at * words] = after if words == 1 else after >> 2
+                out[index * words + word] = 0
+            out[index * words] = after if words == 1 else after >> 2
             if words > 1:
-                out[at * words + (words - 1)] = after & 3
+                out[index * words + (words - 1)] = after & 3
         code.give(node[1])
 
     def judge(code: FunctionBuilder, state: Array) -> None:
@@ -136,23 +137,22 @@ def _graph_kernel(
 
 
 def words_of(state: int, words: int) -> bytes:
-    """Give a packed state as a search takes it."""
     return state.to_bytes(8 * words, "little")
 
 
 def graph_kernel(graph: Graph, indexes: StateIdFormat = IDS_32) -> Kernel:
-    """Give the kernel of a graph; it is that of the graph asked for last."""
+    """Load `graph` into the shared kernel's buffer, replacing the previous graph."""
     kernel, memory = _graph_kernel(graph.words, indexes)
-    for at, node in enumerate(graph.nodes):
-        row = at * _ROW
+    for index, node in enumerate(graph.nodes):
+        row = index * _ROW
         memory[row] = _signed(_SLOW if node.is_hard else node.bits)
         memory[row + 1] = -2 if node.is_slow or node.raises is not None else len(node.steps)
         for place, (action, after) in enumerate(node.steps):
             memory[row + 3 + 2 * place], memory[row + 4 + 2 * place] = action, after
         for after in range(len(graph.nodes)):
-            said = STEP_CLAIM if after in node.marked else 0
-            said = _SLOW if after in node.hard_steps else said
-            memory[row + 3 + 2 * _EDGES + after] = _signed(said)
+            claim_bits = STEP_CLAIM if after in node.marked else 0
+            claim_bits = _SLOW if after in node.hard_steps else claim_bits
+            memory[row + 3 + 2 * _EDGES + after] = _signed(claim_bits)
     return kernel
 
 
@@ -162,7 +162,7 @@ def _signed(number: int) -> int:
 
 @dataclass(frozen=True)
 class Facts:
-    """What a search is compared by; nodes instead of states."""
+    """The comparable outcome of a search, with node ids in place of states."""
 
     distinct: int
     generated: int
@@ -174,28 +174,30 @@ class Facts:
     raising: int | None
     states: list[int]
     lengths: dict[int, int]
-    """Of the runs to the first states."""
+    """The trace length for each entry of `first`."""
 
 
-def facts(found: SearchResult, graph: Graph) -> Facts:
-    """Give what a search found."""
-    number = {at: graph.node(found.arrays.state(at)) for at in range(found.arrays.stored)}
-    for index in found.first.values():
-        run = [graph.node(packed) for packed in found.path(index)]
-        assert run[0] in graph.initial
-        for before, after in pairwise(run):
+def facts(result: SearchResult, graph: Graph) -> Facts:
+    """Summarise a search result, asserting that its traces are paths of the graph."""
+    number = {
+        index: graph.node(result.arrays.state(index)) for index in range(result.arrays.stored)
+    }
+    for index in result.first.values():
+        path = [graph.node(packed) for packed in result.path(index)]
+        assert path[0] in graph.initial
+        for before, after in pairwise(path):
             assert after in [to for _, to in graph.nodes[before].steps]
     return Facts(
-        found.distinct,
-        found.generated,
-        found.depth,
-        found.taken,
-        found.stopped,
-        {bit: number[index] for bit, index in found.first.items()},
-        {bit: (number[at], graph.node(after)) for bit, (at, after) in found.steps.items()},
-        None if found.raising is None else number[found.raising],
-        [graph.node(packed) for packed in found.states()],
-        {bit: len(found.path(index)) for bit, index in found.first.items()},
+        result.distinct,
+        result.generated,
+        result.depth,
+        result.taken,
+        result.stopped,
+        {bit: number[index] for bit, index in result.first.items()},
+        {bit: (number[index], graph.node(after)) for bit, (index, after) in result.steps.items()},
+        None if result.raising is None else number[result.raising],
+        [graph.node(packed) for packed in result.states()],
+        {bit: len(result.path(index)) for bit, index in result.first.items()},
     )
 
 
@@ -205,7 +207,7 @@ class _LimitError(Exception):
 
 @dataclass
 class Search:
-    """The same search, in the plainest way."""
+    """A plain breadth-first search, as the reference."""
 
     graph: Graph
     effort: SearchConfig
@@ -218,7 +220,6 @@ class Search:
     raising: int | None = None
 
     def facts(self) -> Facts:
-        """Give what is to be found."""
         try:
             stopped = self._levels()
         except _LimitError:
@@ -252,22 +253,22 @@ class Search:
             level = self.inside[before:]
         return Reason.CONSTRAINT if len(self.depths) > len(self.inside) else None
 
-    def _expand(self, at: int) -> None:
-        node = self.graph.nodes[at]
+    def _expand(self, index: int) -> None:
+        node = self.graph.nodes[index]
         for number, (action, after) in enumerate(node.steps):
             if number == node.raises:
-                self._raise(at)
+                self._raise(index)
             if after in node.marked:
-                self.steps.setdefault(0, (at, after))
-            self._follow(at, action, after)
+                self.steps.setdefault(0, (index, after))
+            self._follow(index, action, after)
         if len(node.steps) == node.raises:
-            self._raise(at)
+            self._raise(index)
         if not node.steps and node.raises is None and not node.bits & FINAL:
-            self.first.setdefault(DEADLOCK, at)
+            self.first.setdefault(DEADLOCK, index)
 
-    def _raise(self, at: int) -> None:
+    def _raise(self, index: int) -> None:
         if self.raising is None:
-            self.raising = at
+            self.raising = index
 
     def _follow(self, parent: int | None, action: int | None, node: int) -> None:
         self.generated += 1
@@ -287,7 +288,7 @@ class Search:
 
 
 class NoFallback:
-    """For specs that leave nothing to a fallback."""
+    """A slow path that fails the test if it is taken."""
 
     def expand(self, state: int) -> Successors:
         raise AssertionError(state)
@@ -296,7 +297,7 @@ class NoFallback:
         raise AssertionError(state)
 
     def keep(self) -> None:
-        """Nothing is noted."""
+        """Do nothing: there is no coverage to record."""
 
     def judge_step(self, before: int, after: int, seen: int) -> int:  # nor here
         raise AssertionError(before, after)
@@ -310,11 +311,13 @@ class NoFallback:
 
 @cache
 def grid_kernel(counters: int, words: int, indexes: StateIdFormat = IDS_32) -> Kernel:
-    """Give the kernel of counters from 0 to 7, each an action; bit 0: all are 7."""
-    places = [(at * words // counters, at * 3) for at in range(counters)]
+    """Return a kernel of counters from 0 to 7, one action each. Claim bit 0: all are 7."""
+    places = [(index * words // counters, index * 3) for index in range(counters)]
 
-    def expand(code: FunctionBuilder, state: Array, out: Array, actions: Array, room: U64) -> None:
-        with code.when(room < counters):
+    def expand(
+        code: FunctionBuilder, state: Array, out: Array, actions: Array, capacity: U64
+    ) -> None:
+        with code.when(capacity < counters):
             code.give(-1)
         count = code.variable(0)
         for action, (place, shift) in enumerate(places):
@@ -347,16 +350,16 @@ def _ends(places: Sequence[tuple[int, int]], words: int) -> list[int]:
 
 @cache
 def bottomless_kernel(indexes: StateIdFormat) -> tuple[Kernel, ctypes.Array[ctypes.c_uint64]]:
-    """Give a kernel for which no room is enough, and where it writes for how much it asked."""
-    asked = (ctypes.c_uint64 * 1)()
-    address = ctypes.addressof(asked)
+    """Return a kernel whose output never fits, and a cell that records the last capacity."""
+    last_capacity = (ctypes.c_uint64 * 1)()
+    address = ctypes.addressof(last_capacity)
 
     def expand(
-        code: FunctionBuilder, _state: Array, _out: Array, _actions: Array, room: U64
+        code: FunctionBuilder, _state: Array, _out: Array, _actions: Array, capacity: U64
     ) -> None:
         places = code.scratch(1)
         places[0] = address
-        places.array(0)[0] = room
+        places.array(0)[0] = capacity
         code.give(-1)
 
     def judge(code: FunctionBuilder, _state: Array) -> None:
@@ -366,4 +369,4 @@ def bottomless_kernel(indexes: StateIdFormat) -> tuple[Kernel, ctypes.Array[ctyp
     define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
     define(module, "judge", (64,), judge, is_public=True)
     add_kernel(module, 1, indexes)
-    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], 1, indexes), asked
+    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], 1, indexes), last_capacity

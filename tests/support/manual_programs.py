@@ -1,4 +1,4 @@
-"""Programs made from classes without the front end: bodies are run, so the IR has none."""
+"""Build a `Program` from a class without the front end; the IR has no function bodies."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ Hint: TypeAlias = Any  # Any: annotations and methods of classes that the tests 
 def program_of(
     spec: type[Spec], domains: Mapping[tuple[str, str], Domain] | None = None
 ) -> Program:
-    """Give the program of a class; actions and claims in the order of the class's body."""
+    """Build the program for `spec`, with actions and claims in definition order."""
     classes: dict[str, type] = {}
     marked = {
         name: (method, getattr(method, MARK))
@@ -88,7 +88,7 @@ def _function(method: Hint, classes: dict[str, type]) -> Function:
 
 
 def type_of(hint: Hint, classes: dict[str, type]) -> Type:
-    """Give the type that an evaluated annotation means; its classes go to `classes`."""
+    """Convert an evaluated annotation to an IR type, recording its classes in `classes`."""
     origin: Hint = get_origin(hint)
     if origin in (Union, PythonUnion):
         return UnionType(tuple(type_of(each, classes) for each in get_args(hint)))

@@ -1,7 +1,4 @@
-"""The states of a spec that are nearest to its start, and the steps out of them, as its class says.
-
-What other engines are compared on are those of them that differ most.
-"""
+"""Sample the first states of a BFS in the Python engine, to compare other engines on."""
 
 from __future__ import annotations
 
@@ -19,7 +16,7 @@ from modelcheck.semantics.trace import State, Step
 
 @dataclass(frozen=True)
 class Reached:
-    """A state, the steps out of it, and how the states are kept that these lead to."""
+    """A state, its outgoing steps, and the interned form of each successor."""
 
     state: State
     packed: InternedState
@@ -28,7 +25,7 @@ class Reached:
 
 
 class Reachable:
-    """The reachable states, found as they are asked for and then known."""
+    """A lazy, memoised breadth-first enumeration of the reachable states."""
 
     def __init__(self, spec: LoadedSpec) -> None:
         self.module = spec.module
@@ -40,18 +37,18 @@ class Reachable:
         self._seen = set(self._states)
         self._found: list[Reached] = []
 
-    def nearest(self, most: int | None = None) -> Sequence[Reached]:
-        """Give the states that are nearest to the start, `most` of them or all."""
-        while len(self._found) < len(self._states) and (most is None or len(self._found) < most):
+    def nearest(self, limit: int | None = None) -> Sequence[Reached]:
+        """Return the first `limit` states in BFS order, or all of them."""
+        while len(self._found) < len(self._states) and (limit is None or len(self._found) < limit):
             self._found.append(self._at(self._states[len(self._found)]))
             new = [each for each in states_after(self._found[-1].steps) if each not in self._seen]
             self._seen.update(new)
             self._states += new
-        return self._found[:most]
+        return self._found[:limit]
 
-    def are_all(self, found: Sequence[Reached]) -> bool:
-        """Tell whether so many are all that there are."""
-        return len(found) == len(self._states)
+    def are_all(self, states: Sequence[Reached]) -> bool:
+        """Return whether `states` is the whole state space."""
+        return len(states) == len(self._states)
 
     def _at(self, state: State) -> Reached:
         machine = self.machine
@@ -69,43 +66,46 @@ class Reachable:
 
 
 def states_after(steps: Iterable[Step]) -> list[State]:
-    """Give the states that steps lead to, each once."""
-    found = [each.state for each in steps if each.error is None]
-    return list(dict.fromkeys(each for each in found if each is not None))
+    states = [each.state for each in steps if each.error is None]
+    return list(dict.fromkeys(each for each in states if each is not None))
 
 
-def otherwise(twin: Module, known: Module) -> Typed:
-    """Give a twin with only the actions and claims that another spec does not have as they are."""
-    actions = tuple(each for each in twin.actions if each not in known.actions)
-    claims = tuple(each for each in twin.claims if each not in known.claims)
-    return Typed(replace(twin, actions=actions, claims=claims))
+def otherwise(variant: Module, base: Module) -> Typed:
+    """Return `variant` with only the actions and claims that differ from `base`."""
+    actions = tuple(each for each in variant.actions if each not in base.actions)
+    claims = tuple(each for each in variant.claims if each not in base.claims)
+    return Typed(replace(variant, actions=actions, claims=claims))
 
 
-def has_otherwise(twin: Module, known: Module) -> bool:
-    """Tell whether a twin has an action or claim that another spec does not have as it is."""
-    found = otherwise(twin, known)
-    return bool(found.actions or found.claims)
+def has_otherwise(variant: Module, base: Module) -> bool:
+    diff = otherwise(variant, base)
+    return bool(diff.actions or diff.claims)
 
 
-def of_actions(module: Module, found: Iterable[Reached]) -> list[Reached]:
-    """Give the states with only the steps of the actions that a module has."""
+def of_actions(module: Module, states: Iterable[Reached]) -> list[Reached]:
+    """Keep only the steps of actions that `module` has."""
     names = {each.name for each in module.actions}
     return [
-        replace(each, steps=[step for step in each.steps if step.action in names]) for each in found
+        replace(each, steps=[step for step in each.steps if step.action in names])
+        for each in states
     ]
 
 
-def different(found: Sequence[Reached], many: int) -> list[Reached]:
-    """Give so many of the states, or all if there are not as many.
+def different(states: Sequence[Reached], count: int) -> list[Reached]:
+    """Return up to `count` dissimilar states.
 
-    There is one for each set of actions that are possible, the large sets first.  Others are taken
-    at equal distances where something is possible, the last one first.
+    One is taken per set of enabled actions, largest sets first. The rest are evenly spaced among
+    the states that have a successor, starting from the last.
     """
-    if len(found) <= many:
-        return [*found]
-    kinds = {frozenset(step.action for step in each.steps): at for at, each in enumerate(found)}
-    chosen = [kinds[each] for each in sorted(kinds, key=len, reverse=True)][:many]
-    others = [at for at, each in enumerate(found) if each.steps and at not in chosen][::-1]
-    if left := many - len(chosen):
+    if len(states) <= count:
+        return [*states]
+    kinds = {
+        frozenset(step.action for step in each.steps): index for index, each in enumerate(states)
+    }
+    chosen = [kinds[each] for each in sorted(kinds, key=len, reverse=True)][:count]
+    others = [index for index, each in enumerate(states) if each.steps and index not in chosen][
+        ::-1
+    ]
+    if left := count - len(chosen):
         chosen += others[:: max(1, len(others) // left)][:left]
-    return [found[at] for at in sorted(chosen)]
+    return [states[index] for index in sorted(chosen)]

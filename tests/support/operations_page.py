@@ -1,7 +1,4 @@
-"""The operations of the language as the source declares them: the page `docs/operations.md`.
-
-It is read from the source, so that it names what is there.
-"""
+"""Generate `docs/operations.md` from the source of the front end and the engines."""
 
 from __future__ import annotations
 
@@ -22,31 +19,31 @@ TABLES: Final = {
     "primitives/lists.py": "list.",
     "primitives/counters.py": "Counter.",
 }
-"""Where functions and methods are declared, and what stands before their names."""
+"""The files that declare functions and methods, and the prefix of their names."""
 NODES: Final = {each.__name__: each for each in get_args(Expr)}
 ENGINES: Final = {
     "meaning": ("semantics/interpreter/expressions.py", "evaluate"),
     "machine code": ("explicit/codegen/lowering/expressions.py", "_dispatch"),
     "formula": ("symbolic/encoding/expressions.py", "evaluate"),
 }
-"""Where each engine has a case for each expression."""
+"""Each engine's expression dispatcher."""
 
 _WRAPPING: Final = {"TypedValue": -1, "Truth": -1, "_unwrap_partial": 0}
-"""What gives one of its arguments in another form, and which that is."""
+"""Wrapper calls, and the index of the argument that each wraps."""
 _SMALL: Final = ("Generator", "Literal", "Local", "TupleOf")
-"""What stands in most calls, whatever they do."""
+"""Nodes too common to be worth listing."""
 
 
 def forms(path: str, function: str) -> dict[str, str]:
-    """Give for each expression what the match in `function` makes of it: mostly a function."""
+    """Map each expression node to the handler that the `match` in `function` calls."""
     tree = ast.parse((SOURCE / path).read_text("utf-8"))
     (body,) = (each for each in tree.body if getattr(each, "name", None) == function)
     (match,) = (each for each in ast.walk(body) if isinstance(each, ast.Match))
-    found: dict[str, str] = {}
+    handlers: dict[str, str] = {}
     for case in match.cases:
         for name in _kinds(case.pattern):
-            found.setdefault(name, _form(case.body[-1]))
-    return found
+            handlers.setdefault(name, _form(case.body[-1]))
+    return handlers
 
 
 def _kinds(pattern: ast.pattern) -> Iterator[str]:
@@ -69,10 +66,10 @@ def _form(statement: ast.stmt) -> str:
 
 
 def _called(value: ast.expr) -> str:
-    """Give the function whose result an expression is."""
+    """Return the name of the function that computes `value`, looking through wrappers."""
     match value:
-        case ast.Call(ast.Name(name), [_, *_] as given) if name in _WRAPPING:
-            inner = given[_WRAPPING[name]]
+        case ast.Call(ast.Name(name), [_, *_] as arguments) if name in _WRAPPING:
+            inner = arguments[_WRAPPING[name]]
             return _called(inner.elts[-1] if isinstance(inner, ast.Tuple) else inner)
         case ast.Call(function):
             return f"`{ast.unparse(function)}`"
@@ -81,24 +78,24 @@ def _called(value: ast.expr) -> str:
 
 
 def declared() -> Iterator[tuple[str, str, tuple[str, ...]]]:
-    """Give the files with tables of names, the names, and what expressions each stands for."""
+    """Yield (file, name, IR nodes) for each declared function and method."""
     files = {
         path.relative_to(SOURCE / LOWERING).as_posix(): ast.parse(path.read_text("utf-8"))
         for path in (SOURCE / LOWERING).rglob("*.py")
     }
-    made = {path: _made(tree) for path, tree in files.items()}
-    others = {name: nodes for each in made.values() for name, nodes in each.items()}
-    for path, before in TABLES.items():
+    built_nodes = {path: _made(tree) for path, tree in files.items()}
+    others = {name: nodes for each in built_nodes.values() for name, nodes in each.items()}
+    for path, prefix in TABLES.items():
         for name, value in _named(files[path]):
-            if nodes := _stands_for(value, {**others, **made[path]}):
-                yield path, f"{before}{name}", nodes
+            if nodes := _stands_for(value, {**others, **built_nodes[path]}):
+                yield path, f"{prefix}{name}", nodes
 
 
 def _made(tree: ast.Module) -> dict[str, tuple[str, ...]]:
     functions = {each.name: each for each in tree.body if isinstance(each, ast.FunctionDef)}
 
     def nodes(function: ast.FunctionDef) -> Iterator[str]:
-        """Give what a function makes, and what those of its file do that it ends in."""
+        """Yield the nodes that a function builds, following tail calls within its file."""
         yield from _nodes(function)
         match function.body[-1]:
             case ast.Return(ast.Call(ast.Name(name))) if name in functions:
@@ -110,7 +107,6 @@ def _made(tree: ast.Module) -> dict[str, tuple[str, ...]]:
 
 
 def _named(tree: ast.Module) -> Iterator[tuple[str, ast.expr]]:
-    """Give the rows of the tables of a file."""
     for statement in tree.body:
         match statement:
             case ast.AnnAssign(value=ast.Dict(keys, values)):
@@ -123,9 +119,9 @@ def _named(tree: ast.Module) -> Iterator[tuple[str, ast.expr]]:
                 pass
 
 
-def _stands_for(value: ast.expr, made: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
+def _stands_for(value: ast.expr, built_nodes: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
     names = [each.id for each in ast.walk(value) if isinstance(each, ast.Name)]
-    nodes = (node for name in names for node in made.get(name, ()))
+    nodes = (node for name in names for node in built_nodes.get(name, ()))
     return tuple(dict.fromkeys((*nodes, *_nodes(value))))
 
 
@@ -165,7 +161,6 @@ making a value of them. What all must give is what CPython gives.
 
 
 def page() -> str:
-    """Give the page."""
     functions = [
         f"| `{name}` | {', '.join(nodes)} | `{path}` |\n" for path, name, nodes in declared()
     ]
@@ -178,7 +173,7 @@ def page() -> str:
 
 
 def _described(node: type) -> tuple[str, str]:
-    """Give the first line about an expression, and the type of its value."""
-    what = (node.__doc__ or "").partition("\n")[0]
+    """Return a node's summary line and result type."""
+    summary = (node.__doc__ or "").partition("\n")[0]
     type_ = str(node.__annotations__["type"])
-    return what.replace("|", "\\|"), type_.replace(" | ", " or ")
+    return summary.replace("|", "\\|"), type_.replace(" | ", " or ")

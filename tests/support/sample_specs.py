@@ -1,4 +1,4 @@
-"""Small specs, one with a manifest that is right, for tests that change one or the other."""
+"""Small sample specs and a matching manifest, for tests to modify."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ covers = { light = 1 }
 """
 
 CLAIMED = 'claims = "369aef44"\n\n' + MANIFEST.replace("covers =", "untested = []\ncovers =")
-"""The manifest with every key: the digest of what the spec asks, and what is untested."""
+"""The manifest with every key, including the claims digest and `untested`."""
 
 FEW = """\
 from typing import Annotated, Final
@@ -130,13 +130,13 @@ class Few(Spec):
 
 
 def changed(text: str, before: str, after: str) -> str:
-    """Give the text with its first `before` replaced, which must be there."""
+    """Replace the first occurrence of `before`, asserting that there is one."""
     assert before in text
     return text.replace(before, after, 1)
 
 
 def write_room(folder: Path, spec: str = SPEC, manifest: str | None = MANIFEST) -> Path:
-    """Write the spec and its manifest into `folder`, and give the spec's path."""
+    """Write the spec and its manifest into `folder`, and return the spec's path."""
     path = folder / "room.py"
     path.write_text(spec, encoding="utf-8")
     if manifest is not None:

@@ -1,4 +1,4 @@
-"""The specs of the project and the classes in them: what is read of a file is read once."""
+"""Cached access to the specs in `specs/` and their variants."""
 
 from __future__ import annotations
 
@@ -19,42 +19,39 @@ BY_SPEC: Final = pytest.mark.parametrize(
     "path",
     [pytest.param(each, id=each.stem, marks=pytest.mark.xdist_group(each.stem)) for each in SPECS],
 )
-"""Marks a test that is made for each file, in the worker that has all about it."""
+"""Parametrises a test by spec file; all tests of one file share a worker and its caches."""
 
 
 @cache
-def opened(path: Path, *given: tuple[str, str]) -> LoadedFile:
-    """Give a file of the project, which no test changes, with these parameters."""
-    return load_spec_file(path, dict(given))
+def opened(path: Path, *parameters: tuple[str, str]) -> LoadedFile:
+    """Load a spec file with these parameters. Cached, so tests must not modify the file."""
+    return load_spec_file(path, dict(parameters))
 
 
 @cache
-def spec_of(path: Path, name: str, *given: tuple[str, str]) -> LoadedSpec:
-    """Give a class of such a file."""
-    return lower(opened(path, *given), name)
+def spec_of(path: Path, name: str, *parameters: tuple[str, str]) -> LoadedSpec:
+    return lower(opened(path, *parameters), name)
 
 
 @cache
 def reachable(path: Path, name: str) -> Reachable:
-    """Give the states of such a class, of which those that were asked for are known."""
+    """Return the shared, lazily explored state space of a spec."""
     return Reachable(spec_of(path, name))
 
 
 def main(path: Path) -> str:
-    """Give the name of the spec of a file."""
     return opened(path).main().name
 
 
 def names(path: Path) -> tuple[str, ...]:
-    """Give the names of the spec and the twins of a file, in their order."""
+    """Return the names of a file's spec and variants, in definition order."""
     return tuple(each.name for each in opened(path).specs)
 
 
 def twins(path: Path) -> tuple[str, ...]:
-    """Give the names of the twins of a file."""
     return tuple(name for name in names(path) if name != main(path))
 
 
 def classes() -> list[tuple[Path, str]]:
-    """Give the specs and twins of all files."""
+    """Return (file, name) for every spec and variant."""
     return [(path, name) for path in SPECS for name in names(path)]

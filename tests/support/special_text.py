@@ -1,14 +1,14 @@
-"""Text that would be more than text to many readers, if a report wrote it as it is."""
+"""Text full of markup and control characters, to test escaping in reports."""
 
 HOSTILE = (
     "<script>alert(1)</script> </style> ]]> --> &lt; <img src=x onerror=alert(1)> {{ 7 * 7 }} "
     "\\x1b[31mred\\x1b[0m \\u202eturned\\u200f \\u2028 'single' \\\"double\\\" `code` \\\\u003c "
     "; end #lt; %%{init: {}}%% \\\\N"
 )
-"""A docstring, as it is written in Python."""
+"""The text as the source of a Python docstring."""
 VISIBLE = (
     "<script>alert(1)</script> </style> ]]> --> &lt; <img src=x onerror=alert(1)> {{ 7 * 7 }} "
     "\\x1b[31mred\\x1b[0m \\u202eturned\\u200f 'single' \"double\" `code` \\u003c "
     "; end #lt; %%{init: {}}%% \\N"
 )
-"""What a person is to see of it: an end of a line within a sentence is a space."""
+"""What the reader should see: a line separator inside a sentence becomes a space."""

@@ -1,7 +1,7 @@
-"""The numbers of whole state spaces, as each engine finds them.
+"""Exhaustive state counts and trace lengths from each engine.
 
-What compiled code finds of a model in a manifest, `mc gate specs` compares with that: here it is
-read there, but with `FUZZ_SPECS` (see `depth`).
+`mc gate specs` already checks the native engine against the manifests, so its counts are read from
+there where possible, unless `FUZZ_SPECS` is set (see `thoroughness`).
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ ROOT = Path(__file__).parents[2]
 
 @dataclass(frozen=True)
 class Numbers:
-    """Counts of the whole state space; how many steps each violation and each cover takes.
+    """State-space counts, and the trace length of each violation and cover.
 
-    Lemmas, which are there for proofs, are left aside, and runs without end, which have no length.
+    Lemmas and lassos are omitted.
     """
 
     distinct: int
@@ -46,42 +46,42 @@ EVERY_STATE = EngineOptions(Engine.NATIVE, is_symmetric=False)
 ORBITS = EngineOptions(Engine.NATIVE)
 BY_CLASS = EngineOptions(Engine.PYTHON)
 MANY = 2_600 if IS_FULL else 600
-"""States, for which the class takes long."""
+"""The Python engine is skipped above this many states."""
 NUMBERED = {Role.INVARIANT, Role.STEP_INVARIANT, Role.COVER, Role.REFINES}
 
 
 def outcomes(
-    spec: str, given: str = "", variant: str | None = None, asked: tuple[str, ...] = ()
+    spec: str, parameters: str = "", variant: str | None = None, asked: tuple[str, ...] = ()
 ) -> list[Outcome]:
-    """Check a spec, and with `variant` its twins, to the end; `given` is as in `N=3 F=1`.
+    """Check a spec, or its `variant`, with `keep_going`.
 
-    `asked` names claims and covers; none of them means all.
+    `parameters` has the form `N=3 F=1`. `selected` names claims and covers; empty means all.
     """
-    pairs = _pairs(given)
+    pairs = _pairs(parameters)
     request = CheckRequest(
         str(ROOT / spec), pairs, keep_going=True, properties=asked, variant=variant
     )
     return [each for each in check(request) if isinstance(each, Outcome)]
 
 
-def numbers(spec: str, given: str) -> Numbers:
-    """Give the numbers that both engines find, or compiled code alone where there are many.
+def numbers(spec: str, parameters: str) -> Numbers:
+    """Return the native engine's counts, asserting that the Python engine agrees if small.
 
-    Of what `test_native_agrees` compares, `numbers_by` gives them.
+    Use `engine_counts` for specs that `test_native_agrees` already compares.
     """
-    native = numbers_by(spec, given, EVERY_STATE)
-    assert native.distinct > MANY or numbers_by(spec, given, BY_CLASS) == native
+    native = numbers_by(spec, parameters, EVERY_STATE)
+    assert native.distinct > MANY or numbers_by(spec, parameters, BY_CLASS) == native
     return native
 
 
-def declared(spec: str, given: str) -> Expectation | None:
-    """Give what `mc gate specs` finds of a spec under these parameters, if it looks at that."""
+def declared(spec: str, parameters: str) -> Expectation | None:
+    """Return the manifest's expectation for these parameters, if the gate checks it."""
     file, _, name = spec.partition("::")
     path = ROOT / file
     if IS_FULL or path not in SPECS:
         return None
-    usual = {(each.name, str(each.default)) for each in opened(path).parameters}
-    wanted = {(each, value.lower()) for each, value in {*_pairs(given)} - usual}
+    defaults = {(each.name, str(each.default)) for each in opened(path).parameters}
+    wanted = {(each, value.lower()) for each, value in {*_pairs(parameters)} - defaults}
     for model in read_manifest(path).models:
         if model.time is TimeClass.FAST and {*model.parameters} == wanted:
             return {main(path): model.expected, **dict(model.twins)}.get(name or main(path))
@@ -105,18 +105,17 @@ def _numbers_of(spec: str, expected: Expectation, distinct: int) -> Numbers:
     )
 
 
-def numbers_by(spec: str, given: str, means: EngineOptions) -> Numbers:
-    """Give the numbers that one engine finds."""
-    expected = declared(spec, given) if means.engine is Engine.NATIVE else None
+def numbers_by(spec: str, parameters: str, engine: EngineOptions) -> Numbers:
+    expected = declared(spec, parameters) if engine.engine is Engine.NATIVE else None
     if expected is not None:
         orbits = expected.orbits or expected.distinct
-        return _numbers_of(spec, expected, orbits if means.is_symmetric else expected.distinct)
-    # Claims about whole runs have none, and most of the time would be theirs.
-    asked = frozenset(_with_numbers(spec))
-    options = Options(keep_going=True, properties=asked, is_read=False)
-    result = explore(_ready(spec, given), options, means)
+        return _numbers_of(spec, expected, orbits if engine.is_symmetric else expected.distinct)
+    # Skip temporal claims: they have no trace length and would take most of the time.
+    selected = frozenset(_with_numbers(spec))
+    options = Options(keep_going=True, properties=selected, is_read=False)
+    result = explore(_ready(spec, parameters), options, engine)
     assert result.complete
-    assert result.engine == means.engine.value
+    assert result.engine == engine.engine.value
     lemmas = {name for name, mark in _marks(spec).items() if mark.lemma}
     return Numbers(
         result.figures.distinct,
@@ -132,28 +131,28 @@ def numbers_by(spec: str, given: str, means: EngineOptions) -> Numbers:
 
 
 @lru_cache(maxsize=1)
-def _ready(spec: str, given: str) -> PreparedSpec:
-    """Give a spec under these parameters, which one engine explores after the other."""
-    return prepare_single_spec(str(ROOT / spec), _pairs(given))
+def _ready(spec: str, parameters: str) -> PreparedSpec:
+    """Prepare a spec, cached so that both engines share it."""
+    return prepare_single_spec(str(ROOT / spec), _pairs(parameters))
 
 
-def whole_runs(spec: str, given: str) -> tuple[set[str], set[str]]:
-    """Give the claims about whole runs that hold, and those that are violated."""
-    expected = declared(spec, given)
+def whole_runs(spec: str, parameters: str) -> tuple[set[str], set[str]]:
+    """Return the names of the temporal claims that hold, and of those that are violated."""
+    expected = declared(spec, parameters)
     if expected is not None:
-        asked = {name for name, mark in _marks(spec).items() if mark.role is Role.TEMPORAL}
-        violated = asked & {*dict(expected.violated)}
-        return asked - violated, violated
-    (outcome,) = outcomes(spec, given)
-    found = [each for each in outcome.result.properties if each.kind is ClaimKind.TEMPORAL]
+        selected = {name for name, mark in _marks(spec).items() if mark.role is Role.TEMPORAL}
+        violated = selected & {*dict(expected.violated)}
+        return selected - violated, violated
+    (outcome,) = outcomes(spec, parameters)
+    temporal = [each for each in outcome.result.properties if each.kind is ClaimKind.TEMPORAL]
     return (
-        {each.name for each in found if isinstance(each.verdict, Holds)},
-        {each.name for each in found if isinstance(each.verdict, Violated)},
+        {each.name for each in temporal if isinstance(each.verdict, Holds)},
+        {each.name for each in temporal if isinstance(each.verdict, Violated)},
     )
 
 
 def _with_numbers(spec: str) -> tuple[str, ...]:
-    """Name the claims and covers whose runs have an end, and so a length."""
+    """Return the names of the claims and covers whose traces are finite."""
     return (
         *IMPLICIT_CLAIMS,
         *(name for name, mark in _marks(spec).items() if mark.role in NUMBERED),
@@ -161,7 +160,6 @@ def _with_numbers(spec: str) -> tuple[str, ...]:
 
 
 def _marks(spec: str) -> dict[str, Mark]:
-    """Give what the methods of a spec are marked with, by their names."""
     file, _, name = spec.partition("::")
     wanted = name or main(ROOT / file)
     (cls,) = (each.cls for each in opened(ROOT / file).specs if each.name == wanted)
@@ -169,5 +167,5 @@ def _marks(spec: str) -> dict[str, Mark]:
     return {each: mark for each, mark in marks.items() if isinstance(mark, Mark)}
 
 
-def _pairs(given: str) -> tuple[tuple[str, str], ...]:
-    return tuple((name, value) for name, _, value in (p.partition("=") for p in given.split()))
+def _pairs(parameters: str) -> tuple[tuple[str, str], ...]:
+    return tuple((name, value) for name, _, value in (p.partition("=") for p in parameters.split()))

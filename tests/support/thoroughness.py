@@ -1,7 +1,7 @@
-"""How much is compared: a part that shows most of it, or, with `FUZZ_SPECS`, all of it.
+"""Test depth: a representative sample by default, everything if `FUZZ_SPECS` is set.
 
-`FUZZ_SPECS=300 pytest tests/differential` makes up so many specs in each test that makes any,
-others every time, and looks at every twin and at more states of every spec.
+`FUZZ_SPECS=300 pytest tests/differential` generates 300 specs per fuzz test, different ones on each
+run, and checks every variant and more states of every spec.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ GIVEN: Final = os.environ.get("FUZZ_SPECS")
 IS_FULL: Final = GIVEN is not None
 
 
-def made_up(usual: int) -> int:
-    """Give how many specs are made up, where it is usually so many."""
-    return int(GIVEN or usual)
+def made_up(default: int) -> int:
+    """Return how many specs to generate: `FUZZ_SPECS`, or else `default`."""
+    return int(GIVEN or default)
 
 
-def examples(usual: int, all_: int) -> int:
-    """Give how many examples a law is tried on."""
-    return all_ if IS_FULL else usual
+def examples(default: int, thorough: int) -> int:
+    """Return how many examples a property test should try."""
+    return thorough if IS_FULL else default

@@ -1,4 +1,4 @@
-"""The page of what TLC says of the specs, a row for each, of which some may be written anew."""
+"""Render and incrementally update `reports/tlc.md`, one row per spec or variant."""
 
 from __future__ import annotations
 
@@ -42,7 +42,6 @@ _MARKS: Final = {"": "", "more": " ¹", "fewer": " ²"}
 
 
 def line_of(row: Row) -> str:
-    """Give the row of the table."""
     own = ", ".join(f"`{each}`" for each in row.violated)
     cells = [
         f"`{row.spec}`",
@@ -59,7 +58,6 @@ def line_of(row: Row) -> str:
 
 
 def page(lines: Iterable[str]) -> str:
-    """Give the page with these rows."""
     rows = sorted(set(lines), key=_order)
     states = sum(int(_cells(each)[2].replace(",", "")) for each in rows)
     claims = sum(int(_cells(each)[5]) for each in rows)
@@ -69,12 +67,10 @@ def page(lines: Iterable[str]) -> str:
 
 
 def lines_in(text: str) -> list[str]:
-    """Give the rows of a page."""
     return [each for each in text.splitlines() if each.startswith("| `") and "::" in each]
 
 
 def spec_in(line: str) -> str:
-    """Give the spec that a row is about."""
     return _cells(line)[0].strip("`")
 
 
@@ -83,6 +79,6 @@ def _cells(line: str) -> list[str]:
 
 
 def _order(line: str) -> tuple[str, bool, str]:
-    """Put each spec before its twins."""
+    """Sort key that puts each spec before its variants."""
     path, _, name = spec_in(line).partition("::")
     return path, name.lower() != path.replace("_", ""), name

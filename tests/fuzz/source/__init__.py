@@ -1,6 +1,6 @@
-"""Whole specs are made up, as source text.
+"""A grammar-based generator of whole specs as source text.
 
-Expressions are drawn by type and by what is in sight, so nearly every spec is accepted; what
-the language refuses (an order of a symmetric sort, two names for one object that is changed)
-is avoided by construction.  `trying.try_specs` has a test look at many.
+Expressions are drawn by type and scope, so nearly every spec is accepted. What the language rejects
+(ordering a symmetric sort, aliasing a mutated object) is avoided by construction. `fuzz.runner`
+runs a test on many specs.
 """

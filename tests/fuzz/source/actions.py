@@ -1,4 +1,4 @@
-"""`@init` and actions: parameters of all kinds, guards, a change that is sure to do something."""
+"""Generate `@init` and actions, with parameters, guards and updates that make progress."""
 
 from __future__ import annotations
 
@@ -28,67 +28,70 @@ from modelcheck.ir.types import (
 )
 
 
-def init(pen: Pen, scope: Scope) -> Lines:
-    """Give the method that sets every field."""
-    pen.choices = 2
+def init(rng: Pen, scope: Scope) -> Lines:
+    """Generate the `@init` method, which assigns every field."""
+    rng.choices = 2
     body: Lines = []
-    around = replace(scope, vars=(), helpers=(), chooses=True, total=True, depth=2)
+    init_scope = replace(scope, vars=(), helpers=(), chooses=True, total=True, depth=2)
     world = scope.world
     for var in (*world.fields, *([world.ghost] if world.ghost else [])):
-        body.append(f"{var.text} = {whole(pen, around, var)}")
-    if pen.one_in(8):
+        body.append(f"{var.text} = {whole(rng, init_scope, var)}")
+    if rng.one_in(8):
         inner = replace(_after_progress(scope), helpers=(), depth=2)
-        body.append(_weak(pen, inner))
-    return ["@init", f"def {pen.fresh('start')}(self) -> None:", *indented(body)]
+        body.append(_weak(rng, inner))
+    return ["@init", f"def {rng.fresh('start')}(self) -> None:", *indented(body)]
 
 
-def _weak(pen: Pen, scope: Scope) -> str:
-    """Give a guard that is mostly true."""
-    first = expressions.expr(pen, scope, BOOL)
-    return f"require({first} or {expressions.expr(pen, scope.after_test(first), BOOL)})"
+def _weak(rng: Pen, scope: Scope) -> str:
+    """Generate a guard that is usually true."""
+    first = expressions.expr(rng, scope, BOOL)
+    return f"require({first} or {expressions.expr(rng, scope.after_test(first), BOOL)})"
 
 
-def action(pen: Pen, scope: Scope, turn: int, turns: int) -> tuple[Lines, str]:
-    """Give an action and its name; each of the `turns` actions leads on in fields of its own."""
-    name = pen.named("act", ("start", "step", "init", "change"))
-    if turn == 0:
-        plain = Stir(pen, scope, 0, 1, most=2)
+def action(rng: Pen, scope: Scope, index: int, action_count: int) -> tuple[Lines, str]:
+    """Generate action number `index` of `action_count`; return its source and name.
+
+    Each action makes progress on its own share of the fields.
+    """
+    name = rng.named("act", ("start", "step", "init", "change"))
+    if index == 0:
+        plain = Stir(rng, scope, 0, 1, most=2)
         lines = plain.lines(2, 3)
         return _shown(name, plain.given, lines), name
-    given, guards = _parameters(pen, scope) if pen.one_in(2) else ([], [])
-    pen.choices = 2
-    stir = Stir(pen, scope, turn, turns, most=0 if given else pen.number(1, 2))
-    stirred = stir.lines(1, 2)
-    given = [*given, *stir.given]
-    pen.choices = 2 if len(given) < 2 else 1  # a pair has many values
+    parameters, guards = _parameters(rng, scope) if rng.one_in(2) else ([], [])
+    rng.choices = 2
+    progress = Stir(rng, scope, index, action_count, most=0 if parameters else rng.number(1, 2))
+    updates = progress.lines(1, 2)
+    parameters = [*parameters, *progress.given]
+    rng.choices = 2 if len(parameters) < 2 else 1  # a pair has many values
     inner = replace(
-        scope.with_vars(*given), steps=True, chooses=True, lowers=True, depth=pen.depth(3)
+        scope.with_vars(*parameters), steps=True, chooses=True, lowers=True, depth=rng.depth(3)
     )
     body = list(guards)
-    if pen.one_in(6):
-        body.append(_weak(pen, replace(inner, depth=2)))
+    if rng.one_in(6):
+        body.append(_weak(rng, replace(inner, depth=2)))
         inner = inner.after_test(body[-1])
-    if pen.one_in(2):
-        more, after = statements.block(pen, _after_progress(inner), pen.number(0, 2))
-        body += stirred + more
+    if rng.one_in(2):
+        more, after = statements.block(rng, _after_progress(inner), rng.number(0, 2))
+        body += updates + more
     else:
-        more, after = statements.block(pen, inner, pen.number(1, 2))
-        body += more + stirred
+        more, after = statements.block(rng, inner, rng.number(1, 2))
+        body += more + updates
         after = _after_progress(after)
-    if scope.world.ghost is not None and pen.one_in(3):
-        body += _ghost(pen, after, scope.world.ghost)
-    if pen.one_in(8):
-        test = expressions.expr(pen, after, BOOL)
+    if scope.world.ghost is not None and rng.one_in(3):
+        body += _ghost(rng, after, scope.world.ghost)
+    if rng.one_in(8):
+        test = expressions.expr(rng, after, BOOL)
         body += [f"if {test}:", "    return"]
         after = after.after_test(test)
-        more, after = statements.block(pen, after, 1)
+        more, after = statements.block(rng, after, 1)
         body += more
-    return _shown(name, given, body), name
+    return _shown(name, parameters, body), name
 
 
-def _shown(name: str, given: list[Var], body: Lines) -> Lines:
-    takes = "".join(f", {each.text}: {annotation(each.type)}" for each in given)
-    return ["@action", f"def {name}(self{takes}) -> None:", *indented(body)]
+def _shown(name: str, parameters: list[Var], body: Lines) -> Lines:
+    parameter_text = "".join(f", {each.text}: {annotation(each.type)}" for each in parameters)
+    return ["@action", f"def {name}(self{parameter_text}) -> None:", *indented(body)]
 
 
 def _after_progress(scope: Scope) -> Scope:
@@ -97,13 +100,13 @@ def _after_progress(scope: Scope) -> Scope:
     return scope.without([each for each in (*bags, *unions) if each])
 
 
-def _ghost(pen: Pen, scope: Scope, ghost: Var) -> Lines:
-    made = change(pen, replace(scope, chooses=False), ghost)
-    return [f"if {made.test}:", *indented(made.lines)] if made.test else made.lines
+def _ghost(rng: Pen, scope: Scope, ghost: Var) -> Lines:
+    update = change(rng, replace(scope, chooses=False), ghost)
+    return [f"if {update.test}:", *indented(update.lines)] if update.test else update.lines
 
 
-def _parameters(pen: Pen, scope: Scope) -> tuple[list[Var], Lines]:
-    """Give parameters, and the guards that bound those that are records."""
+def _parameters(rng: Pen, scope: Scope) -> tuple[list[Var], Lines]:
+    """Generate parameters, and the membership guards that bound record parameters."""
     world = scope.world
     plain: list[Type] = [
         *world.sorts,
@@ -111,21 +114,21 @@ def _parameters(pen: Pen, scope: Scope) -> tuple[list[Var], Lines]:
         BOOL,
         IntType(0, 2),
         UnionType((world.sorts[1], NONE)),
-        either(pen, world),
+        either(rng, world),
     ]
-    if world.net is not None and pen.one_in(3):
-        return _of_net(pen, world.net)
+    if world.net is not None and rng.one_in(3):
+        return _of_net(rng, world.net)
     boxes = [each for each in world.fields if _is_box(each)]
-    if boxes and pen.one_in(2):
-        box = pen.pick(boxes)
+    if boxes and rng.one_in(2):
+        box = rng.pick(boxes)
         assert isinstance(box.type, MapType)
         assert isinstance(box.type.value, SetType)
         owner, member = (
-            Var(pen.fresh("q"), box.type.key),
-            Var(pen.fresh("m"), box.type.value.element),
+            Var(rng.fresh("q"), box.type.key),
+            Var(rng.fresh("m"), box.type.value.element),
         )
         return [owner, member], [f"require({member.text} in {box.text}[{owner.text}])"]
-    return [Var(pen.fresh("q"), pen.pick(plain)) for _ in range(pen.number(0, 1))], []
+    return [Var(rng.fresh("q"), rng.pick(plain)) for _ in range(rng.number(0, 1))], []
 
 
 def _is_box(var: Var) -> bool:
@@ -136,28 +139,28 @@ def _is_box(var: Var) -> bool:
             return False
 
 
-def _of_net(pen: Pen, net: Var) -> tuple[list[Var], Lines]:
+def _of_net(rng: Pen, net: Var) -> tuple[list[Var], Lines]:
     assert isinstance(net.type, SetType | BagType)
     packet = net.type.element
-    if isinstance(packet, UnionType) and pen.one_in(2):
-        packet = pen.pick(packet.options)
-    member = Var(pen.fresh("m"), packet)
+    if isinstance(packet, UnionType) and rng.one_in(2):
+        packet = rng.pick(packet.options)
+    member = Var(rng.fresh("m"), packet)
     guards = [f"require({member.text} in {net.text})"]
-    if pen.one_in(2):
-        guards = [f"require({member.text} in {net.text} and {pen.pick(('FAST', 'LIMIT > 1'))})"]
+    if rng.one_in(2):
+        guards = [f"require({member.text} in {net.text} and {rng.pick(('FAST', 'LIMIT > 1'))})"]
     taken = f"{net.text}.remove({member.text})"
     if isinstance(net.type, BagType):
         taken = f"del {net.text}[{member.text}]"
-    return [member], [*guards, *([taken] if pen.one_in(2) else [])]
+    return [member], [*guards, *([taken] if rng.one_in(2) else [])]
 
 
 class Stir:
-    """Changes that lead on: they stay within bounds, and take parameters for what they need."""
+    """Generates in-bounds updates that change the state, adding parameters as needed."""
 
-    def __init__(self, pen: Pen, scope: Scope, turn: int, turns: int, *, most: int) -> None:
+    def __init__(self, rng: Pen, scope: Scope, turn: int, turns: int, *, most: int) -> None:
         self.given: list[Var] = []
-        self._pen = pen
-        # The lines may come after others: a count may be 0 then, a union narrowed.
+        self._pen = rng
+        # These lines may follow others that zeroed a count or narrowed a union.
         plain = _after_progress(scope)
         self._scope = replace(plain, depth=1, chooses=False, helpers=())
         fields = [each for each in scope.world.fields if _can_stir(each)]
@@ -165,10 +168,10 @@ class Stir:
         self._most = most
 
     def lines(self, least: int, most: int) -> Lines:
-        """Give some such changes of different fields."""
-        pen = self._pen
+        """Generate between `least` and `most` updates, each to a different field."""
+        rng = self._pen
         return [
-            self._line(each) for each in pen.some(self._fields, min(least, len(self._fields)), most)
+            self._line(each) for each in rng.some(self._fields, min(least, len(self._fields)), most)
         ]
 
     def _line(self, var: Var) -> str:
@@ -217,7 +220,7 @@ def _can_stir(var: Var) -> bool:
 
 
 def _is_listed(type_: Type) -> bool:
-    """Tell whether a parameter may have the type, without a container that bounds it."""
+    """Return whether a parameter of this type needs no container to bound it."""
     match type_:
         case UnionType(options):
             return all(map(_is_listed, options))

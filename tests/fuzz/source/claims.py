@@ -1,4 +1,4 @@
-"""Claims of all kinds, with parameters."""
+"""Generate non-temporal claims of every kind, with parameters."""
 
 from __future__ import annotations
 
@@ -13,42 +13,41 @@ from fuzz.source.scope import Helper, Scope
 from modelcheck.ir.types import BOOL, NONE, IntType, Type, UnionType
 
 
-def claims(pen: Pen, scope: Scope) -> list[Lines]:
-    """Give the claims of a spec."""
+def claims(rng: Pen, scope: Scope) -> list[Lines]:
     ghost = scope.world.ghost
     readers = tuple(each for each in scope.helpers if not (each.has_effects or each.chooses))
-    around = replace(scope, helpers=readers, chooses=False, depth=pen.depth(4))
-    around = around.with_vars(*([ghost] if ghost is not None else []))
+    state_scope = replace(scope, helpers=readers, chooses=False, depth=rng.depth(4))
+    state_scope = state_scope.with_vars(*([ghost] if ghost is not None else []))
     before = tuple(
         Var(each.text.replace("self", "old(self)", 1), each.type, total=each.total)
-        for each in around.vars
+        for each in state_scope.vars
     )
     old_helpers = tuple(
         replace(each, text=each.text.replace("self", "old(self)", 1))
         for each in readers
         if each.text.startswith("self.")
     )
-    over_steps = replace(around, helpers=(*readers, *old_helpers)).with_vars(*before)
-    alone = replace(around, vars=(), helpers=_without_state(readers))
-    made = [_claim(pen, around, "invariant", parameters=2)]
-    if pen.one_in(4 if pen.is_brief else 2):
-        knowing = replace(around, helpers=(*readers, made[0].helper))
-        made.append(_claim(pen, knowing, "invariant", parameters=2))
-    if not pen.is_brief or pen.one_in(2):
-        made.append(_claim(pen, over_steps, "step_invariant", parameters=1))
+    step_scope = replace(state_scope, helpers=(*readers, *old_helpers)).with_vars(*before)
+    constant_scope = replace(state_scope, vars=(), helpers=_without_state(readers))
+    generated = [_claim(rng, state_scope, "invariant", parameters=2)]
+    if rng.one_in(4 if rng.is_brief else 2):
+        knowing = replace(state_scope, helpers=(*readers, generated[0].helper))
+        generated.append(_claim(rng, knowing, "invariant", parameters=2))
+    if not rng.is_brief or rng.one_in(2):
+        generated.append(_claim(rng, step_scope, "step_invariant", parameters=1))
     others: list[Callable[[], Written]] = [
-        lambda: _claim(pen, around, "cover", parameters=1),
-        lambda: _claim(pen, over_steps, "cover", parameters=1),
-        lambda: _claim(pen, around, "final", parameters=0),
-        lambda: _claim(pen, around, "constraint", parameters=0),
-        lambda: _claim(pen, over_steps, "constraint", parameters=0),
-        lambda: _claim(pen, alone, "assume", parameters=0),
+        lambda: _claim(rng, state_scope, "cover", parameters=1),
+        lambda: _claim(rng, step_scope, "cover", parameters=1),
+        lambda: _claim(rng, state_scope, "final", parameters=0),
+        lambda: _claim(rng, state_scope, "constraint", parameters=0),
+        lambda: _claim(rng, step_scope, "constraint", parameters=0),
+        lambda: _claim(rng, constant_scope, "assume", parameters=0),
     ]
     return [
         each.lines
         for each in (
-            *made,
-            *(each() for each in pen.some(others, *((0, 1) if pen.is_brief else (1, 2)))),
+            *generated,
+            *(each() for each in rng.some(others, *((0, 1) if rng.is_brief else (1, 2)))),
         )
     ]
 
@@ -57,9 +56,9 @@ def _without_state(helpers: tuple[Helper, ...]) -> tuple[Helper, ...]:
     return tuple(each for each in helpers if not each.text.startswith("self."))
 
 
-def _claim(pen: Pen, scope: Scope, kind: str, *, parameters: int) -> Written:
-    """Give a claim, which others may call."""
-    name = pen.fresh(kind)
+def _claim(rng: Pen, scope: Scope, kind: str, *, parameters: int) -> Written:
+    """Generate a claim that later claims may call as a helper."""
+    name = rng.fresh(kind)
     world = scope.world
     kinds: list[Type] = [
         *world.sorts,
@@ -67,17 +66,19 @@ def _claim(pen: Pen, scope: Scope, kind: str, *, parameters: int) -> Written:
         BOOL,
         IntType(0, 2),
         UnionType((world.sorts[0], NONE)),
-        either(pen, world),
+        either(rng, world),
     ]
-    given = [Var(pen.fresh("c"), pen.pick(kinds)) for _ in range(pen.number(0, parameters))]
-    inner = scope.with_vars(*given)
-    body, after = statements.block(pen, inner, pen.number(0, 1 if pen.is_brief else 2))
-    if pen.one_in(4):
-        test = expressions.expr(pen, after, BOOL)
+    claim_parameters = [
+        Var(rng.fresh("c"), rng.pick(kinds)) for _ in range(rng.number(0, parameters))
+    ]
+    inner = scope.with_vars(*claim_parameters)
+    body, after = statements.block(rng, inner, rng.number(0, 1 if rng.is_brief else 2))
+    if rng.one_in(4):
+        test = expressions.expr(rng, after, BOOL)
         after = after.after_test(test)
-        body += [f"if {test}:", f"    return {expressions.expr(pen, after, BOOL)}"]
-    body.append(f"return {expressions.expr(pen, after, BOOL)}")
-    takes = "".join(f", {each.text}: {annotation(each.type)}" for each in given)
-    lines = [f"@{kind}", f"def {name}(self{takes}) -> bool:", *indented(body)]
-    types = tuple(each.type for each in given)
+        body += [f"if {test}:", f"    return {expressions.expr(rng, after, BOOL)}"]
+    body.append(f"return {expressions.expr(rng, after, BOOL)}")
+    parameter_text = "".join(f", {each.text}: {annotation(each.type)}" for each in claim_parameters)
+    lines = [f"@{kind}", f"def {name}(self{parameter_text}) -> bool:", *indented(body)]
+    types = tuple(each.type for each in claim_parameters)
     return Written(lines, Helper(f"self.{name}", types, BOOL, may_raise=True))

@@ -1,4 +1,4 @@
-"""Sets, dicts, Maps, lists and Counters."""
+"""Generate set, dict, `Map`, list and `Counter` expressions."""
 
 from __future__ import annotations
 
@@ -26,210 +26,210 @@ from modelcheck.ir.types import (
 Collection: TypeAlias = SetType | MapType | ListType | BagType
 
 
-def collection(pen: Pen, scope: Scope, type_: Collection, *, fresh: bool = False) -> str:
-    """Give a collection of `type_`; if `fresh`, one that nothing else holds a part of."""
-    near = reach(pen, scope, type_)
-    if near and pen.one_in(3):
-        text = pen.pick(near)()
-        return copied(pen, text, type_) if fresh and is_mutable(type_) else text
+def collection(rng: Pen, scope: Scope, type_: Collection, *, fresh: bool = False) -> str:
+    """Generate a collection of `type_`. If `fresh`, no part of it is aliased."""
+    paths = reach(rng, scope, type_)
+    if paths and rng.one_in(3):
+        text = rng.pick(paths)()
+        return copied(rng, text, type_) if fresh and is_mutable(type_) else text
     match type_:
         case SetType():
-            ways = _sets(pen, scope, type_)
+            productions = _sets(rng, scope, type_)
         case MapType():
-            ways = _maps(pen, scope, type_, fresh=fresh)
+            productions = _maps(rng, scope, type_, fresh=fresh)
         case ListType():
-            ways = _lists(pen, scope, type_, fresh=fresh)
+            productions = _lists(rng, scope, type_, fresh=fresh)
         case BagType():
-            ways = _bags(pen, scope, type_)
+            productions = _bags(rng, scope, type_)
     if scope.depth <= 0:
-        return ways[0]()
+        return productions[0]()
     if not isinstance(type_, SetType | ListType) or not isinstance(type_.element, UnionType):
-        # The element type of a display is that of its elements: two may not fit each other.
-        ways.append(lambda: expressions.either(pen, scope.deeper(), type_, fresh=fresh))
+        # A literal's element type is inferred, so the two branches could be incompatible.
+        productions.append(lambda: expressions.either(rng, scope.deeper(), type_, fresh=fresh))
     for helper in scope.helpers:
         if helper.result == type_ and expressions.may_call(scope, helper):
-            ways += [lambda helper=helper: expressions.call(pen, scope.deeper(), helper)] * 2
-    return pen.pick(ways)()
+            productions += [lambda helper=helper: expressions.call(rng, scope.deeper(), helper)] * 2
+    return rng.pick(productions)()
 
 
-def copied(pen: Pen, text: str, type_: Type) -> str:
-    """Give a copy of `text`, all levels of it."""
+def copied(rng: Pen, text: str, type_: Type) -> str:
+    """Return an expression that deep-copies `text`."""
     match type_:
         case SetType():
-            return pen.pick((f"{text}.copy()", f"set({text})"))
+            return rng.pick((f"{text}.copy()", f"set({text})"))
         case BagType():
-            return pen.pick((f"{text}.copy()", f"Counter({text})"))
+            return rng.pick((f"{text}.copy()", f"Counter({text})"))
         case ListType(element) if is_mutable(element):
-            name = pen.fresh("x")
-            return f"[{copied(pen, name, element)} for {name} in {text}]"
+            name = rng.fresh("x")
+            return f"[{copied(rng, name, element)} for {name} in {text}]"
         case ListType():
-            return pen.pick((f"{text}.copy()", f"list({text})", f"{text}[:]"))
+            return rng.pick((f"{text}.copy()", f"list({text})", f"{text}[:]"))
         case MapType(_, value) if is_mutable(value):
-            key, name = pen.fresh("k"), pen.fresh("x")
-            return f"{{{key}: {copied(pen, name, value)} for {key}, {name} in {text}.items()}}"
+            key, name = rng.fresh("k"), rng.fresh("x")
+            return f"{{{key}: {copied(rng, name, value)} for {key}, {name} in {text}.items()}}"
         case _:
-            return pen.pick((f"{text}.copy()", f"dict({text})"))
+            return rng.pick((f"{text}.copy()", f"dict({text})"))
 
 
-def _display(pen: Pen, scope: Scope, element: Type, most: int) -> list[str]:
+def _display(rng: Pen, scope: Scope, element: Type, most: int) -> list[str]:
     inner = scope.deeper()
-    return [expressions.expr(pen, inner, element, fresh=True) for _ in range(pen.number(0, most))]
+    return [expressions.expr(rng, inner, element, fresh=True) for _ in range(rng.number(0, most))]
 
 
-def _sets(pen: Pen, scope: Scope, type_: SetType) -> list[Way]:
+def _sets(rng: Pen, scope: Scope, type_: SetType) -> list[Way]:
     inner = scope.deeper()
     element = type_.element
     word = "frozenset" if type_.frozen else "set"
 
-    def display() -> str:
-        items = ", ".join(_display(pen, scope, element, 2))
+    def literal() -> str:
+        items = ", ".join(_display(rng, scope, element, 2))
         if type_.frozen:
             return f"frozenset({{{items}}})" if items else "frozenset()"
         return f"{{{items}}}" if items else "set()"
 
     def comprehension() -> str:
-        loop = comprehensions.rounds(pen, inner)
-        text = f"{{{expressions.expr(pen, loop.scope, element)} {loop.text}}}"
+        loop = comprehensions.rounds(rng, inner)
+        text = f"{{{expressions.expr(rng, loop.scope, element)} {loop.text}}}"
         return f"frozenset({text[1:-1]})" if type_.frozen else text
 
     def operation() -> str:
-        sign = pen.pick(("|", "&", "-", "^"))
-        left = expressions.expr(pen, inner, type_)
-        right_type = replace(type_, frozen=pen.one_in(2)) if pen.one_in(4) else type_
-        return f"({left} {sign} {expressions.expr(pen, inner, right_type)})"
+        sign = rng.pick(("|", "&", "-", "^"))
+        left = expressions.expr(rng, inner, type_)
+        right_type = replace(type_, frozen=rng.one_in(2)) if rng.one_in(4) else type_
+        return f"({left} {sign} {expressions.expr(rng, inner, right_type)})"
 
     def method() -> str:
         held = [each for each in inner.vars if each.type == type_]
         if not held:
             return comprehension()
-        word = pen.pick(("union", "intersection", "difference", "symmetric_difference"))
-        kind: Type = type_ if pen.one_in(2) else ListType(element, 2)
-        return f"{pen.pick(held).text}.{word}({expressions.expr(pen, inner, kind)})"
+        word = rng.pick(("union", "intersection", "difference", "symmetric_difference"))
+        kind: Type = type_ if rng.one_in(2) else ListType(element, 2)
+        return f"{rng.pick(held).text}.{word}({expressions.expr(rng, inner, kind)})"
 
     def converted() -> str:
-        if isinstance(element, SortType) and pen.one_in(2):
+        if isinstance(element, SortType) and rng.one_in(2):
             return f"{word}({element.name})"
-        return f"{word}({expressions.expr(pen, inner, ListType(element, 2))})"
+        return f"{word}({expressions.expr(rng, inner, ListType(element, 2))})"
 
     def chosen() -> str:
-        if not (scope.chooses and pen.may_choose()):
+        if not (scope.chooses and rng.may_choose()):
             return comprehension()
-        text = f"oneof({subsets.subsets(pen, inner, element)})"
+        text = f"oneof({subsets.subsets(rng, inner, element)})"
         return text if type_.frozen else f"set({text})"
 
-    def of_held() -> str:
+    def from_variable() -> str:
         held = comprehensions.held(inner, element)
-        return f"{word}({pen.pick(held)})" if held else display()
+        return f"{word}({rng.pick(held)})" if held else literal()
 
-    return [display, comprehension, operation, method, converted, chosen, of_held]
+    return [literal, comprehension, operation, method, converted, chosen, from_variable]
 
 
-def _maps(pen: Pen, scope: Scope, type_: MapType, *, fresh: bool) -> list[Way]:
+def _maps(rng: Pen, scope: Scope, type_: MapType, *, fresh: bool) -> list[Way]:
     inner = scope.deeper()
     key, value = type_.key, type_.value
 
     def wrapped(text: str) -> str:
         return f"Map({text})" if type_.frozen else text
 
-    def display() -> str:
+    def literal() -> str:
         items = [
-            f"{expressions.expr(pen, inner, key)}: "
-            f"{expressions.expr(pen, inner, value, fresh=True)}"
-            for _ in range(pen.number(0, 2))
+            f"{expressions.expr(rng, inner, key)}: "
+            f"{expressions.expr(rng, inner, value, fresh=True)}"
+            for _ in range(rng.number(0, 2))
         ]
         return wrapped(f"{{{', '.join(items)}}}")
 
     def comprehension() -> str:
-        if isinstance(key, SortType) and pen.one_in(2):
-            name = pen.fresh("k")
+        if isinstance(key, SortType) and rng.one_in(2):
+            name = rng.fresh("k")
             from fuzz.source.declarations import Var
 
             around = inner.with_vars(Var(name, key))
-            around = replace(around, chooses=inner.chooses and pen.choices > 1)
-            item = expressions.expr(pen, around, value, fresh=True)
+            around = replace(around, chooses=inner.chooses and rng.choices > 1)
+            item = expressions.expr(rng, around, value, fresh=True)
             return wrapped(f"{{{name}: {item} for {name} in {key.name}}}")
-        if pen.one_in(2):
-            loop = comprehensions.rounds(pen, inner, ordered=True)
-            under = expressions.expr(pen, loop.scope, key)
+        if rng.one_in(2):
+            loop = comprehensions.rounds(rng, inner, ordered=True)
+            key_text = expressions.expr(rng, loop.scope, key)
         else:
-            loop = comprehensions.rounds(pen, inner, keyed=True)
+            loop = comprehensions.rounds(rng, inner, keyed=True)
             if loop.key is None or loop.key.type != key:
-                return display()
-            under = loop.key.text
-        item = expressions.expr(pen, loop.scope, value, fresh=True)
-        return wrapped(f"{{{under}: {item} {loop.text}}}")
+                return literal()
+            key_text = loop.key.text
+        item = expressions.expr(rng, loop.scope, value, fresh=True)
+        return wrapped(f"{{{key_text}: {item} {loop.text}}}")
 
     def merged() -> str:
-        left, right = (expressions.expr(pen, inner, type_, fresh=fresh) for _ in range(2))
+        left, right = (expressions.expr(rng, inner, type_, fresh=fresh) for _ in range(2))
         return f"({left} | {right})"
 
-    return [display, comprehension, comprehension, merged]
+    return [literal, comprehension, comprehension, merged]
 
 
-def _lists(pen: Pen, scope: Scope, type_: ListType, *, fresh: bool) -> list[Way]:
+def _lists(rng: Pen, scope: Scope, type_: ListType, *, fresh: bool) -> list[Way]:
     inner = scope.deeper()
     element, most = type_.element, type_.max_length or 2
     unbounded = ListType(element, most)
 
-    def display() -> str:
-        return f"[{', '.join(_display(pen, scope, element, min(most, 2)))}]"
+    def literal() -> str:
+        return f"[{', '.join(_display(rng, scope, element, min(most, 2)))}]"
 
     def comprehension() -> str:
-        loop = comprehensions.rounds(pen, inner, ordered=True)
-        item = expressions.expr(pen, loop.scope, element, fresh=True)
+        loop = comprehensions.rounds(rng, inner, ordered=True)
+        item = expressions.expr(rng, loop.scope, element, fresh=True)
         return f"[{item} {loop.text}][:{most}]"
 
     def joined() -> str:
-        left, right = (expressions.expr(pen, inner, unbounded, fresh=fresh) for _ in range(2))
-        return f"({left} + {right})[{pen.pick((f':{most}', f'-{most}:', f'1:{most + 1}'))}]"
+        left, right = (expressions.expr(rng, inner, unbounded, fresh=fresh) for _ in range(2))
+        return f"({left} + {right})[{rng.pick((f':{most}', f'-{most}:', f'1:{most + 1}'))}]"
 
     def ordered() -> str:
-        kind: Type = SetType(element) if pen.one_in(2) else unbounded
-        among = expressions.expr(pen, inner, kind)
-        reverse = pen.pick(("", ", reverse=True"))
-        if pen.one_in(3):
-            name = pen.fresh("k")
-            among = expressions.expr(pen, inner.without_choices(), kind)
+        kind: Type = SetType(element) if rng.one_in(2) else unbounded
+        among = expressions.expr(rng, inner, kind)
+        reverse = rng.pick(("", ", reverse=True"))
+        if rng.one_in(3):
+            name = rng.fresh("k")
+            among = expressions.expr(rng, inner.without_choices(), kind)
             each = inner.without_choices().with_vars(Var(name, element))
-            test = expressions.expr(pen, each, BOOL)
-            key = test if kind == unbounded and pen.one_in(2) else f"({test}, {name})"
+            test = expressions.expr(rng, each, BOOL)
+            key = test if kind == unbounded and rng.one_in(2) else f"({test}, {name})"
             reverse = f", key=lambda {name}: {key}{reverse}"
         return f"sorted({among}{reverse})[:{most}]"
 
     def backwards() -> str:
-        return f"list(reversed({expressions.expr(pen, inner, unbounded, fresh=fresh)}))"
+        return f"list(reversed({expressions.expr(rng, inner, unbounded, fresh=fresh)}))"
 
-    def part() -> str:
-        start, stop = (expressions.expr(pen, inner, INT) for _ in range(2))
-        whole = expressions.expr(pen, inner, unbounded, fresh=fresh)
-        return f"{whole}[{pen.pick((start, ''))}:{pen.pick((stop, str(most)))}][:{most}]"
+    def sliced() -> str:
+        start, stop = (expressions.expr(rng, inner, INT) for _ in range(2))
+        whole = expressions.expr(rng, inner, unbounded, fresh=fresh)
+        return f"{whole}[{rng.pick((start, ''))}:{rng.pick((stop, str(most)))}][:{most}]"
 
-    ways: list[Way] = [display, comprehension, joined, backwards, part]
+    productions: list[Way] = [literal, comprehension, joined, backwards, sliced]
     if not is_mutable(element) and is_ordered(element):
-        ways.append(ordered)
-    return ways
+        productions.append(ordered)
+    return productions
 
 
-def _bags(pen: Pen, scope: Scope, type_: BagType) -> list[Way]:
+def _bags(rng: Pen, scope: Scope, type_: BagType) -> list[Way]:
     inner = scope.deeper()
     element = type_.element
 
-    def display() -> str:
-        items = _display(pen, scope, element, min(type_.max_count or 2, 2))
+    def literal() -> str:
+        items = _display(rng, scope, element, min(type_.max_count or 2, 2))
         return f"Counter([{', '.join(items)}])" if items else "Counter()"
 
     def comprehension() -> str:
-        loop = comprehensions.rounds(pen, inner, keyed=True)
+        loop = comprehensions.rounds(rng, inner, keyed=True)
         if loop.key is not None and loop.key.type == element:
             return f"Counter({loop.key.text} {loop.text})"
-        return display()
+        return literal()
 
     def operation() -> str:
-        sign = pen.pick(("|", "&", "-")) if pen.mostly() else "+"
-        left, right = (expressions.expr(pen, inner, type_) for _ in range(2))
+        sign = rng.pick(("|", "&", "-")) if rng.mostly() else "+"
+        left, right = (expressions.expr(rng, inner, type_) for _ in range(2))
         return f"({left} {sign} {right})"
 
     if isinstance(element, UnionType):
-        # The element type of a display is that of its elements: two may not fit each other.
-        return [display]
-    return [display, comprehension, operation]
+        # A literal's element type is inferred, so two operands could be incompatible.
+        return [literal]
+    return [literal, comprehension, operation]

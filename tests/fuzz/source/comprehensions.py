@@ -1,4 +1,4 @@
-"""What comprehensions run over: `for p in Proc if p in self.seen`, and what is in sight inside."""
+"""Generate the `for` and `if` clauses of comprehensions, and the scope inside them."""
 
 from __future__ import annotations
 
@@ -24,108 +24,107 @@ from modelcheck.ir.types import (
 
 @dataclass(frozen=True)
 class Source:
-    """Something to run over, and the types of what each round takes; several take it apart."""
+    """An iterable and the types of its loop targets; several targets unpack each item."""
 
     text: Callable[[], str]
     parts: tuple[Type, ...]
     ordered: bool
     by_key: bool = False
-    """The first part is different in every round."""
+    """The first target is distinct in every iteration."""
     domain: bool = False
-    """A sort: CPython gives its elements in the order of their indexes."""
+    """A whole sort, which CPython iterates in index order."""
     apart: bool = False
-    """The parts are those of a record."""
+    """The targets unpack a record."""
 
 
 @dataclass(frozen=True)
 class Loop:
-    """The generators of a comprehension."""
+    """The clauses of a comprehension, and the scope of its element."""
 
     text: str
     scope: Scope
     ordered: bool
     key: Var | None
-    """A variable that is different in every round."""
+    """A variable that is distinct in every iteration."""
 
 
 def rounds(
-    pen: Pen, scope: Scope, *, stops_early: bool = False, ordered: bool = False, keyed: bool = False
+    rng: Pen, scope: Scope, *, stops_early: bool = False, ordered: bool = False, keyed: bool = False
 ) -> Loop:
-    """Make generators up.
+    """Generate the clauses of a comprehension.
 
-    `stops_early`: the expression around may ask for some elements only, so over what has no
-    order nothing may raise.  `ordered`: the order shows.  `keyed`: one generator, with a `key`.
+    `stops_early`: the consumer may short-circuit, so nothing may raise over an unordered iterable.
+    `ordered`: the order is observable. `keyed`: a single clause, with a `key`.
     """
-    usable = [each for each in sources(pen, scope) if each.ordered or not ordered]
+    usable = [each for each in sources(rng, scope) if each.ordered or not ordered]
     if keyed:
         usable = [each for each in usable if each.by_key]
-    source = pen.pick(usable)
-    names = _names(pen, scope, len(source.parts))
-    text, inner = _generator(pen, scope, source, names, stops_early=stops_early)
+    source = rng.pick(usable)
+    names = _names(rng, scope, len(source.parts))
+    text, inner = _generator(rng, scope, source, names, stops_early=stops_early)
     in_order = source.ordered
-    if not keyed and scope.depth > 1 and pen.one_in(8):
-        usable = [each for each in sources(pen, inner) if each.ordered or not ordered]
-        second = pen.pick(usable)
-        others = [pen.fresh("x") for _ in second.parts]
-        more, inner = _generator(pen, inner, second, others, stops_early=stops_early)
+    if not keyed and scope.depth > 1 and rng.one_in(8):
+        usable = [each for each in sources(rng, inner) if each.ordered or not ordered]
+        second = rng.pick(usable)
+        others = [rng.fresh("x") for _ in second.parts]
+        more, inner = _generator(rng, inner, second, others, stops_early=stops_early)
         text, in_order = f"{text} {more}", in_order and second.ordered
     key = Var(names[0], source.parts[0]) if source.by_key else None
     return Loop(text, inner, in_order, key)
 
 
-def _names(pen: Pen, scope: Scope, many: int) -> list[str]:
-    """Name what a round takes, seldom like locals, which are hidden then."""
-    alike = [each.text for each in scope.vars if each.text.isidentifier()]
-    if len(alike) >= many and pen.one_in(8):
-        return pen.some(alike, many, many)
-    return [pen.fresh("x") for _ in range(many)]
+def _names(rng: Pen, scope: Scope, count: int) -> list[str]:
+    """Choose names for loop targets, occasionally shadowing locals."""
+    local_names = [each.text for each in scope.vars if each.text.isidentifier()]
+    if len(local_names) >= count and rng.one_in(8):
+        return rng.some(local_names, count, count)
+    return [rng.fresh("x") for _ in range(count)]
 
 
 def _generator(
-    pen: Pen, scope: Scope, source: Source, names: list[str], *, stops_early: bool
+    rng: Pen, scope: Scope, source: Source, names: list[str], *, stops_early: bool
 ) -> tuple[str, Scope]:
-    over = source.text()
+    iterable = source.text()
     targets = ", ".join(names) + ("," if source.apart and len(names) == 1 else "")
-    if len(names) > 1 and pen.one_in(3):
+    if len(names) > 1 and rng.one_in(3):
         targets = f"({targets})"
     inner = replace(
         scope.deeper(),
-        chooses=scope.chooses and (source.ordered or source.domain) and pen.choices > 1,
+        chooses=scope.chooses and (source.ordered or source.domain) and rng.choices > 1,
         total=scope.total or (stops_early and not source.ordered and not source.domain),
     ).with_vars(*(Var(name, part) for name, part in zip(names, source.parts, strict=True)))
-    text = f"for {targets} in {over}"
-    if pen.one_in(3):
-        test = expressions.expr(pen, inner, BOOL)
+    text = f"for {targets} in {iterable}"
+    if rng.one_in(3):
+        test = expressions.expr(rng, inner, BOOL)
         text, inner = f"{text} if {test}", inner.after_test(test)
     return text, inner
 
 
-def sources(pen: Pen, scope: Scope) -> list[Source]:
-    """Give all that can be run over here."""
+def sources(rng: Pen, scope: Scope) -> list[Source]:
     proc, rank = scope.world.sorts
     enum, item = scope.world.enum, scope.world.item
     listed = (f"list({proc.name})", f"[x for x in {proc.name}]", f"(list({proc.name}) + [FIRST])")
-    found = [
+    candidates = [
         Source(lambda: proc.name, (proc,), ordered=False, by_key=True, domain=True),
         Source(lambda: item.name, (item,), ordered=False, by_key=True, domain=True),
-        Source(lambda: pen.pick(listed), (proc,), ordered=False, domain=True),
+        Source(lambda: rng.pick(listed), (proc,), ordered=False, domain=True),
         Source(lambda: rank.name, (rank,), ordered=True, by_key=True),
         Source(lambda: enum.name, (enum,), ordered=True, by_key=True),
-        Source(lambda: _range(pen, scope), (INT,), ordered=True, by_key=True),
+        Source(lambda: _range(rng, scope), (INT,), ordered=True, by_key=True),
         Source(lambda: "STEPS", (INT,), ordered=True),
     ]
     for var in scope.vars:
-        found += _of(var)
-    return found + subsets.sources(pen, scope, found)
+        candidates += _of(var)
+    return candidates + subsets.sources(rng, scope, candidates)
 
 
-def _range(pen: Pen, scope: Scope) -> str:
-    if scope.depth > 0 and pen.one_in(3):
-        end = expressions.expr(pen, scope.deeper(), INT)
-        if not scope.total and pen.slips():
+def _range(rng: Pen, scope: Scope) -> str:
+    if scope.depth > 0 and rng.one_in(3):
+        end = expressions.expr(rng, scope.deeper(), INT)
+        if not scope.total and rng.slips():
             return f"range(2, -1, min(max({end}, -1), 1))"
         return f"range(min({end}, 3))"
-    return pen.pick(("range(3)", "range(1, LIMIT)", "range(2, -1, -1)", "range(0, 5, 2)"))
+    return rng.pick(("range(3)", "range(1, LIMIT)", "range(2, -1, -1)", "range(0, 5, 2)"))
 
 
 def _of(var: Var) -> Iterator[Source]:
@@ -163,32 +162,32 @@ def _parts(record: RecordType) -> tuple[Type, ...]:
 
 
 def held(scope: Scope, wanted: Type) -> list[str]:
-    """Give what is in sight and has elements of the type, to be taken as it is."""
-    found = ["STEPS"] if wanted == INT else []
+    """Return the collections in scope whose elements fit `wanted`."""
+    candidates = ["STEPS"] if wanted == INT else []
     for var in scope.vars:
         match var.type:
             case SetType(element) | ListType(element) if fits(element, wanted):
-                found.append(var.text)
+                candidates.append(var.text)
             case MapType(key, value):
-                found += [f"{var.text}.values()"] if fits(value, wanted) else []
-                found += [var.text] if fits(key, wanted) else []
+                candidates += [f"{var.text}.values()"] if fits(value, wanted) else []
+                candidates += [var.text] if fits(key, wanted) else []
             case _:
                 pass
-    return found
+    return candidates
 
 
-def countable(pen: Pen, scope: Scope) -> str:
-    """Give something that has a size."""
+def countable(rng: Pen, scope: Scope) -> str:
+    """Generate an argument for `len`."""
     sized = [
         each.text
         for each in scope.vars
         if isinstance(each.type, SetType | MapType | ListType | BagType)
     ]
     sized += [sort.name for sort in scope.world.sorts]
-    if scope.depth <= 0 or pen.mostly():
-        return pen.pick(sized)
-    loop = rounds(pen, scope)
-    element = expressions.expr(pen, loop.scope, pen.pick(scope.world.sorts))
-    if pen.one_in(2):
+    if scope.depth <= 0 or rng.mostly():
+        return rng.pick(sized)
+    loop = rounds(rng, scope)
+    element = expressions.expr(rng, loop.scope, rng.pick(scope.world.sorts))
+    if rng.one_in(2):
         return f"[{element} {loop.text}]"
     return f"{{{element} {loop.text}}}"

@@ -1,4 +1,4 @@
-"""Conditions: comparisons, membership, quantifiers, tests that narrow a type."""
+"""Generate Boolean expressions: comparisons, membership, quantifiers and narrowing tests."""
 
 from __future__ import annotations
 
@@ -25,88 +25,89 @@ from modelcheck.ir.types import (
 )
 
 
-def condition(pen: Pen, scope: Scope) -> str:
-    """Give a condition."""
+def condition(rng: Pen, scope: Scope) -> str:
     if scope.depth <= 0:
-        return _short(pen, scope)
+        return _short(rng, scope)
     inner = scope.deeper()
 
-    def some() -> str:
-        return expressions.expr(pen, inner, BOOL)
+    def operand() -> str:
+        return expressions.expr(rng, inner, BOOL)
 
-    def joined(word: str) -> str:
+    def joined(operator: str) -> str:
         around, operands = inner, list[str]()
-        for _ in range(pen.number(2, 3)):
-            operands.append(expressions.expr(pen, around, BOOL))
+        for _ in range(rng.number(2, 3)):
+            operands.append(expressions.expr(rng, around, BOOL))
             around = around.after_test(operands[-1])
-        return f"({f' {word} '.join(operands)})"
+        return f"({f' {operator} '.join(operands)})"
 
-    ways: list[Way] = [
-        lambda: _comparison(pen, inner),
-        lambda: _equality(pen, inner),
-        lambda: _membership(pen, inner),
-        lambda: _membership(pen, inner),
-        lambda: f"(not {some()})",
+    productions: list[Way] = [
+        lambda: _comparison(rng, inner),
+        lambda: _equality(rng, inner),
+        lambda: _membership(rng, inner),
+        lambda: _membership(rng, inner),
+        lambda: f"(not {operand()})",
         lambda: joined("and"),
         lambda: joined("or"),
-        lambda: _quantified(pen, inner),
-        lambda: _quantified(pen, inner),
-        lambda: _inclusion(pen, inner),
-        *_narrowing(pen, inner),
-        *_asked(pen, inner),
+        lambda: _quantified(rng, inner),
+        lambda: _quantified(rng, inner),
+        lambda: _inclusion(rng, inner),
+        *_narrowing(rng, inner),
+        *_asked(rng, inner),
     ]
-    return pen.pick(ways)()
+    return rng.pick(productions)()
 
 
-def _short(pen: Pen, scope: Scope) -> str:
-    """Give a condition on something that is in sight, without looking further."""
-    ways = ["FAST"]
+def _short(rng: Pen, scope: Scope) -> str:
+    """Generate a non-recursive condition on a variable in scope."""
+    productions = ["FAST"]
     for var in scope.vars:
         text = var.text
         match var.type:
             case BoolType():
-                ways += [text, f"(not {text})"]
+                productions += [text, f"(not {text})"]
             case IntType():
-                ways.append(f"({text} {pen.pick(('>', '<', '!=', '<='))} {pen.number(0, 2)})")
+                productions.append(
+                    f"({text} {rng.pick(('>', '<', '!=', '<='))} {rng.number(0, 2)})"
+                )
             case EnumType(name, members):
-                ways.append(f"({text} {pen.pick(('==', '!='))} {name}.{pen.pick(members)})")
+                productions.append(f"({text} {rng.pick(('==', '!='))} {name}.{rng.pick(members)})")
             case SortType():
                 others = [each.text for each in scope.vars if each.type == var.type]
-                ways.append(f"({text} {pen.pick(('==', '!='))} {pen.pick(others)})")
+                productions.append(f"({text} {rng.pick(('==', '!='))} {rng.pick(others)})")
             case SetType() | ListType() | MapType():
-                ways.append(f"(len({text}) {pen.pick(('>', '<', '=='))} {pen.number(1, 2)})")
+                productions.append(f"(len({text}) {rng.pick(('>', '<', '=='))} {rng.number(1, 2)})")
             case UnionType(options) if NONE in options:
-                ways.append(f"({text} {pen.pick(('is', 'is not'))} None)")
+                productions.append(f"({text} {rng.pick(('is', 'is not'))} None)")
             case _:
                 pass
-    return ways[0] if len(ways) == 1 else pen.pick(ways[1:])
+    return productions[0] if len(productions) == 1 else rng.pick(productions[1:])
 
 
-def _comparison(pen: Pen, scope: Scope) -> str:
-    quiet = scope.without_choices()
+def _comparison(rng: Pen, scope: Scope) -> str:
+    deterministic = scope.without_choices()
     kinds: list[Type] = [INT, INT, scope.world.sorts[1]]
     kinds += [each.type for each in scope.vars if is_ordered(each.type)]
-    kind = pen.pick(kinds)
+    kind = rng.pick(kinds)
     relations = ("<", "<=", ">", ">=")
-    left = expressions.expr(pen, scope, kind)
-    if pen.one_in(4):
-        middle = expressions.expr(pen, quiet, kind)
-        right = expressions.expr(pen, scope, kind)
-        return f"({left} {pen.pick(relations)} {middle} {pen.pick(relations)} {right})"
-    return f"({left} {pen.pick(relations)} {expressions.expr(pen, scope, kind)})"
+    left = expressions.expr(rng, scope, kind)
+    if rng.one_in(4):
+        middle = expressions.expr(rng, deterministic, kind)
+        right = expressions.expr(rng, scope, kind)
+        return f"({left} {rng.pick(relations)} {middle} {rng.pick(relations)} {right})"
+    return f"({left} {rng.pick(relations)} {expressions.expr(rng, scope, kind)})"
 
 
-def _equality(pen: Pen, scope: Scope) -> str:
-    """Compare something that is in sight with another value of its type."""
-    relation = pen.pick(("==", "!="))
+def _equality(rng: Pen, scope: Scope) -> str:
+    """Compare a variable with another value of its type."""
+    relation = rng.pick(("==", "!="))
     if not scope.vars:
-        return f"(LIMIT {relation} {expressions.expr(pen, scope, INT)})"
-    var = pen.pick(scope.vars)
-    return f"({var.text} {relation} {expressions.expr(pen, scope, var.type)})"
+        return f"(LIMIT {relation} {expressions.expr(rng, scope, INT)})"
+    var = rng.pick(scope.vars)
+    return f"({var.text} {relation} {expressions.expr(rng, scope, var.type)})"
 
 
-def _membership(pen: Pen, scope: Scope) -> str:
-    word = pen.pick(("in", "not in"))
+def _membership(rng: Pen, scope: Scope) -> str:
+    operator = rng.pick(("in", "not in"))
     holders: list[tuple[str, Type]] = []
     for var in scope.vars:
         match var.type:
@@ -116,98 +117,98 @@ def _membership(pen: Pen, scope: Scope) -> str:
                 holders.append((var.text, element))
             case _:
                 pass
-    if holders and pen.mostly():
-        text, element = pen.pick(holders)
-        return f"({expressions.expr(pen, scope, element)} {word} {text})"
-    kind: Type = pen.pick((*scope.world.sorts, scope.world.enum))
-    element_text = expressions.expr(pen, scope, kind)
+    if holders and rng.mostly():
+        text, element = rng.pick(holders)
+        return f"({expressions.expr(rng, scope, element)} {operator} {text})"
+    kind: Type = rng.pick((*scope.world.sorts, scope.world.enum))
+    element_text = expressions.expr(rng, scope, kind)
     held = comprehensions.held(scope, kind)
-    if held and pen.one_in(3):
-        return f"({element_text} {word} {pen.pick(held)})"
-    if pen.one_in(2):
-        options = ", ".join(expressions.expr(pen, scope.without_choices(), kind) for _ in range(2))
-        return f"({element_text} {word} ({options}))"
-    loop = comprehensions.rounds(pen, scope, stops_early=True)
-    return f"({element_text} {word} ({expressions.expr(pen, loop.scope, kind)} {loop.text}))"
+    if held and rng.one_in(3):
+        return f"({element_text} {operator} {rng.pick(held)})"
+    if rng.one_in(2):
+        options = ", ".join(expressions.expr(rng, scope.without_choices(), kind) for _ in range(2))
+        return f"({element_text} {operator} ({options}))"
+    loop = comprehensions.rounds(rng, scope, stops_early=True)
+    return f"({element_text} {operator} ({expressions.expr(rng, loop.scope, kind)} {loop.text}))"
 
 
-def _quantified(pen: Pen, scope: Scope) -> str:
+def _quantified(rng: Pen, scope: Scope) -> str:
     held = comprehensions.held(scope, BOOL)
-    if held and pen.one_in(2):
-        return f"{pen.pick(('all', 'any'))}({pen.pick(held)})"
-    loop = comprehensions.rounds(pen, scope, stops_early=True)
-    body = expressions.expr(pen, loop.scope, BOOL)
-    return f"{pen.pick(('all', 'any'))}({body} {loop.text})"
+    if held and rng.one_in(2):
+        return f"{rng.pick(('all', 'any'))}({rng.pick(held)})"
+    loop = comprehensions.rounds(rng, scope, stops_early=True)
+    body = expressions.expr(rng, loop.scope, BOOL)
+    return f"{rng.pick(('all', 'any'))}({body} {loop.text})"
 
 
-def _inclusion(pen: Pen, scope: Scope) -> str:
+def _inclusion(rng: Pen, scope: Scope) -> str:
     sets = [each for each in scope.vars if isinstance(each.type, SetType)]
     if not sets:
-        return _quantified(pen, scope)
-    var = pen.pick(sets)
-    other = expressions.expr(pen, scope, var.type)
-    if pen.one_in(2):
-        return f"({var.text} {pen.pick(('<=', '<', '>=', '>'))} {other})"
-    word = pen.pick(("issubset", "issuperset", "isdisjoint"))
-    return f"{var.text}.{word}({other})"
+        return _quantified(rng, scope)
+    var = rng.pick(sets)
+    other = expressions.expr(rng, scope, var.type)
+    if rng.one_in(2):
+        return f"({var.text} {rng.pick(('<=', '<', '>=', '>'))} {other})"
+    operator = rng.pick(("issubset", "issuperset", "isdisjoint"))
+    return f"{var.text}.{operator}({other})"
 
 
-def _asked(pen: Pen, scope: Scope) -> list[Way]:
-    """Give the conditions that methods of records give."""
+def _asked(rng: Pen, scope: Scope) -> list[Way]:
+    """Return productions that call the Boolean methods of records."""
     world = scope.world
-    ways: list[Way] = []
+    productions: list[Way] = []
     for var in scope.vars:
         if var.type == world.records[0]:
-            ways.append(
+            productions.append(
                 lambda var=var: (
-                    f"{var.text}.is_from({expressions.expr(pen, scope, world.sorts[0])})"
+                    f"{var.text}.is_from({expressions.expr(rng, scope, world.sorts[0])})"
                 )
             )
         if var.type == world.records[2]:
-            ways.append(
+            productions.append(
                 lambda var=var: (
-                    f"{var.text}.above({expressions.expr(pen, scope, world.records[2])})"
+                    f"{var.text}.above({expressions.expr(rng, scope, world.records[2])})"
                 )
             )
-    return ways
+    return productions
 
 
-def _narrowing(pen: Pen, scope: Scope) -> list[Way]:
-    """Give the tests that narrow something in sight, and use it where it is narrower."""
-    ways: list[Way] = []
+def _narrowing(rng: Pen, scope: Scope) -> list[Way]:
+    """Return productions that narrow a union and then use the narrowed value."""
+    productions: list[Way] = []
     for var in scope.vars:
         if not isinstance(var.type, UnionType):
             continue
         for option in var.type.options:
-            ways += [lambda var=var, option=option: _narrowed(pen, scope, var, option)] * 2
-            ways.append(lambda var=var, option=option: _told_apart(pen, scope, var, option))
-    return ways
+            productions += [lambda var=var, option=option: _narrowed(rng, scope, var, option)] * 2
+            productions.append(lambda var=var, option=option: _told_apart(rng, scope, var, option))
+    return productions
 
 
-def _told_apart(pen: Pen, scope: Scope, var: Var, option: Type) -> str:
-    """Compare something with a value that only some of its own may equal."""
-    relation = pen.pick(("is", "is not") if option == NONE else ("==", "!="))
-    return f"({var.text} {relation} {expressions.expr(pen, scope, option)})"
+def _told_apart(rng: Pen, scope: Scope, var: Var, option: Type) -> str:
+    """Compare a union-typed variable with a value of one of its members."""
+    relation = rng.pick(("is", "is not") if option == NONE else ("==", "!="))
+    return f"({var.text} {relation} {expressions.expr(rng, scope, option)})"
 
 
-def _narrowed(pen: Pen, scope: Scope, var: Var, option: Type) -> str:
+def _narrowed(rng: Pen, scope: Scope, var: Var, option: Type) -> str:
     assert isinstance(var.type, UnionType)
     others = [each for each in var.type.options if each != option]
     if option == NONE:
         rest = others[0] if len(others) == 1 else UnionType(tuple(others))
         inner = scope.dropping(var.text).with_vars(Var(var.text, rest, var.root))
-        body = expressions.expr(pen, inner, BOOL)
-        if pen.one_in(2):
+        body = expressions.expr(rng, inner, BOOL)
+        if rng.one_in(2):
             return f"({var.text} is None or {body})"
         return f"({var.text} is not None and {body})"
     inner = scope.dropping(var.text).with_vars(Var(var.text, option, var.root))
     if isinstance(option, RecordType) or _is_class(option):
-        body = expressions.expr(pen, inner, BOOL)
-        name = option.name  # type: ignore[union-attr]  # just looked at
-        if pen.one_in(3):
+        body = expressions.expr(rng, inner, BOOL)
+        name = option.name  # type: ignore[union-attr]  # checked above
+        if rng.one_in(3):
             return f"(not isinstance({var.text}, {name}) or {body})"
         return f"(isinstance({var.text}, {name}) and {body})"
-    return f"({var.text} is not None and {expressions.expr(pen, inner, BOOL)})"
+    return f"({var.text} is not None and {expressions.expr(rng, inner, BOOL)})"
 
 
 def _is_class(option: Type) -> bool:

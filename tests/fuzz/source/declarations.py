@@ -1,4 +1,4 @@
-"""What a made-up spec is about: its sorts, enum, records, constants and fields."""
+"""Generate the declarations of a spec: sorts, enums, records, constants and fields."""
 
 from __future__ import annotations
 
@@ -28,10 +28,9 @@ from modelcheck.ir.values import is_tuple
 
 @dataclass(frozen=True)
 class Var:
-    """Something that has a name or a path: `text` gives its value.
+    """A variable or access path, with its source `text`.
 
-    `root` is the field that it is, or is in.  A `total` dict always has every element of its
-    sort as a key.
+    `root` is the field that contains it. A `total` dict always has every element of its key sort.
     """
 
     text: str
@@ -39,9 +38,9 @@ class Var:
     root: str = ""
     total: bool = False
     is_set: bool = False
-    """A local that may be assigned again."""
+    """A local that may be reassigned."""
     is_narrowed: bool = False
-    """A test has shown its type."""
+    """A test has narrowed its type."""
 
 
 @dataclass(frozen=True)
@@ -52,9 +51,9 @@ class World:
     enum: EnumType
     item: SortType
     mood: EnumType
-    """Another sort and another enum: what has their indexes and names is something else."""
+    """A second sort and enum, whose indexes and names collide with those of the first."""
     big: int | None
-    """A number near the ends of a machine's, of which some types are in a few specs."""
+    """In a few specs, an integer near a machine-word limit that some bounds are based on."""
     records: tuple[RecordType, ...]
     constants: tuple[Var, ...]
     declared: tuple[str, ...]
@@ -66,7 +65,7 @@ class World:
 
 
 def annotation(type_: Type, *, bounded: bool = True) -> str:
-    """Give the type as an annotation: of a field, or without bounds of a local."""
+    """Render a type annotation: with bounds for a field, without for a local."""
 
     def inner(part: Type) -> str:
         return annotation(part, bounded=bounded)
@@ -100,33 +99,32 @@ def optional(type_: Type) -> UnionType:
 _BIG = (2**31, 2**32, 2**62, 2**63 - 1, 2 - 2**63, 2**64)
 
 
-def worlds(pen: Pen) -> World:
-    """Make a world up."""
+def worlds(rng: Pen) -> World:
     sorts = (
-        SortType("Proc", pen.pick((2, 2, 3, 2, 3, 1)), symmetric=True),
-        SortType("Rank", pen.pick((2, 2, 3)), symmetric=False),
+        SortType("Proc", rng.pick((2, 2, 3, 2, 3, 1)), symmetric=True),
+        SortType("Rank", rng.pick((2, 2, 3)), symmetric=False),
     )
-    enum = EnumType("Phase", ("IDLE", "BUSY", "DONE", "LOST")[: pen.pick((2, 2, 3, 4))])
-    item = SortType("Item", pen.pick((2, 2, 3)), symmetric=True)
-    mood = EnumType("Mood", ("GOOD", "IDLE", "BUSY")[: pen.pick((2, 3))])
-    big = pen.pick(_BIG) if pen.one_in(16) else None
-    declared = _constants(pen, (*sorts, item), enum)
+    enum = EnumType("Phase", ("IDLE", "BUSY", "DONE", "LOST")[: rng.pick((2, 2, 3, 4))])
+    item = SortType("Item", rng.pick((2, 2, 3)), symmetric=True)
+    mood = EnumType("Mood", ("GOOD", "IDLE", "BUSY")[: rng.pick((2, 3))])
+    big = rng.pick(_BIG) if rng.one_in(16) else None
+    declared = _constants(rng, (*sorts, item), enum)
     world = World(sorts, enum, item, mood, big, (), *declared)
-    world = replace(world, records=_records(pen, world))
-    return _with_fields(pen, world)
+    world = replace(world, records=_records(rng, world))
+    return _with_fields(rng, world)
 
 
 def _constants(
-    pen: Pen, sorts: tuple[SortType, ...], enum: EnumType
+    rng: Pen, sorts: tuple[SortType, ...], enum: EnumType
 ) -> tuple[tuple[Var, ...], tuple[str, ...]]:
     proc, rank, item = sorts
-    limit = pen.number(2, 3)
-    weights = ", ".join(str(pen.number(0, 2)) for _ in range(proc.size))
+    limit = rng.number(2, 3)
+    weights = ", ".join(str(rng.number(0, 2)) for _ in range(proc.size))
     declared = (
         f"LIMIT: Final[int] = {limit}",
         "HALF: Final[int] = LIMIT // 2 + 1",
-        f"FAST: Final[bool] = {pen.one_in(2)}",
-        f"START: Final = {enum.name}.{pen.pick(enum.members)}",
+        f"FAST: Final[bool] = {rng.one_in(2)}",
+        f"START: Final = {enum.name}.{rng.pick(enum.members)}",
         "FIRST: Final = one(Proc)",
         "LEADER: Final = one(Rank)",
         "OTHER: Final = one(Item)",
@@ -146,19 +144,18 @@ def _constants(
     return constants, declared
 
 
-def _number(pen: Pen, world: World) -> IntType:
-    if world.big is not None and pen.mostly():
+def _number(rng: Pen, world: World) -> IntType:
+    if world.big is not None and rng.mostly():
         return IntType(world.big - 2, world.big)
-    return IntType(0, pen.number(1, 3))
+    return IntType(0, rng.number(1, 3))
 
 
-def _plain(pen: Pen, world: World) -> Type:
-    """Give a type without parts."""
-    return pen.pick([*world.sorts, world.enum, BOOL, _number(pen, world), world.item, world.mood])
+def _plain(rng: Pen, world: World) -> Type:
+    return rng.pick([*world.sorts, world.enum, BOOL, _number(rng, world), world.item, world.mood])
 
 
-def either(pen: Pen, world: World) -> UnionType:
-    """Give a union of types whose values have the same indexes or the same names."""
+def either(rng: Pen, world: World) -> UnionType:
+    """Generate a union whose members have colliding indexes or names."""
     proc, rank = world.sorts
     pairs: tuple[tuple[Type, Type], ...] = (
         (proc, rank),
@@ -166,154 +163,154 @@ def either(pen: Pen, world: World) -> UnionType:
         (rank, world.enum),
         (proc, world.item),
     )
-    return UnionType(pen.pick(pairs))
+    return UnionType(rng.pick(pairs))
 
 
-def _records(pen: Pen, world: World) -> tuple[RecordType, ...]:
-    """Give records that cannot be taken for each other: they differ in length, or at first."""
+def _records(rng: Pen, world: World) -> tuple[RecordType, ...]:
+    """Generate record types that cannot compare equal: their lengths or first fields differ."""
     proc, rank = world.sorts
 
     def part() -> Type:
         others: list[Type] = [
-            _number(pen, world),
+            _number(rng, world),
             world.enum,
             BOOL,
-            optional(pen.pick(world.sorts)),
+            optional(rng.pick(world.sorts)),
             SetType(proc, frozen=True),
-            MapType(rank, _number(pen, world), frozen=True),
+            MapType(rank, _number(rng, world), frozen=True),
             IntType(-1, 1),
-            either(pen, world),
+            either(rng, world),
         ]
-        return pen.pick(others)
+        return rng.pick(others)
 
     message = RecordType("Msg", (("source", proc), ("body", part())))
-    short = (("target", pen.pick(world.sorts)),)
-    kind: Type = pen.pick((world.enum, BOOL))
+    short = (("target", rng.pick(world.sorts)),)
+    kind: Type = rng.pick((world.enum, BOOL))
     alike = (("target", world.item), ("kind", kind))
-    ack = RecordType("Ack", pen.pick((short, short, alike)))
+    ack = RecordType("Ack", rng.pick((short, short, alike)))
     ballot = RecordType(
-        "Ballot", (("number", IntType(0, 2)), ("by", rank), ("seen", _ordered_part(pen, rank)))
+        "Ballot", (("number", IntType(0, 2)), ("by", rank), ("seen", _ordered_part(rng, rank)))
     )
     last: tuple[Type, ...] = (ballot, message, ack, optional(ack), UnionType((message, ack)))
     stamped = RecordType(
-        "Stamped", (("at", pen.pick(last)), ("a", part()), ("b", BOOL), ("of", proc))
+        "Stamped", (("at", rng.pick(last)), ("a", part()), ("b", BOOL), ("of", proc))
     )
     return (message, ack, ballot, stamped)
 
 
-def _ordered_part(pen: Pen, rank: SortType) -> Type:
-    return pen.pick((IntType(0, 1), rank))
+def _ordered_part(rng: Pen, rank: SortType) -> Type:
+    return rng.pick((IntType(0, 1), rank))
 
 
-def _with_fields(pen: Pen, world: World) -> World:
-    made: list[Var] = []
+def _with_fields(rng: Pen, world: World) -> World:
+    fields: list[Var] = []
 
-    def add(wish: str, type_: Type, *, total: bool = False) -> Var:
-        name = pen.named(wish, ("action", "start", "step"))
-        made.append(Var(f"self.{name}", type_, name, total=total))
-        return made[-1]
+    def add(name_hint: str, type_: Type, *, total: bool = False) -> Var:
+        name = rng.named(name_hint, ("action", "start", "step"))
+        fields.append(Var(f"self.{name}", type_, name, total=total))
+        return fields[-1]
 
     message, ack, ballot, stamped = world.records
-    packet: Type = pen.pick((message, UnionType((message, ack)), ack, stamped))
-    net = add("net", pen.pick((SetType(packet), SetType(packet), BagType(packet, 2))))
-    add("count", _number(pen, world))
-    kinds = pen.some(range(_KINDS), *((1, 3) if pen.is_brief else (4, 6)))
+    packet: Type = rng.pick((message, UnionType((message, ack)), ack, stamped))
+    net = add("net", rng.pick((SetType(packet), SetType(packet), BagType(packet, 2))))
+    add("count", _number(rng, world))
+    kinds = rng.some(range(_KINDS), *((1, 3) if rng.is_brief else (4, 6)))
     for kind in kinds:
-        _field(pen, world, kind, add)
+        _field(rng, world, kind, add)
     ghost = None
-    if pen.one_in(2):
-        held = pen.pick((SetType(pen.pick(world.sorts)), IntType(0, 3), SetType(ballot)))
+    if rng.one_in(2):
+        held = rng.pick((SetType(rng.pick(world.sorts)), IntType(0, 3), SetType(ballot)))
         ghost = Var("self.ghost", held, "ghost")
-    return replace(world, fields=tuple(made), ghost=ghost, net=net)
+    return replace(world, fields=tuple(fields), ghost=ghost, net=net)
 
 
 _KINDS = 20
 
 
-def _field(pen: Pen, world: World, kind: int, add: _Add) -> None:
-    """Add a field of one of the kinds that types nest in."""
+def _field(rng: Pen, world: World, kind: int, add: _Add) -> None:
+    """Add a field with the type shape numbered `kind`."""
     proc, rank = world.sorts
     message, ack, ballot, _ = world.records
-    sort, other = (pen.pick((proc, rank, proc, rank, world.item)) for _ in range(2))
-    number = _number(pen, world)
-    plain = _plain(pen, world)
+    sort, other = (rng.pick((proc, rank, proc, rank, world.item)) for _ in range(2))
+    number = _number(rng, world)
+    plain = _plain(rng, world)
     match kind:
         case 18 | 19:
-            pair = tuple_type((sort, pen.pick((BOOL, number))))
-            add("pairs", pen.pick((SetType(pair), MapType(pair, plain), ListType(pair, 2))))
+            pair = tuple_type((sort, rng.pick((BOOL, number))))
+            add("pairs", rng.pick((SetType(pair), MapType(pair, plain), ListType(pair, 2))))
         case 0:
             add("flag", BOOL)
         case 1:
             add("phase", world.enum)
         case 2:
-            add("leader", optional(pen.pick([*world.sorts, world.enum, ballot, number])))
+            add("leader", optional(rng.pick([*world.sorts, world.enum, ballot, number])))
         case 3:
-            add("seen", SetType(pen.pick([sort, world.enum, ballot, number, optional(sort)])))
+            add("seen", SetType(rng.pick([sort, world.enum, ballot, number, optional(sort)])))
         case 4:
             add("state", MapType(sort, plain), total=True)
         case 5:
-            add("heard", MapType(sort, SetType(pen.pick([other, number]))), total=True)
+            add("heard", MapType(sort, SetType(rng.pick([other, number]))), total=True)
         case 6:
             add("table", MapType(sort, plain))
         case 7:
             add("grid", MapType(sort, MapType(other, plain)), total=True)
         case 8:
-            element = pen.pick([sort, rank, number, ballot, world.enum, optional(rank)])
-            add("log", ListType(element, pen.number(2, 3)))
+            element = rng.pick([sort, rank, number, ballot, world.enum, optional(rank)])
+            add("log", ListType(element, rng.number(2, 3)))
         case 9:
-            element = pen.pick([rank, number, proc])
+            element = rng.pick([rank, number, proc])
             add("queue", MapType(sort, ListType(element, 2)), total=True)
         case 10:
-            add("bag", BagType(pen.pick([sort, world.enum, ack]), pen.number(1, 2)))
+            add("bag", BagType(rng.pick([sort, world.enum, ack]), rng.number(1, 2)))
         case 11:
-            add("bags", MapType(sort, BagType(pen.pick([other, world.enum]), 2)), total=True)
+            add("bags", MapType(sort, BagType(rng.pick([other, world.enum]), 2)), total=True)
         case 12:
-            add("frozen", pen.pick([SetType(sort, frozen=True), MapType(sort, plain, frozen=True)]))
+            add("frozen", rng.pick([SetType(sort, frozen=True), MapType(sort, plain, frozen=True)]))
         case 13:
-            inner = pen.pick([SetType(other, frozen=True), MapType(rank, BOOL, frozen=True)])
-            add("views", pen.pick([SetType(inner), MapType(sort, inner), optional(inner)]))
+            inner = rng.pick([SetType(other, frozen=True), MapType(rank, BOOL, frozen=True)])
+            add("views", rng.pick([SetType(inner), MapType(sort, inner), optional(inner)]))
         case 14:
-            add("last", pen.pick([message, ballot, optional(message), UnionType((message, ack))]))
+            add("last", rng.pick([message, ballot, optional(message), UnionType((message, ack))]))
         case 15:
             add("rows", ListType(SetType(sort), 2))
         case 16:
-            add("either", _around(pen, either(pen, world), plain))
+            add("either", _around(rng, either(rng, world), plain))
         case _:
-            held = pen.pick([SetType(sort), ListType(rank, 2), MapType(sort, BOOL)])
+            held = rng.pick([SetType(sort), ListType(rank, 2), MapType(sort, BOOL)])
             add("maybe", optional(held))
 
 
-def _around(pen: Pen, held: Type, plain: Type) -> Type:
+def _around(rng: Pen, held: Type, plain: Type) -> Type:
     maps = (MapType(plain, held), MapType(held, plain))
-    return pen.pick((held, held, SetType(held), *maps, BagType(held, 2), ListType(held, 2)))
+    return rng.pick((held, held, SetType(held), *maps, BagType(held, 2), ListType(held, 2)))
 
 
 class _Add:
-    """Adds a field to those that are made."""
+    """The signature of the callback that adds a field."""
 
-    def __call__(self, wish: str, type_: Type, *, total: bool = False) -> Var:
+    def __call__(self, name_hint: str, type_: Type, *, total: bool = False) -> Var:
         raise NotImplementedError
 
 
 def declarations(world: World, used: str) -> str:
-    """Give the source of everything before the spec's class that the text `used` names."""
-    kept: Lines = []
+    """Render the declarations that the source text `used` refers to, transitively."""
+    needed: Lines = []
     for name, lines in reversed(list(_declared(world))):
         text = "\n".join(lines)
         if re.search(rf"\b{name}\b", used):
-            kept.insert(0, text)
+            needed.insert(0, text)
             used += text
-    return "\n".join(kept)
+    return "\n".join(needed)
 
 
 def _declared(world: World) -> Iterator[tuple[str, Lines]]:
-    """Give the declarations, each with its name; none names a later one."""
+    """Yield (name, source) for each declaration, in dependency order."""
     for sort in (*world.sorts, world.item):
         base = "Symmetric" if sort.symmetric else "Ordered"
         head = f"class {sort.name}({base}, size={sort.size}):"
         yield sort.name, [head, '    """A sort."""', "", ""]
     for enum in (world.enum, world.mood):
-        members = [f"{member} = {at}" for at, member in enumerate(enum.members)]
+        members = [f"{member} = {index}" for index, member in enumerate(enum.members)]
         yield enum.name, [f"class {enum.name}(Enum):", *indented(members), "", ""]
     for constant in world.declared:
         yield constant.split(":")[0], [constant]

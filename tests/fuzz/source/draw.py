@@ -1,4 +1,4 @@
-"""The hand that writes: decisions drawn by Hypothesis, names that are used once."""
+"""The generators' source of random decisions and fresh names."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import TypeAlias, TypeVar
 T = TypeVar("T")
 
 Roll: TypeAlias = Callable[[int, int], int]
-"""Gives an integer from the first to the second, both inclusive."""
+"""Returns a random integer between two inclusive bounds."""
 
 Lines: TypeAlias = list[str]
 
 
 def roll_of(seed: int, number: int) -> Roll:
-    """Give what makes up the case of this number, the same on every machine."""
-    draw = random.Random(f"{seed}.{number}").random  # noqa: S311  # nothing is kept secret
+    """Return the random function for case `number` of a seed, the same on every machine."""
+    draw = random.Random(f"{seed}.{number}").random  # noqa: S311  # not for cryptography
 
     def roll(low: int, high: int) -> int:
         return low + int(draw() * (high - low + 1))
@@ -25,59 +25,57 @@ def roll_of(seed: int, number: int) -> Roll:
 
 
 class Pen:
-    """Draws decisions; the first option of each is the simplest."""
+    """Makes random decisions. The first option of each is the simplest, to help shrinking."""
 
     def __init__(self, roll: Roll, *, is_brief: bool = False) -> None:
         self.number = roll
         self.is_brief = is_brief
-        """Whether specs are to be short: all of them together are as varied."""
+        """Whether to generate short specs; taken together they are just as varied."""
         self._used: dict[str, int] = {}
         self._joint = self.pick(("", "", "_"))
         self.choices = 0
-        """How many more choices the body at hand may make."""
+        """How many more `oneof` choices the current body may contain."""
         self.risk = 0
-        """Once in how many times a slip is made, such as a key that may be missing; 0 is never."""
+        """One in this many operations may fail, such as on a missing key; 0 means none."""
 
     def pick(self, options: Sequence[T]) -> T:
         return options[self.number(0, len(options) - 1)]
 
-    def one_in(self, many: int) -> bool:
-        """Say yes once in so many times."""
-        return self.number(1, many) == many
+    def one_in(self, odds: int) -> bool:
+        return self.number(1, odds) == odds
 
     def slips(self) -> bool:
-        """Say whether to write what may raise, or leave a bound."""
+        """Return whether to emit an operation that may raise or exceed a bound."""
         return self.risk > 0 and self.one_in(self.risk)
 
     def mostly(self) -> bool:
         return not self.one_in(6)
 
     def some(self, options: Sequence[T], least: int, most: int) -> list[T]:
-        """Give several of the options, all different, in their order."""
-        left = list(range(len(options)))
+        """Sample between `least` and `most` distinct options, keeping their order."""
+        remaining = list(range(len(options)))
         count = self.number(least, min(most, len(options)))
-        chosen = [left.pop(self.number(0, len(left) - 1)) for _ in range(count)]
-        return [options[at] for at in sorted(chosen)]
+        chosen = [remaining.pop(self.number(0, len(remaining) - 1)) for _ in range(count)]
+        return [options[index] for index in sorted(chosen)]
 
-    def fresh(self, wish: str) -> str:
-        """Give a name that was not given before."""
-        self._used[wish] = self._used.get(wish, 0) + 1
-        return f"{wish}{self._joint}{self._used[wish]}"
+    def fresh(self, name_hint: str) -> str:
+        self._used[name_hint] = self._used.get(name_hint, 0) + 1
+        return f"{name_hint}{self._joint}{self._used[name_hint]}"
 
-    def named(self, wish: str, odd: Sequence[str]) -> str:
-        """Give a name that was not given before, seldom an odd one."""
+    def named(self, name_hint: str, odd: Sequence[str]) -> str:
+        """Return an unused name, occasionally one of the `odd` ones."""
         if not self.one_in(20):
-            return self.fresh(wish)
+            return self.fresh(name_hint)
         name = self.pick(odd)
         self._used[name] = self._used.get(name, 0) + 1
-        return name if self._used[name] == 1 else self.fresh(wish)
+        return name if self._used[name] == 1 else self.fresh(name_hint)
 
     def depth(self, most: int) -> int:
-        """Give how deep expressions may nest where they nest so deep in long specs."""
+        """Return the maximum expression depth: `most`, or at most 2 for brief specs."""
         return min(most, 2) if self.is_brief else most
 
     def may_choose(self) -> bool:
-        """Take one of the choices that the body at hand may still make, if there is one."""
+        """Decide whether to emit a `oneof`, and if so deduct it from the budget."""
         if self.choices <= 0 or not self.one_in(3):
             return False
         self.choices -= 1

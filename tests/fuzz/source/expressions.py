@@ -1,4 +1,4 @@
-"""Expressions of any type, drawn by type and by what is in sight."""
+"""Generate expressions of any type from the variables and helpers in scope."""
 
 from __future__ import annotations
 
@@ -24,98 +24,99 @@ from modelcheck.ir.types import (
 )
 
 
-def expr(pen: Pen, scope: Scope, type_: Type, *, fresh: bool = False) -> str:
-    """Give the text of an expression of `type_`.
-
-    With `fresh`, no mutable object in its value is held by anything else.
-    """
+def expr(rng: Pen, scope: Scope, type_: Type, *, fresh: bool = False) -> str:
+    """Generate an expression of `type_`. If `fresh`, no mutable part of its value is aliased."""
     match type_:
         case NoneType():
             return "None"
         case SetType() | MapType() | ListType() | BagType():
-            return collections.collection(pen, scope, type_, fresh=fresh)
+            return collections.collection(rng, scope, type_, fresh=fresh)
         case UnionType(options) if any(map(is_mutable, options)):
-            return expr(pen, scope, pen.pick(options), fresh=fresh)
+            return expr(rng, scope, rng.pick(options), fresh=fresh)
         case _:
-            return _of_any(pen, scope, type_)
+            return _of_any(rng, scope, type_)
 
 
-def _of_any(pen: Pen, scope: Scope, type_: Type) -> str:
-    if scope.depth > 0 and scope.chooses and pen.may_choose():
-        return choice(pen, scope.deeper(), type_)
-    near = reach(pen, scope, type_)
-    if near and (scope.depth <= 0 or pen.one_in(2)):
-        return pen.pick(near)()
-    if scope.depth > 0 and pen.one_in(7):
-        return pen.pick(_of_every_type(pen, scope.deeper(), type_))()
+def _of_any(rng: Pen, scope: Scope, type_: Type) -> str:
+    if scope.depth > 0 and scope.chooses and rng.may_choose():
+        return choice(rng, scope.deeper(), type_)
+    paths = reach(rng, scope, type_)
+    if paths and (scope.depth <= 0 or rng.one_in(2)):
+        return rng.pick(paths)()
+    if scope.depth > 0 and rng.one_in(7):
+        return rng.pick(_of_every_type(rng, scope.deeper(), type_))()
     match type_:
         case IntType(low, high):
-            return integers.number(pen, scope, low, high)
+            return integers.number(rng, scope, low, high)
         case BoolType():
-            return conditions.condition(pen, scope)
+            return conditions.condition(rng, scope)
         case _:
-            return scalars.thing(pen, scope, type_)
+            return scalars.thing(rng, scope, type_)
 
 
-def _of_every_type(pen: Pen, scope: Scope, type_: Type) -> list[Way]:
-    def given(helper: Helper) -> str:
-        return call(pen, scope, helper)
+def _of_every_type(rng: Pen, scope: Scope, type_: Type) -> list[Way]:
+    def call_helper(helper: Helper) -> str:
+        return call(rng, scope, helper)
 
-    ways: list[Way] = [lambda: either(pen, scope, type_)]
+    productions: list[Way] = [lambda: either(rng, scope, type_)]
     for helper in scope.helpers:
         if helper.result is None or not may_call(scope, helper):
             continue
         if fits(helper.result, type_):
-            ways += [lambda helper=helper: given(helper)] * 3
+            productions += [lambda helper=helper: call_helper(helper)] * 3
         elif helper.result == INT and isinstance(type_, IntType):
-            ways.append(lambda helper=helper: integers.bounded(pen, given(helper), type_))
-    return ways
+            productions.append(
+                lambda helper=helper: integers.bounded(rng, call_helper(helper), type_)
+            )
+    return productions
 
 
 def may_call(scope: Scope, helper: Helper) -> bool:
-    """Tell whether a helper may be called in the middle of an expression."""
+    """Return whether `helper` may be called inside an expression."""
     if helper.has_effects or (scope.total and helper.may_raise):
         return False
     return scope.chooses or not helper.chooses
 
 
-def either(pen: Pen, scope: Scope, type_: Type, *, fresh: bool = False) -> str:
-    """Give a conditional expression."""
-    test = expr(pen, scope, BOOL)
+def either(rng: Pen, scope: Scope, type_: Type, *, fresh: bool = False) -> str:
+    test = expr(rng, scope, BOOL)
     inner = scope.after_test(test)
-    then, otherwise = (expr(pen, inner, type_, fresh=fresh) for _ in range(2))
+    then, otherwise = (expr(rng, inner, type_, fresh=fresh) for _ in range(2))
     return f"({then} if {test} else {otherwise})"
 
 
-def call(pen: Pen, scope: Scope, helper: Helper) -> str:
-    arguments = ", ".join(expr(pen, scope, each) for each in helper.parameters)
+def call(rng: Pen, scope: Scope, helper: Helper) -> str:
+    arguments = ", ".join(expr(rng, scope, each) for each in helper.parameters)
     return f"{helper.text}({arguments})"
 
 
-def choice(pen: Pen, scope: Scope, type_: Type) -> str:
-    """Give a choice of a few values of an immutable type."""
-    quiet = scope.without_choices()
+def choice(rng: Pen, scope: Scope, type_: Type) -> str:
+    """Generate a `oneof` over a few values of an immutable type."""
+    deterministic = scope.without_choices()
     match type_:
-        case BoolType() if pen.one_in(2):
+        case BoolType() if rng.one_in(2):
             return "oneof([False, True])"
-        case IntType(int(low), int(high)) if pen.one_in(2):
+        case IntType(int(low), int(high)) if rng.one_in(2):
             return f"oneof(range({low}, {high + 1}))"
         case IntType(None, None):
-            options = [integers.number(pen, quiet, 0, 3), integers.number(pen, quiet, 0, 3)]
-        case SetType(element, frozen=True) if pen.mostly():
-            return f"oneof({subsets.subsets(pen, quiet, element)})"
+            options = [
+                integers.number(rng, deterministic, 0, 3),
+                integers.number(rng, deterministic, 0, 3),
+            ]
+        case SetType(element, frozen=True) if rng.mostly():
+            return f"oneof({subsets.subsets(rng, deterministic, element)})"
         case _:
-            if pen.one_in(4):
-                loop = comprehensions.rounds(pen, quiet)
-                return f"oneof({{{expr(pen, loop.scope, type_)} {loop.text}}})"
-            options = [expr(pen, quiet, type_) for _ in range(2)]
-            held = scalars.held(quiet, type_)
+            if rng.one_in(4):
+                loop = comprehensions.rounds(rng, deterministic)
+                return f"oneof({{{expr(rng, loop.scope, type_)} {loop.text}}})"
+            options = [expr(rng, deterministic, type_) for _ in range(2)]
+            held = scalars.held(deterministic, type_)
             if held:
-                return f"oneof({pen.pick(held)()})"
+                return f"oneof({rng.pick(held)()})"
     return f"oneof([{', '.join(options)}])"
 
 
 def expr_domain(type_: Type) -> str:
-    """Give the class whose elements are the values of a sort or enum."""
+    """Return the name of a sort's or enum's class."""
     assert isinstance(type_, SortType | EnumType)
     return type_.name

@@ -1,4 +1,4 @@
-"""Integers: with bounds, or without."""
+"""Generate bounded and unbounded integer expressions."""
 
 from __future__ import annotations
 
@@ -15,102 +15,102 @@ from modelcheck.ir.types import (
 )
 
 
-def number(pen: Pen, scope: Scope, low: int | None, high: int | None) -> str:
-    """Give an integer that is from `low` to `high`, but for a rare slip."""
+def number(rng: Pen, scope: Scope, low: int | None, high: int | None) -> str:
+    """Generate an integer expression that is almost always between `low` and `high`."""
     if low is None or high is None:
-        return _any(pen, scope)
-    if scope.depth <= 0 or pen.one_in(3):
-        return str(pen.number(low, high))
-    text = expressions.expr(pen, scope.deeper(), INT)
-    return text if pen.slips() and pen.slips() else bounded(pen, text, IntType(low, high))
+        return _any(rng, scope)
+    if scope.depth <= 0 or rng.one_in(3):
+        return str(rng.number(low, high))
+    text = expressions.expr(rng, scope.deeper(), INT)
+    return text if rng.slips() and rng.slips() else bounded(rng, text, IntType(low, high))
 
 
-def bounded(pen: Pen, text: str, type_: IntType) -> str:
-    """Give the integer `text` brought into bounds."""
+def bounded(rng: Pen, text: str, type_: IntType) -> str:
+    """Wrap or clamp the expression `text` into the bounds of `type_`."""
     low, high = type_.low, type_.high
     if low is None or high is None:
         return text
-    if low == 0 and pen.one_in(2):
+    if low == 0 and rng.one_in(2):
         return f"({text}) % {high + 1}"
     return f"min(max({text}, {low}), {high})"
 
 
-def _any(pen: Pen, scope: Scope) -> str:
+def _any(rng: Pen, scope: Scope) -> str:
     if scope.depth <= 0:
-        return str(pen.number(0, 3))
+        return str(rng.number(0, 3))
     inner = scope.deeper()
 
-    def some() -> str:
-        return expressions.expr(pen, inner, INT)
+    def operand() -> str:
+        return expressions.expr(rng, inner, INT)
 
     def extreme() -> str:
-        best = pen.pick(("min", "max"))
-        if pen.one_in(2):
-            return f"{best}({some()}, {some()})"
+        extremum = rng.pick(("min", "max"))
+        if rng.one_in(2):
+            return f"{extremum}({operand()}, {operand()})"
         held = comprehensions.held(inner, INT)
-        if held and pen.one_in(2):
-            return f"{best}({pen.pick(held)}, default={some()})"
-        loop = comprehensions.rounds(pen, inner)
-        element = expressions.expr(pen, loop.scope, INT)
-        if not scope.total and pen.slips():
-            return f"{best}({element} {loop.text})"
-        return f"{best}(({element} {loop.text}), default={some()})"
+        if held and rng.one_in(2):
+            return f"{extremum}({rng.pick(held)}, default={operand()})"
+        loop = comprehensions.rounds(rng, inner)
+        element = expressions.expr(rng, loop.scope, INT)
+        if not scope.total and rng.slips():
+            return f"{extremum}({element} {loop.text})"
+        return f"{extremum}(({element} {loop.text}), default={operand()})"
 
     def total() -> str:
         held = comprehensions.held(inner, INT)
-        if held and pen.one_in(2):
-            return f"sum({pen.pick(held)})"
-        loop = comprehensions.rounds(pen, inner)
-        return f"sum({expressions.expr(pen, loop.scope, INT)} {loop.text})"
+        if held and rng.one_in(2):
+            return f"sum({rng.pick(held)})"
+        loop = comprehensions.rounds(rng, inner)
+        return f"sum({expressions.expr(rng, loop.scope, INT)} {loop.text})"
 
     def size() -> str:
-        return f"len({comprehensions.countable(pen, inner)})"
+        return f"len({comprehensions.countable(rng, inner)})"
 
     def divided() -> str:
-        by = pen.pick(("2", "3", "LIMIT", "-2", "-1"))
-        if not scope.total and pen.slips():
-            by = f"({some()})"
-        return f"(({some()}) {pen.pick(('//', '%'))} {by})"
+        divisor = rng.pick(("2", "3", "LIMIT", "-2", "-1"))
+        if not scope.total and rng.slips():
+            divisor = f"({operand()})"
+        return f"(({operand()}) {rng.pick(('//', '%'))} {divisor})"
 
-    ways: list[Way] = [
-        lambda: str(pen.number(-1, 3) + (scope.world.big or 0)),
+    productions: list[Way] = [
+        lambda: str(rng.number(-1, 3) + (scope.world.big or 0)),
         size,
-        lambda: f"({some()} + {some()})",
-        lambda: f"({some()} - {some()})",
-        lambda: f"({some()} * {pen.number(2, 3)})",
-        lambda: f"-({some()})",
+        lambda: f"({operand()} + {operand()})",
+        lambda: f"({operand()} - {operand()})",
+        lambda: f"({operand()} * {rng.number(2, 3)})",
+        lambda: f"-({operand()})",
         extreme,
         total,
         divided,
-        lambda: f"(1 if {expressions.expr(pen, inner, BOOL)} else {some()})",
-        *_counted(pen, inner),
+        lambda: f"(1 if {expressions.expr(rng, inner, BOOL)} else {operand()})",
+        *_counted(rng, inner),
     ]
-    return pen.pick(ways)()
+    return rng.pick(productions)()
 
 
-def _counted(pen: Pen, scope: Scope) -> list[Way]:
-    """Give the ways to count in lists and bags that are in sight."""
-    ways: list[Way] = []
+def _counted(rng: Pen, scope: Scope) -> list[Way]:
+    """Return productions that call `count`, `index` or `total` on a variable in scope."""
+    productions: list[Way] = []
     for var in scope.vars:
         match var.type:
             case BagType(element):
-                ways.append(lambda var=var: f"{var.text}.total()")
+                productions.append(lambda var=var: f"{var.text}.total()")
             case ListType(element):
 
-                def counted(text: str = var.text, element: object = element) -> str:
-                    sought = expressions.expr(pen, scope, element)  # type: ignore[arg-type]  # bound above
+                def count_of(text: str = var.text, element: object = element) -> str:
+                    sought = expressions.expr(rng, scope, element)  # type: ignore[arg-type]  # bound above
                     return f"{text}.count({sought})"
 
-                def found(text: str = var.text, element: object = element) -> str:
+                def index_of(text: str = var.text, element: object = element) -> str:
                     among = [each for each in scope.vars if each.type == element and not each.root]
                     if not among:
                         return f"len({text})"
-                    sought = pen.pick(among).text
-                    if not scope.total and pen.slips():
+                    sought = rng.pick(among).text
+                    if not scope.total and rng.slips():
                         return f"{text}.index({sought})"
                     return f"({text}.index({sought}) if {sought} in {text} else -1)"
 
-                ways += [counted, found]
+                productions += [count_of, index_of]
             case _:
                 pass
-    return ways
+    return productions

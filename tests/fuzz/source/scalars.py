@@ -1,4 +1,4 @@
-"""Elements of sorts, members of enums, records and unions."""
+"""Generate sort elements, enum members, records and union values."""
 
 from __future__ import annotations
 
@@ -22,84 +22,87 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import is_tuple
 
 
-def thing(pen: Pen, scope: Scope, type_: Type) -> str:
-    """Give an element, member, record, or a value of a union."""
-    near = reach(pen, scope, type_)
+def thing(rng: Pen, scope: Scope, type_: Type) -> str:
+    paths = reach(rng, scope, type_)
     match type_:
         case EnumType(name, members):
-            ways: list[Way] = [lambda: f"{name}.{pen.pick(members)}", *near]
+            productions: list[Way] = [lambda: f"{name}.{rng.pick(members)}", *paths]
         case SortType():
-            ways = [*near, *_elements(pen, scope, type_)] if pen.one_in(4) or not near else near
+            productions = (
+                [*paths, *_elements(rng, scope, type_)] if rng.one_in(4) or not paths else paths
+            )
         case RecordType():
-            ways = [lambda: record(pen, scope, type_), *near[:4]]
+            productions = [lambda: record(rng, scope, type_), *paths[:4]]
             if scope.depth > 0 and len(type_.fields) > 1 and not is_tuple(type_.name):
-                ways += [lambda way=way: _replaced(pen, scope, way(), type_) for way in near[:2]]
+                productions += [
+                    lambda path=path: _replaced(rng, scope, path(), type_) for path in paths[:2]
+                ]
         case UnionType(options):
-            option = pen.pick(options)
-            return expressions.expr(pen, scope, option)
+            option = rng.pick(options)
+            return expressions.expr(rng, scope, option)
         case _:
             message = f"{type_} has a strategy of its own"
             raise AssertionError(message)
-    return pen.pick(ways)()
+    return rng.pick(productions)()
 
 
-def _elements(pen: Pen, scope: Scope, sort: SortType) -> list[Way]:
+def _elements(rng: Pen, scope: Scope, sort: SortType) -> list[Way]:
     constant = next(each.text for each in scope.world.constants if each.type == sort)
-    ways: list[Way] = [lambda: constant]
+    productions: list[Way] = [lambda: constant]
     if scope.depth <= 0:
-        return ways
+        return productions
     inner = scope.deeper()
     if not sort.symmetric:
-        best = pen.pick(("min", "max"))
-        ways.append(lambda: f"{best}({sort.name})")
+        extremum = rng.pick(("min", "max"))
+        productions.append(lambda: f"{extremum}({sort.name})")
 
         def extreme() -> str:
-            loop = comprehensions.rounds(pen, inner)
-            element = expressions.expr(pen, loop.scope, sort)
-            return f"{best}(({element} {loop.text}), default={constant})"
+            loop = comprehensions.rounds(rng, inner)
+            element = expressions.expr(rng, loop.scope, sort)
+            return f"{extremum}(({element} {loop.text}), default={constant})"
 
-        ways.append(extreme)
+        productions.append(extreme)
     if not scope.total:
 
         def only() -> str:
-            test = expressions.expr(pen, inner.with_vars(), BOOL)
-            name = pen.fresh("only")
+            test = expressions.expr(rng, inner.with_vars(), BOOL)
+            name = rng.fresh("only")
             condition = f"{name} == {constant} and {test}"
             only_one = f"{name} for {name} in {sort.name} if {condition}"
             return f"the(({only_one}), default={constant})"
 
-        ways.append(only)
-    return ways
+        productions.append(only)
+    return productions
 
 
-def record(pen: Pen, scope: Scope, type_: RecordType) -> str:
+def record(rng: Pen, scope: Scope, type_: RecordType) -> str:
     inner = scope.deeper()
-    values = [expressions.expr(pen, inner, part) for _, part in type_.fields]
-    if pen.one_in(3) and not is_tuple(type_.name):
+    values = [expressions.expr(rng, inner, part) for _, part in type_.fields]
+    if rng.one_in(3) and not is_tuple(type_.name):
         values[-1] = f"{type_.fields[-1][0]}={values[-1]}"
     return called(type_, values)
 
 
 def called(type_: RecordType, parts: Iterable[str]) -> str:
-    """Give what makes a record of these parts, and what matches one."""
+    """Render a record's constructor call, which is also its class pattern."""
     name = "" if is_tuple(type_.name) else type_.name
     return f"{name}({', '.join(parts)})"
 
 
-def _replaced(pen: Pen, scope: Scope, text: str, type_: RecordType) -> str:
-    name, part = pen.pick(type_.fields)
-    return f"{text}._replace({name}={expressions.expr(pen, scope.deeper(), part)})"
+def _replaced(rng: Pen, scope: Scope, text: str, type_: RecordType) -> str:
+    name, part = rng.pick(type_.fields)
+    return f"{text}._replace({name}={expressions.expr(rng, scope.deeper(), part)})"
 
 
 def held(scope: Scope, type_: Type) -> list[Way]:
-    """Give containers that are in sight whose elements are of the type."""
-    ways: list[Way] = []
+    """Return thunks for the containers in scope whose elements have this type."""
+    productions: list[Way] = []
     for var in scope.vars:
         match var.type:
             case SetType(element) | ListType(element) | MapType(key=element) if element == type_:
-                ways.append(lambda var=var: var.text)
+                productions.append(lambda var=var: var.text)
             case _:
                 pass
     if isinstance(type_, SortType):
-        ways.append(lambda: type_.name)
-    return ways
+        productions.append(lambda: type_.name)
+    return productions

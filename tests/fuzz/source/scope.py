@@ -1,4 +1,4 @@
-"""What is in sight at a point of a body, and what may be done there."""
+"""The generator's scope: visible variables and helpers, and permitted effects."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from modelcheck.ir.types import IntType, Type, UnionType
 
 @dataclass(frozen=True)
 class Helper:
-    """A helper, by the text that calls it; one that has effects is a statement."""
+    """A callable helper, named by `text`. One with effects may only be called as a statement."""
 
     text: str
     parameters: tuple[Type, ...]
@@ -21,28 +21,28 @@ class Helper:
     has_effects: bool = False
     may_raise: bool = False
     roots: frozenset[str] = frozenset()
-    """The fields that it names."""
+    """The fields that it mentions."""
     chooses: bool = False
 
 
 @dataclass(frozen=True)
 class Scope:
-    """See the module."""
+    """What generated code may use and do at one program point."""
 
     world: World
     vars: tuple[Var, ...] = ()
     helpers: tuple[Helper, ...] = ()
     depth: int = 3
     total: bool = False
-    """Nothing may raise: a set's order would decide whether it does."""
+    """Nothing may raise, because a set's iteration order would decide whether it does."""
     chooses: bool = False
     locked: frozenset[str] = frozenset()
-    """Fields that must not be written here: a loop runs over them."""
+    """Fields that an enclosing loop iterates over, which must not be written."""
     in_loop: bool = False
     steps: bool = False
     """Statements may change the state."""
     lowers: bool = False
-    """Counts in bags may be lowered: what asks for their elements is then out of sight."""
+    """Bag counts may be decremented; the bag then goes out of scope."""
 
     def deeper(self) -> Scope:
         return replace(self, depth=self.depth - 1)
@@ -51,25 +51,24 @@ class Scope:
         return replace(self, chooses=False)
 
     def with_vars(self, *more: Var) -> Scope:
-        """Give the scope in which there are more names, which hide those that are called alike."""
+        """Return the scope with more variables, which shadow those of the same name."""
         names = {each.text for each in more}
         kept = (each for each in self.vars if not names & set(re.findall(r"[\w.]+", each.text)))
         return replace(self, vars=(*more, *kept))
 
     def without(self, roots: Iterable[str]) -> Scope:
-        """Give the scope in which the fields `roots` are out of sight."""
         gone = set(roots)
         return replace(self, vars=tuple(each for each in self.vars if each.root not in gone))
 
     def unread(self, root: str, text: str) -> Scope:
-        """Give the scope in which nothing reads the field `root`, or the local `text`."""
+        """Return a scope in which nothing can read the field `root`, or else the local `text`."""
         if not root:
             return self.dropping(text)
         helpers = tuple(each for each in self.helpers if root not in each.roots)
         return replace(self.without([root]), helpers=helpers)
 
     def after_test(self, test: str) -> Scope:
-        """Give the scope without what the test may have narrowed."""
+        """Return the scope without the variables that `test` may have narrowed."""
         return self.dropping(
             *(
                 each.text
@@ -83,7 +82,7 @@ class Scope:
 
 
 def fits(source: Type, target: Type) -> bool:
-    """Tell whether a value of `source` may stand for `target`, bounds included."""
+    """Return whether `source` is assignable to `target`, including its bounds."""
     if source == target:
         return True
     match source, target:
@@ -99,5 +98,5 @@ def fits(source: Type, target: Type) -> bool:
 
 
 def is_ordered(type_: Type) -> bool:
-    """Tell whether the language has `<` on values of the type."""
+    """Return whether the type supports `<`."""
     return unorderable_component(type_) is None

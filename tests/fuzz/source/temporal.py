@@ -1,4 +1,4 @@
-"""Claims about whole runs, with parameters, and sets of steps that runs are fair to."""
+"""Generate temporal claims and fairness constraints."""
 
 from __future__ import annotations
 
@@ -15,112 +15,116 @@ from modelcheck.ir.types import BOOL, Type
 
 @dataclass(frozen=True)
 class Act:
-    """An action, and the type of its first parameter if a spec has a word for its values."""
+    """An action, and the type of its first parameter if that is a sort, an enum or `bool`."""
 
     name: str
     first: Type | None
 
 
-def endless(pen: Pen, scope: Scope, acts: list[tuple[Lines, str]]) -> list[Lines]:
-    """Give some claims about whole runs, and fair sets of steps."""
+def endless(rng: Pen, scope: Scope, acts: list[tuple[Lines, str]]) -> list[Lines]:
+    """Generate fairness constraints, temporal claims, and sometimes a step invariant."""
     readers = tuple(each for each in scope.helpers if not (each.has_effects or each.chooses))
-    around = replace(scope, helpers=readers, chooses=False, depth=2)
-    known = [Act(name, _first(scope, lines)) for lines, name in acts]
-    fair = [_fair(pen, around, known) for _ in range(pen.pick((2, 1, 3, 0)))]
-    claimed = [_claim(pen, around, known) for _ in range(pen.number(1, 2))]
-    return [*fair, *claimed, *(_of_steps(pen, around, known) if pen.one_in(2) else [])]
+    claim_scope = replace(scope, helpers=readers, chooses=False, depth=2)
+    signatures = [Act(name, _first(scope, lines)) for lines, name in acts]
+    fair = [_fair(rng, claim_scope, signatures) for _ in range(rng.pick((2, 1, 3, 0)))]
+    claimed = [_claim(rng, claim_scope, signatures) for _ in range(rng.number(1, 2))]
+    return [*fair, *claimed, *(_of_steps(rng, claim_scope, signatures) if rng.one_in(2) else [])]
 
 
-def fairly(pen: Pen, lines: Lines) -> Lines:
-    """Give an action as it is, or with a fair set for each value of its parameters."""
-    kind = pen.pick(("", "", "weak", "strong"))
+def fairly(rng: Pen, lines: Lines) -> Lines:
+    """Randomly add weak or strong fairness to an action."""
+    kind = rng.pick(("", "", "weak", "strong"))
     return [f'@action(fair="{kind}")', *lines[1:]] if kind else lines
 
 
 def _first(scope: Scope, lines: Lines) -> Type | None:
     head = next(line for line in lines if line.startswith("def "))
-    found = re.search(r"\(self, \w+: (\w+)[,)]", head)
+    matched = re.search(r"\(self, \w+: (\w+)[,)]", head)
     named = {annotation(each): each for each in (*scope.world.sorts, scope.world.enum, BOOL)}
-    return named.get(found[1]) if found else None
+    return named.get(matched[1]) if matched else None
 
 
-def _fair(pen: Pen, scope: Scope, acts: list[Act]) -> Lines:
-    inner, takes = _given(pen, scope)
-    steps = _happened(pen, inner, acts)
-    if pen.one_in(2):
-        steps += f" and {_moment(pen, inner, acts)}"
-    kind = pen.pick(("weak", "strong"))
+def _fair(rng: Pen, scope: Scope, acts: list[Act]) -> Lines:
+    inner, parameter_text = _given(rng, scope)
+    steps = _happened(rng, inner, acts)
+    if rng.one_in(2):
+        steps += f" and {_moment(rng, inner, acts)}"
+    kind = rng.pick(("weak", "strong"))
     return [
         f'@fair("{kind}")',
-        f"def {pen.fresh('set')}(self{takes}) -> bool:",
+        f"def {rng.fresh('set')}(self{parameter_text}) -> bool:",
         f"    return {steps}",
     ]
 
 
-def _claim(pen: Pen, scope: Scope, acts: list[Act]) -> Lines:
-    inner, takes = _given(pen, scope)
-    body = [f"return {_formula(pen, inner, acts, 3)}"]
-    return ["@temporal", f"def {pen.fresh('run')}(self{takes}) -> Formula:", *indented(body)]
-
-
-def _of_steps(pen: Pen, scope: Scope, acts: list[Act]) -> list[Lines]:
-    """Give a claim about steps that asks what is possible, before them too, by a helper."""
-    helper, claim = pen.fresh("able"), pen.fresh("steps")
-    able = f"return possible({_step(pen, replace(scope, helpers=()), acts)})"
-    tests = [_happened(pen, scope, acts), f"{pen.pick(('old(self)', 'self'))}.{helper}()"]
-    said = f"return {pen.pick(('', 'not '))}{pen.pick((' or ', ' and not ')).join(tests)}"
+def _claim(rng: Pen, scope: Scope, acts: list[Act]) -> Lines:
+    inner, parameter_text = _given(rng, scope)
+    body = [f"return {_formula(rng, inner, acts, 3)}"]
     return [
-        [f"def {helper}(self) -> bool:", *indented([able])],
-        ["@step_invariant", f"def {claim}(self) -> bool:", *indented([said])],
+        "@temporal",
+        f"def {rng.fresh('run')}(self{parameter_text}) -> Formula:",
+        *indented(body),
     ]
 
 
-def _given(pen: Pen, scope: Scope) -> tuple[Scope, str]:
-    """Give the scope with the parameters of a method, mostly none, and their text."""
-    if not pen.one_in(3):
+def _of_steps(rng: Pen, scope: Scope, acts: list[Act]) -> list[Lines]:
+    """Generate a helper that calls `possible`, and a step invariant that uses it."""
+    helper, claim = rng.fresh("able"), rng.fresh("steps")
+    able = f"return possible({_step(rng, replace(scope, helpers=()), acts)})"
+    tests = [_happened(rng, scope, acts), f"{rng.pick(('old(self)', 'self'))}.{helper}()"]
+    returned = f"return {rng.pick(('', 'not '))}{rng.pick((' or ', ' and not ')).join(tests)}"
+    return [
+        [f"def {helper}(self) -> bool:", *indented([able])],
+        ["@step_invariant", f"def {claim}(self) -> bool:", *indented([returned])],
+    ]
+
+
+def _given(rng: Pen, scope: Scope) -> tuple[Scope, str]:
+    """Sometimes add a parameter; return the new scope and the parameter's source."""
+    if not rng.one_in(3):
         return scope, ""
-    var = Var(pen.fresh("c"), pen.pick((*scope.world.sorts, scope.world.enum)))
+    var = Var(rng.fresh("c"), rng.pick((*scope.world.sorts, scope.world.enum)))
     return scope.with_vars(var), f", {var.text}: {annotation(var.type)}"
 
 
-def _formula(pen: Pen, scope: Scope, acts: list[Act], depth: int) -> str:
+def _formula(rng: Pen, scope: Scope, acts: list[Act], depth: int) -> str:
     def part() -> str:
-        return _formula(pen, scope, acts, depth - 1)
+        return _formula(rng, scope, acts, depth - 1)
 
     if depth == 0:
-        return f"lambda: {_moment(pen, scope, acts)}"
-    ways: list[Callable[[], str]] = [
+        return f"lambda: {_moment(rng, scope, acts)}"
+    productions: list[Callable[[], str]] = [
         lambda: f"always(eventually({part()}))",
         lambda: f"eventually({part()})",
         lambda: f"leads_to({part()}, {part()})",
         lambda: f"always({part()})",
         lambda: f"eventually(always({part()}))",
         lambda: f"implies({part()}, {part()})",
-        lambda: f"{pen.pick(('all_of', 'any_of'))}({part()}, {part()})",
-        lambda: _formula(pen, scope, acts, 0),
+        lambda: f"{rng.pick(('all_of', 'any_of'))}({part()}, {part()})",
+        lambda: _formula(rng, scope, acts, 0),
     ]
-    return pen.pick(ways[:-1] if depth == 3 else ways)()
+    return rng.pick(productions[:-1] if depth == 3 else productions)()
 
 
-def _moment(pen: Pen, scope: Scope, acts: list[Act]) -> str:
-    """Give a condition on a moment: on the state, the step that led to it, or what is possible."""
-    way = pen.number(0, 5)
-    if way == 1:
-        return _happened(pen, scope, acts)
-    if way == 2:
-        return f"possible({_step(pen, scope, acts)})"
-    if way == 3:
+def _moment(rng: Pen, scope: Scope, acts: list[Act]) -> str:
+    """Generate an atomic proposition about the state, the last step or enabledness."""
+    kind = rng.number(0, 5)
+    if kind == 1:
+        return _happened(rng, scope, acts)
+    if kind == 2:
+        return f"possible({_step(rng, scope, acts)})"
+    if kind == 3:
         fields = [each for each in scope.vars if each.root]
         return f"old(self).{fields[0].root} != self.{fields[0].root}"
-    return expressions.expr(pen, scope, BOOL)
+    return expressions.expr(rng, scope, BOOL)
 
 
-def _happened(pen: Pen, scope: Scope, acts: list[Act]) -> str:
-    return "happened()" if pen.one_in(6) else f"happened({_step(pen, scope, acts)})"
+def _happened(rng: Pen, scope: Scope, acts: list[Act]) -> str:
+    return "happened()" if rng.one_in(6) else f"happened({_step(rng, scope, acts)})"
 
 
-def _step(pen: Pen, scope: Scope, acts: list[Act]) -> str:
-    act = pen.pick(acts)
-    if act.first is None or pen.one_in(2):
+def _step(rng: Pen, scope: Scope, acts: list[Act]) -> str:
+    act = rng.pick(acts)
+    if act.first is None or rng.one_in(2):
         return f"self.{act.name}"
-    return f"self.{act.name}, {expressions.expr(pen, replace(scope, depth=1), act.first)}"
+    return f"self.{act.name}, {expressions.expr(rng, replace(scope, depth=1), act.first)}"

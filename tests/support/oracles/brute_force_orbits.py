@@ -1,4 +1,4 @@
-"""Orbits by brute force: all permutations of a group, and canonical states by compiled code."""
+"""Brute-force orbit enumeration, as an oracle for the compiled canonicaliser."""
 
 from __future__ import annotations
 
@@ -26,29 +26,29 @@ WORD = 64
 
 
 def renamings(group: SymmetryGroup) -> Iterator[Permutation]:
-    """Give every permutation of a group, the one that changes nothing first."""
-    ways = [list(_ways(classes)) for classes in group.sorts]
-    for chosen in product(*ways):
+    """Yield every permutation of a group, starting with the identity."""
+    per_sort = [list(_ways(classes)) for classes in group.sorts]
+    for chosen in product(*per_sort):
         yield dict(zip(group.names, chosen, strict=True))
 
 
 def _ways(classes: SortPartition) -> Iterator[tuple[int, ...]]:
     for images in product(*(permutations(members) for members in classes.classes)):
-        way = list(range(classes.sort.size))
+        mapping = list(range(classes.sort.size))
         for members, after in zip(classes.classes, images, strict=True):
             for member, image in zip(members, after, strict=True):
-                way[member] = image
-        yield tuple(way)
+                mapping[member] = image
+        yield tuple(mapping)
 
 
 @dataclass(frozen=True)
 class Canonical:
-    """The canonical states of a layout under a group, as the compiled code gives them."""
+    """The JIT-compiled canonicalisation function for a layout and a symmetry group."""
 
     layout: Layout
     group: SymmetryGroup
-    call: Callable[[Any], None]  # Any: an array of C
-    engine: Any  # of llvmlite, which has no types: it owns the code
+    call: Callable[[Any], None]  # Any: a ctypes array
+    engine: Any  # an untyped llvmlite object that owns the code
 
     @staticmethod
     def of(fields: tuple[Field, ...], group: SymmetryGroup) -> Canonical:
@@ -67,7 +67,7 @@ class Canonical:
 
     def __call__(self, packed: int) -> int:
         words = self.layout.words
-        # The word behind the state shows that the code keeps to the state.
+        # A canary word after the state detects out-of-bounds writes.
         array = (ctypes.c_uint64 * (words + 1))(
             *(packed >> WORD * word & ((1 << WORD) - 1) for word in range(words)), 0xFEED
         )
@@ -75,43 +75,42 @@ class Canonical:
         assert array[words] == 0xFEED
         return sum(array[word] << WORD * word for word in range(words))
 
-    def check(self, state: State, tried: Iterable[Permutation]) -> State:
-        """Give the canonical state: it is in the orbit, and that of every permuted state."""
-        found = unpack_state(self(pack_state(state, self.layout)), self.layout)
-        least = pack_state(found, self.layout)
-        orbit = [pack_state(permute_state(state, each), self.layout) for each in tried]
+    def check(self, state: State, renamings_to_try: Iterable[Permutation]) -> State:
+        """Return the canonical form of `state`, asserting that its permutations share it."""
+        canonical = unpack_state(self(pack_state(state, self.layout)), self.layout)
+        least = pack_state(canonical, self.layout)
+        orbit = [pack_state(permute_state(state, each), self.layout) for each in renamings_to_try]
         assert all(self(each) == least for each in orbit), state
-        return found
+        return canonical
 
 
 def orbits_by_brute_force(program: Program) -> tuple[int, int, int]:
-    """Give the number of reachable states, of their orbits, and of their canonical states.
+    """Return the numbers of reachable states, orbits and canonical states.
 
-    Every orbit is reachable as a whole, and its states have one canonical state, which is
-    one of them.
+    Asserts that every orbit is wholly reachable and contains its one canonical state.
     """
     group = symmetry_group(program.module)
     canonical = Canonical.of(program.module.fields, group)
-    everything = list(renamings(group))
+    group_elements = list(renamings(group))
     states = {pack_state(each, canonical.layout): each for each in reachable(program)}
     orbits = 0
     canonicals: set[int] = set()
-    left = set(states)
-    while left:
-        state = states[left.pop()]
-        images = (permute_state(state, each) for each in everything)
+    unvisited = set(states)
+    while unvisited:
+        state = states[unvisited.pop()]
+        images = (permute_state(state, each) for each in group_elements)
         orbit = {pack_state(each, canonical.layout) for each in images}
         assert orbit <= states.keys()
-        left -= orbit
+        unvisited -= orbit
         orbits += 1
-        (found,) = {canonical(each) for each in orbit}
-        assert found in orbit
-        canonicals.add(found)
+        (representative,) = {canonical(each) for each in orbit}
+        assert representative in orbit
+        canonicals.add(representative)
     return len(states), orbits, len(canonicals)
 
 
 def reachable(program: Program, depth: int | None = None) -> Iterator[State]:
-    """Give every reachable state, or those after up to `depth` steps, as CPython runs the spec."""
+    """Yield the states that the Python engine reaches, within `depth` steps if given."""
     machine = TransitionSystem(program)
     with use_context(machine.run):
         level = [each for *_, each in machine.initial() if not isinstance(each, StepError)]
@@ -122,6 +121,6 @@ def reachable(program: Program, depth: int | None = None) -> Iterator[State]:
                 return
             depth = None if depth is None else depth - 1
             steps = (after for now in level for *_, after in list(machine.steps(now)))
-            found = dict.fromkeys(each for each in steps if not isinstance(each, StepError))
-            level = [each for each in found if each not in seen]
+            successors = dict.fromkeys(each for each in steps if not isinstance(each, StepError))
+            level = [each for each in successors if each not in seen]
             seen.update(level)

@@ -1,4 +1,4 @@
-"""A made-up spec in both engines: everything that the two say of it is compared."""
+"""Differential testing of the native engine against the Python engine on generated specs."""
 
 from __future__ import annotations
 
@@ -23,74 +23,74 @@ from modelcheck.source.diagnostic import SpecError
 from support.engines import means, natively, program_of
 
 STATES_EACH: Final = 40
-"""How many states of a made-up spec are visited, at most; of every third one fewer."""
+"""The state limit per spec; every third spec gets a smaller one."""
 STATES_OF_RUNS: Final = 400
 
 
 def options_of(number: int) -> Options:
-    """Give how the spec with this number is searched."""
+    """Return the search options for the spec with this index."""
     states = STATES_EACH if number % 3 else 1 + number // 3 % STATES_EACH
     return Options(Limits(states=states), keep_going=number % 2 == 0)
 
 
-def compare_runs(made: MadeUp, folder: Path, number: int) -> Counter[str]:
-    """Compare the engines on a spec with claims about whole runs, as `compare` does.
+def compare_runs(spec: MadeUp, folder: Path, number: int) -> Counter[str]:
+    """Run `compare_engines` on a spec with temporal claims.
 
-    They are mostly decided where all states are known, so more of these are visited.
+    The state limit is higher, because most liveness verdicts need an exhaustive search.
     """
     options = options_of(number)
-    return compare(made, folder, number, replace(options, limits=Limits(states=STATES_OF_RUNS)))
+    return compare(spec, folder, number, replace(options, limits=Limits(states=STATES_OF_RUNS)))
 
 
 def compare(
-    made: MadeUp, folder: Path, number: int, options: Options | None = None
+    spec: MadeUp, folder: Path, number: int, options: Options | None = None
 ) -> Counter[str]:
-    """Compare the engines on a made-up spec; count what became of it, and what was compared.
+    """Compare the engines on a generated spec, and tally the outcome and what was compared.
 
-    Raises: `AssertionError`, with the text of the spec, where the two differ.
+    Raises: `AssertionError`, with the spec's source, if the results differ.
     """
     path = folder / "made_up.py"
-    path.write_text(made.text, encoding="utf-8")
+    path.write_text(spec.text, encoding="utf-8")
     try:
-        program = program_of(path, made.name)
+        program = program_of(path, spec.name)
     except SpecError:
         return Counter(["refused"])
     options = options or options_of(number)
-    care = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # which takes half the time
-    few = JIT_THRESHOLD if number % 4 else 0  # without a few, `@init` is compiled
+    opt_level = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # twice as fast
+    threshold = JIT_THRESHOLD if number % 4 else 0  # 0 forces `@init` to be compiled
     try:
-        with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", few):
-            found = natively(program, options, workers=1 + number % 5 % 2, cares=(care,))
+        with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", threshold):
+            actual = natively(program, options, workers=1 + number % 5 % 2, cares=(opt_level,))
     except Unsupported as unsupported:
         return Counter(["without a start" if unsupported.why == BAD_START else "left"])
     expected = explore(program, options)
-    assert found == expected, f"{made.text}\n\ncompiled: {found}\n\nclass: {expected}"
+    assert actual == expected, f"{spec.text}\n\ncompiled: {actual}\n\nclass: {expected}"
     return Counter(["alike"]) + answers(expected)
 
 
-def compare_sparse(made: MadeUp, folder: Path, number: int) -> Counter[str]:
-    """Compare the engines as `compare` does; compiled code keeps sets as lists of their members.
+def compare_sparse(spec: MadeUp, folder: Path, number: int) -> Counter[str]:
+    """Run `compare_engines` with sets represented as sorted arrays.
 
-    Of every other spec, only of those that may have some members.
+    The size threshold for that representation varies with `number`.
     """
-    most = (0, 2, 1, 4)[number % 4]
+    largest = (0, 2, 1, 4)[number % 4]
     sparse = "modelcheck.explicit.codegen.sparse_set.MAX_COLLECTION_BITS"
-    with patch(f"{__name__}.natively", _sparsely), patch(sparse, most):
-        return compare(made, folder, number)
+    with patch(f"{__name__}.{natively.__name__}", _sparsely), patch(sparse, largest):
+        return compare(spec, folder, number)
 
 
 def _sparsely(
-    program: Program, options: Options, workers: int, cares: Sequence[OptLevel]
+    program: Program, options: Options, workers: int, opt_levels: Sequence[OptLevel]
 ) -> Result:
-    native = means(workers, is_symmetric=False, care=cares[0])
-    found = explore_with_sparse_sets(program, options, native, LimitMonitor(options.limits, None))
-    if found is None:
+    native = means(workers, is_symmetric=False, care=opt_levels[0])
+    actual = explore_with_sparse_sets(program, options, native, LimitMonitor(options.limits, None))
+    if actual is None:
         raise Unsupported(program.module)
-    return replace(found, engine="python", note=None)
+    return replace(actual, engine="python", note=None)
 
 
 def answers(result: Result) -> Counter[str]:
-    """Count what a result says that another could say differently."""
+    """Count the parts of a result on which the engines could disagree."""
     verdicts = [each.verdict for each in result.properties]
     return Counter(
         {

@@ -1,7 +1,7 @@
-"""Formulas over sorts of any size, looked at in one state of a few elements.
+"""Compare the first-order encoding with the Python engine, by grounding on small sorts.
 
-What is said of all elements is said of each of them, and the size of a set is the number of its
-members: so nothing is left to find out but what the spec leaves open.
+Quantifiers are expanded over the elements and cardinalities become sums, so the only freedom left
+to the solver is the spec's own nondeterminism.
 """
 
 from __future__ import annotations
@@ -71,14 +71,14 @@ from support.nearby_states import Reachable, states_after
 from support.oracles.semantics_comparison import DisagreementError
 
 _INTEGERS: Final[tuple[Term, ...]] = tuple(map(z3.IntVal, range(-3, 9)))
-"""What is said of all integers is said of these."""
+"""Integer quantifiers are expanded over this range."""
 
 SOONEST: Final = 12
-"""States are chosen among so many times as many that are nearest to the start."""
+"""States are sampled from this many times as many states in BFS order."""
 
 
 def unsized(path: Path, name: str | None, sorts: Mapping[str, int]) -> Small:
-    """Give a spec whose `sorts` may have any size, to be looked at where they have these."""
+    """Encode a spec with `sorts` uninterpreted, and instantiate it at the given sizes."""
     loaded = load_spec_file(path, {sort: str(size) for sort, size in sorts.items()})
     lowered = lower(loaded, name or loaded.main().name)
     module = lowered.module
@@ -88,7 +88,7 @@ def unsized(path: Path, name: str | None, sorts: Mapping[str, int]) -> Small:
 
 
 class Small:
-    """A spec whose sorts may have any size, where they have a few elements."""
+    """A first-order system grounded at small, fixed sort sizes."""
 
     def __init__(
         self, spec: FirstOrderSystem, sizes: Mapping[str, int], explorer: Reachable
@@ -101,7 +101,7 @@ class Small:
         self._ground: Grounded = {}
         self._solver = z3.SimpleSolver()
         self._there: set[int] = set()
-        """The numbers of the formulas that the solver always has."""
+        """The ids of the formulas that are permanently asserted."""
         self.elements = {
             name: [z3.Const(f"{name} {at} of all", spec.world.sort(name)) for at in range(size)]
             for name, size in sizes.items()
@@ -111,29 +111,29 @@ class Small:
     def module(self) -> Module:
         return self.spec.normal.module
 
-    def claims(self, moment: SymbolicState) -> Sequence[tuple[NormalClaim, EncodedClaim]]:
-        """Return the claims about a state, and those about the step to it if there is one."""
-        if moment not in self._claims:
+    def claims(self, state: SymbolicState) -> Sequence[tuple[NormalClaim, EncodedClaim]]:
+        """Return the encoded state claims, and the step claims if `state` has a predecessor."""
+        if state not in self._claims:
             kinds = [ClaimKind.INVARIANT, ClaimKind.ASSUME]
-            kinds += [ClaimKind.STEP_INVARIANT] if moment.before else []
+            kinds += [ClaimKind.STEP_INVARIANT] if state.before else []
             claims = [each for kind in kinds for each in self.spec.of_kind(kind)]
-            self._claims[moment] = [(each, self.spec.claimed(each, moment)) for each in claims]
-        return self._claims[moment]
+            self._claims[state] = [(each, self.spec.claimed(each, state)) for each in claims]
+        return self._claims[state]
 
-    # Comparisons with the explorer
+    # Comparison with the Python engine
 
-    def agree(self, most: int, *, is_exact: bool = True) -> int:
-        """Compare what is said of some states, and of the steps out of them; give how many.
+    def agree(self, limit: int, *, is_exact: bool = True) -> int:
+        """Compare the claims and steps of up to `limit` states, and return how many.
 
-        Unless `is_exact`, the formulas may have additional failures and steps where these depend
-        on the iteration order.  They may never have fewer.
-        Raises: `DisagreementError` for the first of the things that differ.
+        Unless `is_exact`, the formulas may have additional failures and steps where these depend on
+        the iteration order. They may never have fewer.
+        Raises: `DisagreementError` at the first difference.
         """
         self._is_exact = is_exact
         spec, now = self.spec, self.spec.now
         self._agree_on_steps(spec.normal.init, spec.start, self.explorer.initial, None, "@init")
-        every = self.explorer.nearest(SOONEST * most)
-        chosen = every[:: max(1, len(every) // most)][:most]
+        every = self.explorer.nearest(SOONEST * limit)
+        chosen = every[:: max(1, len(every) // limit)][:limit]
         for each in chosen:
             where, pinned = self._shown(each.state), self._pinned(spec.fields, each.state)
             _make_sure(self._can_be({}, pinned, spec.domain()), f"there is no such state: {where}")
@@ -151,46 +151,56 @@ class Small:
         before: State | None,
         where: str,
     ) -> None:
-        can_be = partial(self._can_be, taken.counted)
+        is_satisfiable = partial(self._can_be, taken.counted)
         pinned = True if before is None else self._pinned(self.spec.fields, before)
-        _make_sure(can_be(pinned, taken.axioms), f"the side axioms are contradictory: {where}")
-        given = (pinned, taken.enabled)
+        _make_sure(
+            is_satisfiable(pinned, taken.axioms), f"the side axioms are contradictory: {where}"
+        )
+        assumptions = (pinned, taken.enabled)
         states = states_after(steps)
         after = [self._pinned(taken.after.fields, each) for each in states]
         for each, state in zip(after, states, strict=True):
             shown = f"{self._shown(state)}\nby {where}"
-            _make_sure(can_be(*given, each), f"no step to {shown}")
-            # Claims are encoded anew for the terms that each action assigns.
-            there = (*given, each)
+            _make_sure(is_satisfiable(*assumptions, each), f"no step to {shown}")
+            # Claims are re-encoded over the terms that each action assigns.
+            there = (*assumptions, each)
             self._agree_on_claims(taken.after, taken.counted, there, (state, before), f"in {shown}")
         parts = [each.value if isinstance(each, Bind) else each.test for each in action.clauses]
         parts += [value for _, value in action.updates]
         if any(each.error is not None for each in steps):
-            _make_sure(can_be(pinned, taken.raises), f"a failure is missing: {where}")
+            _make_sure(is_satisfiable(pinned, taken.raises), f"a failure is missing: {where}")
         elif self._is_exact or not _may_fail_in_some_order(parts):
-            _make_sure(not can_be(pinned, taken.raises), f"a spurious failure: {where}")
+            _make_sure(not is_satisfiable(pinned, taken.raises), f"a spurious failure: {where}")
         if self._is_exact or not _chooses_lazily(parts):
-            others = (*given, neg(taken.raises), neg(disj_all(after)))
-            _make_sure(not can_be(*others), f"other steps: {where}")
+            others = (*assumptions, neg(taken.raises), neg(disj_all(after)))
+            _make_sure(not is_satisfiable(*others), f"other steps: {where}")
 
     def _agree_on_claims(
         self,
         moment: SymbolicState,
         counted: Mapping[str, CardinalityDefinition],
-        given: Sequence[Formula],
+        assumptions: Sequence[Formula],
         states: tuple[State, State | None],
         place: str,
     ) -> None:
-        for claim, said in self.claims(moment):
+        for claim, encoded in self.claims(moment):
             where = f"{claim.name} {place}"
-            can_be = partial(self._can_be, {**counted, **said.counted}, *given, said.defined)
-            _make_sure(can_be(), f"the side axioms are contradictory: {where}")
-            wanted = self._holds(claim, *states)
-            if wanted is None:
-                _make_sure(not can_be(neg(said.raises)), f"a failure is missing: {where}")
+            is_satisfiable = partial(
+                self._can_be, {**counted, **encoded.counted}, *assumptions, encoded.defined
+            )
+            _make_sure(is_satisfiable(), f"the side axioms are contradictory: {where}")
+            expected = self._holds(claim, *states)
+            if expected is None:
+                _make_sure(
+                    not is_satisfiable(neg(encoded.raises)), f"a failure is missing: {where}"
+                )
             is_exact = self._is_exact or not _may_fail_in_some_order([claim.condition])
-            other = conj(neg(said.holds), is_exact or neg(said.raises)) if wanted else said.holds
-            _make_sure(not can_be(other), f"it is {wanted}: {where}")
+            other = (
+                conj(neg(encoded.holds), is_exact or neg(encoded.raises))
+                if expected
+                else encoded.holds
+            )
+            _make_sure(not is_satisfiable(other), f"it is {expected}: {where}")
 
     def _holds(self, normal: NormalClaim, state: State, old: State | None) -> bool | None:
         """Return whether a claim holds for all of its arguments, or `None` if it raises."""
@@ -220,21 +230,21 @@ class Small:
             for each, value in zip(self.module.fields, state, strict=True)
         )
 
-    def is_(self, value: Value, known: Known, type_: Type) -> Formula:
-        """Give that a value of terms is one that is known."""
+    def is_(self, value: Value, concrete: Known, type_: Type) -> Formula:
+        """Return the formula that a symbolic value equals a concrete one."""
         if isinstance(type_, UnionType):
-            type_ = next(each for each in type_.options if is_instance(known, each))
-        match value, known, type_:
+            type_ = next(each for each in type_.options if is_instance(concrete, each))
+        match value, concrete, type_:
             case Cases(options), _, _:
-                return disj_all(conj(at, self.is_(each, known, type_)) for at, each in options)
+                return disj_all(conj(at, self.is_(each, concrete, type_)) for at, each in options)
             case Truth(formula), bool(), _:
-                return iff(formula, known)
+                return iff(formula, concrete)
             case Element(term), Atom(name), _ if str(term.sort()) == name:
-                return term == self.elements[name][known.index]
+                return term == self.elements[name][concrete.index]
             case Number(number), int(), _:
-                return number == known
+                return number == concrete
             case Member(own, name), Atom(other), _:
-                return (own, name) == (other, known.name)
+                return (own, name) == (other, concrete.name)
             case Struct(name, names, parts), Record(own, others, values), RecordType() if (
                 name == own
             ):
@@ -243,21 +253,22 @@ class Small:
                 return conj_all(map(self.is_, parts, values, of))
             case SetPredicate(_, has), frozenset(), SetType(element):
                 return conj_all(
-                    iff(has(self.told(each)), each in known) for each in enumerate_type(element)
+                    iff(has(self.told(each)), each in concrete) for each in enumerate_type(element)
                 )
             case MapFunction(_, has, at), MapValue(), MapType(key, held):
                 return conj_all(
                     conj(
-                        iff(has(self.told(each)), each in known),
-                        self.is_(at(self.told(each)), known[each], held) if each in known else True,
+                        iff(has(self.told(each)), each in concrete),
+                        self.is_(at(self.told(each)), concrete[each], held)
+                        if each in concrete
+                        else True,
                     )
                     for each in enumerate_type(key)
                 )
             case _:
-                return value == NOTHING and known is None
+                return value == NOTHING and concrete is None
 
     def told(self, value: Known) -> Value:
-        """Give a value that is known as one of terms."""
         match value:
             case bool():
                 return Truth(value)
@@ -273,10 +284,10 @@ class Small:
                 assert value is None
                 return NOTHING
 
-    # Formulas of a few elements
+    # Grounding
 
     def _can_be(self, counted: Mapping[str, CardinalityDefinition], *formulas: Formula) -> bool:
-        """Tell whether formulas are true together where the sorts have these elements."""
+        """Return whether the formulas are jointly satisfiable at these sort sizes."""
         solver = self._solver
         for each in map(as_term, (*self.spec.world.axioms(), *self._sorts())):
             if each.get_id() not in self._there:
@@ -291,22 +302,22 @@ class Small:
         return bool(answer == z3.sat)
 
     def _here(self, formula: Term, counted: Mapping[str, CardinalityDefinition]) -> Sequence[Term]:
-        """Give a formula without quantifiers, and what is known of the terms in it."""
-        known = self._known.get(formula.get_id())
-        if known is None:
-            found: list[Term] = [self.ground(formula)]
+        """Return the grounded formula, with domain and cardinality constraints on its terms."""
+        cached = self._known.get(formula.get_id())
+        if cached is None:
+            constraints: list[Term] = [self.ground(formula)]
             seen: set[int] = set()
-            for each in found:
+            for each in constraints:
                 for term in _terms(each, seen):
                     if is_cardinality(term):
                         number = self._number(counted[term.decl().name()], term.children())
-                        found.append(term == number)
+                        constraints.append(term == number)
                     elif str(term.sort()) in self.elements:
-                        found.append(
-                            z3.Or([term == one for one in self.elements[str(term.sort())]])
+                        constraints.append(
+                            z3.Or([term == element for element in self.elements[str(term.sort())]])
                         )
-            known = self._known[formula.get_id()] = (formula, found)
-        return known[1]
+            cached = self._known[formula.get_id()] = (formula, constraints)
+        return cached[1]
 
     def _sorts(self) -> Iterator[Formula]:
         for name, terms in self.elements.items():
@@ -327,38 +338,40 @@ class Small:
         return z3.Sum(ones)
 
     def ground(self, formula: Term) -> Term:
-        """Give a formula in which what is said of all elements is said of each."""
+        """Expand the quantifiers of `formula` over this instance's elements."""
         return grounded(formula, self.elements, self._ground)
 
 
 Grounded: TypeAlias = dict[int, tuple[Term, Term]]
-"""Terms by their numbers, which are theirs as long as they are kept, and what they are grounded."""
+"""Maps a term id to the term and its grounding. Holding the term keeps its id valid."""
 
 
 def grounded(
-    formula: Term, elements: Mapping[str, Sequence[Term]], known: Grounded | None = None
+    formula: Term, elements: Mapping[str, Sequence[Term]], cache: Grounded | None = None
 ) -> Term:
-    """Give a formula in which what is said of all elements of a sort is said of each of these.
+    """Expand each quantifier over the `elements` of its sort.
 
-    What is `known` of other formulas and these elements is not made again.
+    `cache` may be shared between calls with the same elements.
     """
-    known = {} if known is None else known
+    cache = {} if cache is None else cache
     number = formula.get_id()
-    if number not in known:
-        known[number] = formula, _grounded(formula, elements, known)
-    return known[number][1]
+    if number not in cache:
+        cache[number] = formula, _grounded(formula, elements, cache)
+    return cache[number][1]
 
 
-def _grounded(formula: Term, elements: Mapping[str, Sequence[Term]], known: Grounded) -> Term:
+def _grounded(formula: Term, elements: Mapping[str, Sequence[Term]], cache: Grounded) -> Term:
     if z3.is_quantifier(formula):
         sorts = [str(formula.var_sort(at)) for at in range(formula.num_vars())]
-        ways = product(*(elements.get(each, _INTEGERS) for each in sorts))
-        said = [z3.substitute_vars(formula.body(), *reversed(way)) for way in ways]
-        found = [grounded(each, elements, known) for each in said]
-        return z3.And(found) if formula.is_forall() else z3.Or(found)
+        assignments = product(*(elements.get(each, _INTEGERS) for each in sorts))
+        instances = [
+            z3.substitute_vars(formula.body(), *reversed(assignment)) for assignment in assignments
+        ]
+        expanded = [grounded(each, elements, cache) for each in instances]
+        return z3.And(expanded) if formula.is_forall() else z3.Or(expanded)
     parts = formula.children()
-    found = [grounded(each, elements, known) for each in parts]
-    return formula if all(map(z3.eq, parts, found)) else formula.decl()(*found)
+    expanded = [grounded(each, elements, cache) for each in parts]
+    return formula if all(map(z3.eq, parts, expanded)) else formula.decl()(*expanded)
 
 
 def _may_fail_in_some_order(parts: Sequence[Expr]) -> bool:
@@ -391,11 +404,11 @@ def _make_sure(agrees: bool, message: str) -> None:
 
 
 def _terms(formula: Term, seen: set[int]) -> Iterator[Term]:
-    """Give every term in a formula that was not `seen`."""
-    open_ = [formula]
-    while open_:
-        each = open_.pop()
+    """Yield the subterms that are not in `seen`, adding them to it."""
+    stack = [formula]
+    while stack:
+        each = stack.pop()
         if each.get_id() not in seen:
             seen.add(each.get_id())
             yield each
-            open_ += each.children()
+            stack += each.children()

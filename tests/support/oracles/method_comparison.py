@@ -1,7 +1,7 @@
-"""What explorer, bounded search and induction say of one spec, compared wherever two of them speak.
+"""Cross-check explicit search, bounded model checking and k-induction on one spec.
 
-Each looks at the runs of few steps only, and at few states; z3 may take so many steps for a
-question, and no clock runs, so the answers are the same on every machine.
+Depth and state count are bounded, and z3 has a resource limit instead of a timeout, so results are
+the same on every machine.
 """
 
 from __future__ import annotations
@@ -38,20 +38,20 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.symbolic.smt.terms import z3
 
 DEPTH: Final = 3
-"""How long the runs are that are looked at."""
+"""The BMC depth."""
 K: Final = 2
-"""The most steps of an induction: it begins with the runs of fewer steps."""
+"""The maximum k of k-induction."""
 SMALL: Final = 40
-"""The bits of the states of made-up specs that are compared: formulas have as many unknowns."""
+"""The widest state, in bits, of a generated spec that is compared."""
 STATES: Final = 400
-"""How many states of a made-up spec are explored."""
+"""The state limit of the explicit search."""
 EFFORT: Final = 2_000_000
-"""How much z3 may do for a question: such as take a second on an idle machine."""
+"""z3's `rlimit` per query: about a second on an idle machine."""
 
 
 @contextmanager
 def limited_z3(effort: int = EFFORT) -> Generator[None]:
-    """Let z3 give up on a question after so much effort, meanwhile."""
+    """Set z3's resource limit per query for the duration of the block."""
     context = z3.main_ctx().ref()
     z3.Z3_update_param_value(context, "rlimit", str(effort))
     try:
@@ -60,9 +60,9 @@ def limited_z3(effort: int = EFFORT) -> Generator[None]:
         z3.Z3_update_param_value(context, "rlimit", "0")
 
 
-def result_of(found: Iterator[SpecResult]) -> Result | None:
-    """Give what is known of a spec; `None` where no formula is made of it."""
-    (outcome,) = found
+def result_of(results: Iterator[SpecResult]) -> Result | None:
+    """Return the only result, or `None` if the spec cannot be encoded."""
+    (outcome,) = results
     if isinstance(outcome, Outcome):
         return outcome.result
     codes = [each.code for each in outcome.error.diagnostics]
@@ -71,7 +71,7 @@ def result_of(found: Iterator[SpecResult]) -> Result | None:
 
 
 def runs(result: Result) -> dict[str, int]:
-    """Give the steps of each run that breaks a claim on states or steps."""
+    """Return the counterexample length of each violated safety claim."""
     return {
         each.name: each.verdict.trace.depth
         for each in result.properties
@@ -83,7 +83,7 @@ _OF_OTHERS: Final = {ClaimKind.REFINEMENT, ClaimKind.TEMPORAL}
 
 
 def whole_runs(result: Result) -> dict[str, int]:
-    """Give the steps of each run that breaks a claim on whole runs."""
+    """Return the counterexample length of each violated temporal claim."""
     return {
         each.name: each.verdict.trace.depth
         for each in result.properties
@@ -92,10 +92,10 @@ def whole_runs(result: Result) -> dict[str, int]:
 
 
 def all_runs(result: Result) -> dict[str, int]:
-    """Give the steps of each run that breaks a claim, or reaches a cover.
+    """Return the lengths of safety counterexamples and cover witnesses.
 
-    A cover is asked until it is reached.  One that raises after as many steps is left out: which
-    of the two comes first is the order of the runs of one length, of which z3 has none.
+    A cover is evaluated only until it is reached. One that also raises at the same depth is
+    omitted: which comes first depends on the order within a BFS level, which z3 does not have.
     """
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
     raisers = {
@@ -103,42 +103,42 @@ def all_runs(result: Result) -> dict[str, int]:
         for each in result.properties
         if isinstance(each.verdict, Violated)
     }
-    broken = {
+    violated = {
         name: length
         for name, length in runs(result).items()
         if reached.get(raisers[name]) != length
     }
-    return broken | {f"cover {name}": length for name, length in reached.items()}
+    return violated | {f"cover {name}": length for name, length in reached.items()}
 
 
 def compare(spec: str, states: int) -> Counter[str]:
-    """Compare the methods on a spec, `path::name`, and count the answers that were compared.
+    """Compare the methods on `path::name`, and tally the verdicts that were compared.
 
-    Raises: `AssertionError` where two of them cannot both be right.
+    Raises: `AssertionError` if two of them contradict each other.
     """
     limits = Limits(states=states)
-    by = EngineOptions(Engine.PYTHON)  # to compile takes longer than so few states
-    explored = result_of(check(CheckRequest(spec, limits=limits, keep_going=True, means=by)))
+    engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
+    explored = result_of(check(CheckRequest(spec, limits=limits, keep_going=True, means=engine)))
     assert explored is not None
     return _bounded(spec, explored) + _proved(spec, explored)
 
 
-def compare_made_up(made: MadeUp, folder: Path, number: int) -> Counter[str]:
-    """Compare the methods on a made-up spec, if it is a small one."""
-    del number  # all are looked at in one way
+def compare_made_up(generated: MadeUp, folder: Path, number: int) -> Counter[str]:
+    """Compare the methods on a generated spec, unless its state is too wide."""
+    del number  # every spec gets the same options
     path = folder / "made_up.py"
-    path.write_text(made.text, encoding="utf-8")
+    path.write_text(generated.text, encoding="utf-8")
     try:
-        spec = lower(load_spec_file(path, {}), made.name)
+        spec = lower(load_spec_file(path, {}), generated.name)
     except SpecError:
         return Counter(["refused"])
     if sum(bit_width(each.type) for each in spec.module.fields) > SMALL:
         return Counter(["not small"])
-    return Counter(["compared"]) + compare(f"{path}::{made.name}", STATES)
+    return Counter(["compared"]) + compare(f"{path}::{generated.name}", STATES)
 
 
 def _is_known(explored: Result, length: int) -> bool:
-    """Tell whether all runs of so many steps were explored."""
+    """Return whether the search covered all traces of `length` steps."""
     return explored.complete or explored.figures.depth > length
 
 
@@ -152,55 +152,57 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     depth = bounded.figures.depth
     if not _is_known(explored, depth):
         return Counter(["too large"])
-    open_ = {
+    not_encodable = {
         each.name for each in bounded.properties if each.verdict == Inconclusive(Reason.BEYOND)
     }
     shown, expected = all_runs(bounded), all_runs(explored)
     if not bounded.complete:
         expected = {name: n for name, n in expected.items() if n <= depth}
-    expected = {name: n for name, n in expected.items() if name not in open_}
+    expected = {name: n for name, n in expected.items() if name not in not_encodable}
     assert shown == expected, f"bounded: {shown}, explored: {expected}"
-    endless, known = whole_runs(bounded), whole_runs(explored)
-    near = {name for name, n in known.items() if n <= depth and name not in open_}
-    assert near <= endless.keys(), f"bounded: {endless}, explored: {known}"
-    assert not explored.complete or endless.keys() <= known.keys()
-    told = Counter({"runs of one length": len(shown), "whole runs in both": len(endless)})
+    bmc_lassos, search_lassos = whole_runs(bounded), whole_runs(explored)
+    within_depth = {
+        name for name, n in search_lassos.items() if n <= depth and name not in not_encodable
+    }
+    assert within_depth <= bmc_lassos.keys(), f"bounded: {bmc_lassos}, explored: {search_lassos}"
+    assert not explored.complete or bmc_lassos.keys() <= search_lassos.keys()
+    tally = Counter({"runs of one length": len(shown), "whole runs in both": len(bmc_lassos)})
     if bounded.complete:
         assert explored.complete
         holding = [each for each in bounded.properties if isinstance(each.verdict, Holds)]
         assert {each.name for each in holding}.isdisjoint(runs(explored))
-        told["hold in both"] = len(holding)
+        tally["hold in both"] = len(holding)
     else:
         assert not any(isinstance(each.verdict, Holds) for each in bounded.properties)
-        asked = {each.name for each in bounded.properties} - open_
-        told["without a run in both"] = len(asked - {*shown})
-    return told
+        checked = {each.name for each in bounded.properties} - not_encodable
+        tally["without a run in both"] = len(checked - {*shown})
+    return tally
 
 
 def _proved(spec: str, explored: Result) -> Counter[str]:
     proved = result_of(prove_all(ProveRequest(spec, k=K)))
     if proved is None:
         return Counter()
-    broken, told = runs(explored), Counter[str]()
+    violated, tally = runs(explored), Counter[str]()
     verdicts: Mapping[str, object] = {each.name: each.verdict for each in explored.properties}
     for each in proved.properties:
-        length = broken.get(each.name)
+        length = violated.get(each.name)
         match each.verdict:
             case Holds():
                 assert length is None, f"{each.name} is proved, and broken in {length} steps"
-                told["proved and not broken"] += 1
+                tally["proved and not broken"] += 1
             case Violated(trace=trace):
                 assert not isinstance(verdicts.get(each.name), Holds), f"{each.name} holds"
                 if _is_known(explored, trace.depth):
                     assert length is not None, f"{each.name} is broken by induction only"
                     assert length <= trace.depth
-                    told["broken in both"] += 1
+                    tally["broken in both"] += 1
             case Inconclusive(reason=Reason.EVALUATION):
-                assert "evaluation" in broken, f"{each.name} raises in induction only"
-                told["raises in both"] += 1
+                assert "evaluation" in violated, f"{each.name} raises in induction only"
+                tally["raises in both"] += 1
             case Inconclusive(reason=reason) if reason is not Reason.UNKNOWN:
                 assert length is None or length >= K, f"{each.name} is broken in {length} steps"
-                told["not broken in few steps"] += 1
+                tally["not broken in few steps"] += 1
             case _:
-                told["left open by z3"] += 1
-    return told
+                tally["left open by z3"] += 1
+    return tally

@@ -1,9 +1,8 @@
-"""The three meanings of a spec, side by side: its class, its typed IR and its normal form.
+"""Compare three semantics of a spec: the Python class, the typed IR and the normal form.
 
-The typed IR also as it is compiled, with guards as soon as they can decide.
-
-CPython, which runs the class, is right by definition; the others must agree with it in every
-step (action, arguments, choices, state, whether it is an error) and in every claim.
+The typed IR is also run with its guards hoisted, as it is compiled. CPython is the reference; the
+others must agree with it on every step (action, arguments, choices, successor, whether it fails)
+and every claim.
 """
 
 from __future__ import annotations
@@ -37,35 +36,35 @@ from modelcheck.semantics.trace import Binding, State, Step
 from support.nearby_states import Reachable, Reached, different, of_actions, otherwise
 
 Answer: TypeAlias = bool | str
-"""What a claim says: its truth, or that it raises."""
+"""A claim's truth value, or `RAISES`."""
 
 RAISES = "raises"
 
 
 class DisagreementError(AssertionError):
-    """Two of the meanings differ."""
+    """Two semantics disagree."""
 
 
 @dataclass(frozen=True)
 class Explored:
-    """The states that were looked at, whether all there are, and how many steps left them."""
+    """Statistics of a comparison."""
 
     states: int
     complete: bool
     steps: int
     errors: int
     truths: frozenset[tuple[str, Answer]]
-    """What claims said somewhere."""
+    """The (claim, value) pairs that were observed."""
 
 
 class Comparison:
-    """A spec, ready to be run in its three meanings.
+    """Runs a spec under all three semantics.
 
-    Of a twin of a spec that is `known` to agree, only what it does otherwise is compared.
+    For a variant, only the actions and claims that differ from `base` are compared.
     """
 
-    def __init__(self, spec: Reachable, known: Module | None = None) -> None:
-        self.module = spec.module if known is None else otherwise(spec.module, known)
+    def __init__(self, spec: Reachable, base: Module | None = None) -> None:
+        self.module = spec.module if base is None else otherwise(spec.module, base)
         self.normal: NormalModule = normalise(self.module)
         self._sooner = _sooner(self.module)
         self._spec = spec
@@ -74,16 +73,16 @@ class Comparison:
         self._claims = [_Asked(each, spec.program, self.normal) for each in self.module.claims]
         self.truths: set[tuple[str, Answer]] = set()
 
-    def explore(self, most: int | None = None, among: int | None = None) -> Explored:
-        """Look at the reachable states that are nearest to the start, at `most` so many of them.
+    def explore(self, limit: int | None = None, pool_size: int | None = None) -> Explored:
+        """Compare up to `limit` reachable states, in BFS order.
 
-        With `among`, they are those of so many that differ most.
-        Raises: `DisagreementError` in the first state, step or claim in which the meanings differ.
+        With `pool_size`, they are a diverse sample of that many states.
+        Raises: `DisagreementError` at the first difference.
         """
         self._agree_on_assumptions()
         self._agree_at_start()
-        found = of_actions(self.module, self._spec.nearest(among or most))
-        chosen = found if most is None else different(found, most)
+        states = of_actions(self.module, self._spec.nearest(pool_size or limit))
+        chosen = states if limit is None else different(states, limit)
         for each in chosen:
             self._agree_at(each)
         steps = [step for each in chosen for step in each.steps]
@@ -100,7 +99,7 @@ class Comparison:
         _same_steps(where, steps, "the IR", initial_states(self.module))
         _same_steps(where, steps, "the normal form", normal_initial_states(self.normal))
         if self._sooner is not None:
-            _same_steps(where, steps, "the IR, guarded sooner", initial_states(self._sooner))
+            _same_steps(where, steps, "the IR with hoisted guards", initial_states(self._sooner))
 
     def _agree_at(self, reached: Reached) -> None:
         state, steps = reached.state, reached.steps
@@ -111,71 +110,70 @@ class Comparison:
         _same_steps(where, steps, "the IR", successors(self.module, state))
         _same_steps(where, steps, "the normal form", normal_successors(self.normal, state))
         if self._sooner is not None:
-            _same_steps(where, steps, "the IR, guarded sooner", successors(self._sooner, state))
+            _same_steps(where, steps, "the IR with hoisted guards", successors(self._sooner, state))
         self._agree_on_claims(state, reached.packed, reached.after)
 
     def _agree_on_assumptions(self) -> None:
-        for asked in self._claims:
-            if asked.claim.kind is ClaimKind.ASSUME:
-                self._agree_on(asked, object.__new__(self._program.spec_class), (), None)
+        for bound in self._claims:
+            if bound.claim.kind is ClaimKind.ASSUME:
+                self._agree_on(bound, object.__new__(self._program.spec_class), (), None)
 
     def _agree_on_claims(
         self, state: State, packed: InternedState, after: dict[State, InternedState]
     ) -> None:
-        """Ask the claims in a state, and those over steps in each state `after` it."""
+        """Compare state claims in `state`, and step claims on the step to each successor."""
         machine = self._machine
         view = machine.instances.over(packed)
         over_steps = [each for each in self._claims if each.claim.over_steps]
         with use_context(machine.run):
-            for asked in self._claims:
-                if not asked.claim.over_steps and asked.claim.kind is not ClaimKind.ASSUME:
-                    self._agree_on(asked, view, state, None)
+            for bound in self._claims:
+                if not bound.claim.over_steps and bound.claim.kind is not ClaimKind.ASSUME:
+                    self._agree_on(bound, view, state, None)
             for other, number in after.items() if over_steps else ():
                 machine.run.previous = view
                 later = machine.instances.over(number)
-                for asked in over_steps:
-                    self._agree_on(asked, later, other, state)
+                for bound in over_steps:
+                    self._agree_on(bound, later, other, state)
                 machine.run.previous = None
 
-    def _agree_on(self, asked: _Asked, view: object, state: State, old: State | None) -> None:
-        claim = asked.claim
-        for given, binding in asked.bindings:
-            said = asked.of_class(view, given)
-            self.truths.add((claim.name, said))
-            found = {
-                "the IR": self._of_ir(asked, binding, state, old),
-                "the normal form": self._of_normal(asked, binding, state, old),
+    def _agree_on(self, bound: _Asked, view: object, state: State, old: State | None) -> None:
+        claim = bound.claim
+        for arguments, binding in bound.bindings:
+            expected = bound.of_class(view, arguments)
+            self.truths.add((claim.name, expected))
+            values = {
+                "the IR": self._of_ir(bound, binding, state, old),
+                "the normal form": self._of_normal(bound, binding, state, old),
             }
-            for who, answer in found.items():
-                if answer != said or type(answer) is not type(said):
+            for semantics, answer in values.items():
+                if answer != expected or type(answer) is not type(expected):
                     message = (
                         f"{claim.name}({_named(binding)}) in\n{self.shown(state)}\n"
-                        f"the class says {said}, {who} says {answer}"
+                        f"CPython says {expected}, {semantics} says {answer}"
                     )
                     raise DisagreementError(message)
 
-    def _of_ir(self, asked: _Asked, binding: Binding, state: State, old: State | None) -> Answer:
+    def _of_ir(self, bound: _Asked, binding: Binding, state: State, old: State | None) -> Answer:
         try:
-            return claim_holds(self.module, asked.claim, binding, state, old)
+            return claim_holds(self.module, bound.claim, binding, state, old)
         except (EvaluationError, ActionDisabled):
             return RAISES
 
     def _of_normal(
-        self, asked: _Asked, binding: Binding, state: State, old: State | None
+        self, bound: _Asked, binding: Binding, state: State, old: State | None
     ) -> Answer:
         try:
-            return normal_claim_holds(self.normal, asked.normal, binding, state, old)
+            return normal_claim_holds(self.normal, bound.normal, binding, state, old)
         except (EvaluationError, ActionDisabled):
             return RAISES
 
     def shown(self, state: State) -> str:
-        """Give the state as a person reads it."""
         pairs = zip(self.module.fields, state, strict=bool(state))
         return "\n".join(f"  {each.name} = {format_value(value)}" for each, value in pairs)
 
 
 def _sooner(module: Typed) -> Typed | None:
-    """Give the spec with its guards where they can decide, if any is elsewhere."""
+    """Return the module with its guards hoisted, or `None` if that changes nothing."""
     bodies = [module.init, *(each.function for each in module.actions)]
     init, *others = map(hoist_guards, bodies)
     if [init, *others] == bodies:
@@ -186,43 +184,47 @@ def _sooner(module: Typed) -> Typed | None:
 
 
 class _Asked:
-    """A claim with all of its bindings, as CPython's objects and as values."""
+    """A claim with all its argument bindings, as Python objects and as IR values."""
 
     def __init__(self, claim: Claim, program: Program, normal: NormalModule) -> None:
         self.claim = claim
-        self.method: Any = program.method(claim.name)  # Any: the author's method
+        self.method: Any = program.method(claim.name)  # Any: the user's method
         self.normal = next(each for each in normal.claims if each.name == claim.name)
         names = [each.name for each in claim.function.parameters]
         values = product(*(enumerate_type(each.type) for each in claim.function.parameters))
-        found = [tuple(zip(names, each, strict=True)) for each in values]
-        self.bindings = list(zip(all_bindings(claim.function, program.classes), found, strict=True))
+        ir_bindings = [tuple(zip(names, each, strict=True)) for each in values]
+        self.bindings = list(
+            zip(all_bindings(claim.function, program.classes), ir_bindings, strict=True)
+        )
 
-    def of_class(self, view: object, given: Iterable[object]) -> Answer:
-        """Give what the author's method says, asked of an instance over a state."""
+    def of_class(self, view: object, arguments: Iterable[object]) -> Answer:
         try:
-            return bool(self.method(view, *given))
-        except Exception:  # noqa: BLE001  # whatever the author's code raises
+            return bool(self.method(view, *arguments))
+        except Exception:  # noqa: BLE001  # user code may raise anything
             return RAISES
 
 
 def _same_steps(
-    where: Callable[[], str], expected: Sequence[Step], who: str, found: Iterable[Step]
+    where: Callable[[], str], expected: Sequence[Step], semantics: str, actual: Iterable[Step]
 ) -> None:
-    steps = list(found)
+    steps = list(actual)
     if list(map(_said, expected)) == list(map(_said, steps)):
         return
-    for one, other in zip(expected, steps, strict=False):
-        if _said(one) != _said(other):
-            message = f"out of\n{where()}\nthe class: {_shown(one)}\n{who}: {_shown(other)}"
+    for expected_step, actual_step in zip(expected, steps, strict=False):
+        if _said(expected_step) != _said(actual_step):
+            message = (
+                f"out of\n{where()}\nCPython: "
+                f"{_shown(expected_step)}\n{semantics}: {_shown(actual_step)}"
+            )
             raise DisagreementError(message)
-    longer, whose = (expected, "the class") if len(expected) > len(steps) else (steps, who)
+    longer, whose = (expected, "CPython") if len(expected) > len(steps) else (steps, semantics)
     extra = _shown(longer[min(len(steps), len(expected))])
     message = f"out of\n{where()}\nonly {whose} has: {extra}"
     raise DisagreementError(message)
 
 
 def _said(step: Step) -> tuple[object, ...]:
-    """Give what must agree; of an error not its words, but the state that left a bound."""
+    """Return what must agree: whether the step fails, but not the error message."""
     return (step.action, step.arguments, step.choices, step.state, step.error is None)
 
 

@@ -1,4 +1,4 @@
-"""A spec as formulas, compared with the interpreter: their models are its states and steps."""
+"""Compare the SMT encoding with the IR interpreter by enumerating the formulas' models."""
 
 from __future__ import annotations
 
@@ -29,43 +29,43 @@ from support.nearby_states import states_after
 from support.oracles.semantics_comparison import RAISES, DisagreementError
 
 MOST_AFTER: Final = 4
-"""Of how many steps out of a state claims are asked."""
+"""Step claims are checked on at most this many successors of a state."""
 
 _VALUES: Final = frozenset((z3.Z3_OP_TRUE, z3.Z3_OP_FALSE, z3.Z3_OP_BNUM, z3.Z3_OP_ANUM))
-"""What terms are that stand for themselves."""
+"""The z3 declaration kinds of literals."""
 
 Taken: TypeAlias = tuple[str | None, Binding, State]
-"""A step: its action, the arguments, and where it leads."""
+"""(action, arguments, successor)."""
 
 Visited: TypeAlias = tuple[State, Sequence[Step]]
-"""A state, and the steps out of it."""
+"""A state and its outgoing steps."""
 
 Written: TypeAlias = list[tuple[Leaf, Term]]
-"""Leaves, each with what stands in it."""
+"""Leaves paired with their values."""
 
 
 @dataclass(frozen=True)
 class Found:
-    """What is said of the steps out of a state."""
+    """The successful and the failing steps from a state."""
 
     taken: frozenset[Taken]
     raising: frozenset[tuple[str | None, Binding]]
 
 
 class Formulas:
-    """The formulas of a spec, ready to be asked about a state."""
+    """Evaluates a symbolic transition system on concrete states."""
 
     def __init__(self, system: TransitionSystem) -> None:
         self.system = system
         self.module = system.normal.module
         self._over_steps = [each for each in system.claims if each.claim.over_steps]
         self._known: dict[State, list[Term]] = {}
-        """What stands in the leaves of the states that were asked for."""
+        """Memoised leaf values, by state."""
 
     def agree(self, states: Iterable[Visited]) -> None:
-        """Compare what is said at the start, and of states and the steps out of them.
+        """Compare the initial states, then the given states and their steps.
 
-        Raises: `DisagreementError` for the first of the things that differ.
+        Raises: `DisagreementError` at the first difference.
         """
         self.agree_at_start()
         for state, steps in states:
@@ -74,22 +74,22 @@ class Formulas:
                 self.agree_over(state, after)
 
     def agree_at(self, state: State, steps: Sequence[Step]) -> None:
-        """Compare what is said of a state, and of the steps out of it."""
+        """Compare the encoding, steps and state claims of one state."""
         where = self.shown(state)
         values = self._values(state)
         ground = _Ground(zip(self.system.now, values, strict=True))
         _same("the state", self._decoded(values), state, where)
         _same("whether the domain has it", ground.truth(self.system.domain), bool(values), where)
-        found = self._found(self.system.transitions, ground)
+        actual = self._found(self.system.transitions, ground)
         taken, raising = _told(steps)
-        _same_ones("the steps", found.taken, taken, where)
-        _same_ones("what raises", found.raising, raising, where)
+        _same_ones("the steps", actual.taken, taken, where)
+        _same_ones("what raises", actual.raising, raising, where)
         for each in self.system.claims:
             if not each.claim.over_steps and each.claim.kind is not ClaimKind.ASSUME:
                 self._agree_on(each, ground, state, None)
 
     def agree_over(self, state: State, after: State) -> None:
-        """Compare what claims say of a step."""
+        """Compare the step claims on one step."""
         values = (*self._values(state), *self._values(after))
         constants = (*self.system.now, *self.system.primed)
         ground = _Ground(zip(constants, values, strict=True))
@@ -97,26 +97,29 @@ class Formulas:
             self._agree_on(each, ground, after, state)
 
     def agree_at_start(self) -> None:
-        """Compare the initial states, and what assumptions say."""
+        """Compare the initial states and the assumptions."""
         steps = [each for each in initial_states(self.module) if each is not NO_INITIAL_STATE]
-        found = self._found((self.system.start,), _Ground(()))
+        actual = self._found((self.system.start,), _Ground(()))
         taken, raising = _told(steps)
-        _same_ones("the initial states", found.taken, taken, "@init")
-        _same("what raises", bool(found.raising), bool(raising), "@init")
+        _same_ones("the initial states", actual.taken, taken, "@init")
+        _same("what raises", bool(actual.raising), bool(raising), "@init")
         for each in self.system.of_kind(ClaimKind.ASSUME):
             self._agree_on(each, _Ground(()), (), None)
 
-    def agree_in_runs(self, depth: int, most: int) -> int:
-        """Compare the states after 0, 1, .. steps, up to `most` of them; give how often."""
-        compared = levels(self.module, depth, most)
-        for length, wanted in enumerate(compared):
+    def agree_in_runs(self, depth: int, limit: int) -> int:
+        """Compare the states after 0, 1, ... steps, and return the number of levels compared.
+
+        Stops at the first level with more than `limit` states.
+        """
+        compared = levels(self.module, depth, limit)
+        for length, expected in enumerate(compared):
             _same_ones(
-                f"the states after {length} steps", self.reached(length, most), wanted, "@init"
+                f"the states after {length} steps", self.reached(length, limit), expected, "@init"
             )
         return len(compared)
 
-    def reached(self, depth: int, most: int) -> frozenset[State]:
-        """Give the states at the end of the runs of so many steps; of more than `most`, some."""
+    def reached(self, depth: int, limit: int) -> frozenset[State]:
+        """Return the states reachable in exactly `depth` steps, at most `limit` + 1 of them."""
         unrolling, system = Unrolling(self.system), self.system
         solver = z3.SimpleSolver()
         solver.add(as_term(unrolling.at(system.init, 0)))
@@ -125,39 +128,38 @@ class Formulas:
             solver.add(as_term(unrolling.at(system.step, place)))
             solver.add(as_term(unrolling.at(system.keeps_step, place)))
         terms = [unrolling.variable_at(each, depth) for each in system.now]
-        found: set[State] = set()
-        for model, _ in islice(_models(solver, terms), most + 1):
-            found.add(unrolling.state(model, depth))
-        return frozenset(found)
+        states: set[State] = set()
+        for model, _ in islice(_models(solver, terms), limit + 1):
+            states.add(unrolling.state(model, depth))
+        return frozenset(states)
 
     def shown(self, state: State) -> str:
-        """Give the state as a person reads it."""
         pairs = zip(self.module.fields, state, strict=bool(state))
         return "\n".join(f"  {each.name} = {format_value(value)}" for each, value in pairs)
 
     def _values(self, state: State) -> list[Term]:
-        """Give what stands in each leaf of a state."""
+        """Return the value of each leaf of `state`, memoised."""
         if state not in self._known:
             self._known[state] = self._written(state)
         return self._known[state]
 
     def _written(self, state: State) -> list[Term]:
         algebra = self.system.algebra
-        found: list[Term] = []
+        values: list[Term] = []
         for type_, value in zip(self.system.types, state, strict=True):
             written = flatten(type_, lift(value), algebra)
             assert written.fits is True
             for leaf, piece in zip(leaves(type_, ""), written.pieces, strict=True):
                 if isinstance(leaf, BoolLeaf):
-                    found.append(as_term(piece))
+                    values.append(as_term(piece))
                 else:
                     assert isinstance(piece, SymbolicInt)
-                    found.append(algebra.numbers.constant(piece, leaf.low, leaf.high))
-        return found
+                    values.append(algebra.numbers.constant(piece, leaf.low, leaf.high))
+        return values
 
     def _decoded(self, values: Sequence[Term]) -> State:
-        found = [each.leaf for each in self.system.variables]
-        return tuple(self._read(self.system.types, list(zip(found, values, strict=True))))
+        state_leaves = [each.leaf for each in self.system.variables]
+        return tuple(self._read(self.system.types, list(zip(state_leaves, values, strict=True))))
 
     def _read(self, types: Iterable[Type], written: Written) -> Iterator[Value]:
         algebra = self.system.algebra
@@ -171,7 +173,9 @@ class Formulas:
                 for leaf, value in written
             ]
         )
-        return (decode(each, parts, lambda name, at: algebra.atoms[name][at]) for each in types)
+        return (
+            decode(each, parts, lambda name, index: algebra.atoms[name][index]) for each in types
+        )
 
     def _found(self, transitions: tuple[Transition, ...], ground: _Ground) -> Found:
         taken: set[Taken] = set()
@@ -194,12 +198,12 @@ class Formulas:
         return zip(self.system.now, transition.after, strict=True)
 
     def _binding(self, transition: Transition, values: Sequence[Term]) -> Binding:
-        given: list[tuple[str, Value]] = []
-        left = iter(values)
+        arguments: list[tuple[str, Value]] = []
+        remaining = iter(values)
         for name, type_, terms in transition.arguments:
-            written = list(zip(leaves(type_, ""), islice(left, len(terms)), strict=True))
-            given += [(name, value) for value in self._read((type_,), written)]
-        return (*transition.binding, *given)
+            written = list(zip(leaves(type_, ""), islice(remaining, len(terms)), strict=True))
+            arguments += [(name, value) for value in self._read((type_,), written)]
+        return (*transition.binding, *arguments)
 
     def _agree_on(
         self, terms: ClaimTerms, ground: _Ground, state: State, old: State | None
@@ -213,54 +217,54 @@ class Formulas:
         answers = ground.of(
             *(part for each in terms.instances for part in (each.holds, each.raises))
         )
-        for at, binding in enumerate(bindings):
-            holds, raises = map(_decided, answers[2 * at : 2 * at + 2])
-            said = RAISES if raises else holds
-            wanted = _answer(self.module, claim, binding, state, old)
-            _same(f"what {_named(binding)} says", said, wanted, where)
+        for index, binding in enumerate(bindings):
+            holds, raises = map(_decided, answers[2 * index : 2 * index + 2])
+            actual = RAISES if raises else holds
+            expected = _answer(self.module, claim, binding, state, old)
+            _same(f"what {_named(binding)} says", actual, expected, where)
 
 
-def visited(module: Module, most: int) -> list[Visited]:
-    """Give the states that are nearest to the start, `most` of them, with the steps out of them."""
+def visited(module: Module, limit: int) -> list[Visited]:
+    """Return the first `limit` states in BFS order, each with its outgoing steps."""
     states = states_after(initial_states(module))
     seen = set(states)
-    given: list[Visited] = []
-    while len(given) < min(most, len(states)):
-        state = states[len(given)]
-        given.append((state, list(successors(module, state))))
-        new = [each for each in states_after(given[-1][1]) if each not in seen]
+    expanded: list[Visited] = []
+    while len(expanded) < min(limit, len(states)):
+        state = states[len(expanded)]
+        expanded.append((state, list(successors(module, state))))
+        new = [each for each in states_after(expanded[-1][1]) if each not in seen]
         seen.update(new)
         states += new
-    return given
+    return expanded
 
 
-def levels(module: Module, depth: int, most: int) -> list[frozenset[State]]:
-    """Give the states at the end of runs of 0, 1, .. `depth` steps, until there are over `most`."""
+def levels(module: Module, depth: int, limit: int) -> list[frozenset[State]]:
+    """Return the states after 0, 1, ... `depth` steps, until a level exceeds `limit`."""
     every = [each for each in module.claims if each.kind is ClaimKind.CONSTRAINT]
     constraints = [each for each in every if not each.over_steps]
     of_steps = [each for each in every if each.over_steps]
-    given = [frozenset(states_after(initial_states(module)))]
-    while len(given) <= depth and len(given[-1]) <= most:
+    layers = [frozenset(states_after(initial_states(module)))]
+    while len(layers) <= depth and len(layers[-1]) <= limit:
         inside = [
             state
-            for state in given[-1]
+            for state in layers[-1]
             if all(_answer(module, each, (), state, None) is True for each in constraints)
         ]
         steps = (
             step
             for state in inside
             for step in successors(module, state)
-            if step.state in {None, state}  # what changes nothing is not left out
+            if step.state in {None, state}  # stuttering steps are never excluded
             or all(_answer(module, each, (), step.state, state) is True for each in of_steps)
         )
-        given.append(frozenset(states_after(steps)))
-    return given if len(given[-1]) <= most else given[:-1]
+        layers.append(frozenset(states_after(steps)))
+    return layers if len(layers[-1]) <= limit else layers[:-1]
 
 
 def _answer(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None
 ) -> bool | str:
-    """Give what a claim says, or that it raises."""
+    """Return a claim's truth value, or `RAISES`."""
     try:
         return claim_holds(module, claim, binding, state, old)
     except (EvaluationError, ActionDisabled):
@@ -268,13 +272,13 @@ def _answer(
 
 
 class _Ground:
-    """Formulas in which some constants have values."""
+    """Substitutes values for constants and simplifies."""
 
     def __init__(self, values: Iterable[tuple[Term, Term]]) -> None:
         self._known = Substitution(list(values))
 
     def of(self, *formulas: Formula) -> list[Term]:
-        """Give the formulas, simplified: all at once, which z3 does faster."""
+        """Substitute and simplify all the formulas in one z3 call, which is faster."""
         terms = [as_term(each) for each in formulas]
         if not terms:
             return []
@@ -291,7 +295,7 @@ def _decided(formula: Term) -> bool:
 
 
 def _possible(formula: Term, terms: Sequence[Term]) -> Iterator[Sequence[Term]]:
-    """Give the values that terms may have together where a formula is true."""
+    """Yield each joint value of `terms` in the models of `formula`."""
     if z3.is_false(formula):
         return
     if z3.is_true(formula) and all(map(_is_value, terms)):
@@ -304,18 +308,18 @@ def _possible(formula: Term, terms: Sequence[Term]) -> Iterator[Sequence[Term]]:
 
 
 def _models(solver: Term, terms: Sequence[Term]) -> Iterator[tuple[Term, Sequence[Term]]]:
-    """Give models that differ in the terms, one for each of the values that these may have."""
-    free = [at for at, each in enumerate(terms) if not _is_value(each)]
+    """Yield one model per joint value of `terms`, using blocking clauses."""
+    free = [index for index, each in enumerate(terms) if not _is_value(each)]
     while True:
         answer = solver.check()
         assert answer != z3.unknown, solver.reason_unknown()
         if answer == z3.unsat:
             return
         model, values = solver.model(), [*terms]
-        for at in free:
-            values[at] = model.eval(terms[at], model_completion=True)
+        for index in free:
+            values[index] = model.eval(terms[index], model_completion=True)
         yield model, values
-        solver.add(z3.Or([terms[at] != values[at] for at in free]))
+        solver.add(z3.Or([terms[index] != values[index] for index in free]))
 
 
 def _is_value(term: Term) -> bool:
@@ -323,7 +327,7 @@ def _is_value(term: Term) -> bool:
 
 
 def _told(steps: Iterable[Step]) -> tuple[frozenset[Taken], frozenset[tuple[str | None, Binding]]]:
-    """Give the steps that the interpreter takes, and those that it finds to raise."""
+    """Split the interpreter's steps into successful and failing ones."""
     taken: set[Taken] = set()
     raising: set[tuple[str | None, Binding]] = set()
     for each in steps:
@@ -334,18 +338,20 @@ def _told(steps: Iterable[Step]) -> tuple[frozenset[Taken], frozenset[tuple[str 
     return frozenset(taken), frozenset(raising)
 
 
-def _same_ones(what: str, found: frozenset[object], wanted: frozenset[object], where: str) -> None:
-    if found == wanted:
+def _same_ones(
+    what: str, actual: frozenset[object], expected: frozenset[object], where: str
+) -> None:
+    if actual == expected:
         return
-    more, less = sorted(map(str, found - wanted)), sorted(map(str, wanted - found))
+    more, less = sorted(map(str, actual - expected)), sorted(map(str, expected - actual))
     message = f"{what} differ out of\n{where}\nonly as formulas:\n" + "\n".join(more)
     raise DisagreementError(message + "\nonly of the interpreter:\n" + "\n".join(less))
 
 
-def _same(what: str, found: object, wanted: object, where: str) -> None:
-    if found == wanted:
+def _same(what: str, actual: object, expected: object, where: str) -> None:
+    if actual == expected:
         return
-    message = f"{what}: {found} as formulas, {wanted} for the interpreter, in {where}"
+    message = f"{what}: {actual} as formulas, {expected} for the interpreter, in {where}"
     raise DisagreementError(message)
 
 

@@ -1,8 +1,8 @@
-"""A spec as TLC sees it, beside what the checker says: states, steps, depth and each claim.
+"""Compare the checker with TLC on an exported spec: state counts, depth and verdicts.
 
-Both count all of the states, and judge the claims that hold.  Of a claim about states that is
-violated, the same run of TLC tells after how many steps it first is, and goes on.
-Any other one is asked for alone, and TLC must break it too.
+One exhaustive TLC run checks the claims that hold. It also watches the violated invariants,
+reporting the depth at which each first fails without stopping. Every other violated claim gets a
+TLC run of its own.
 """
 
 from __future__ import annotations
@@ -49,23 +49,23 @@ SMALLER: Final[Mapping[str, Mapping[str, str]]] = {
     "uniform_reliable_broadcast": {"Process": "2"},
     "uniform_reliable_broadcast::UniformReliableBroadcast": {},
 }
-"""Parameters for which TLC is done soon, where the spec's own are many states."""
+"""Smaller parameters for specs whose defaults take TLC too long."""
 
 _STATES_ONLY: Final = frozenset(
     {"causal_broadcast::DependingOnOwnDeliveries", "virtual_synchrony::SkipCrashed"}
 )
-"""Of which TLC is not asked about whole runs: they set parameters for which it takes too long."""
+"""Variants whose own parameters make TLC's liveness check too slow, so it is skipped."""
 
 _IMPLIED: Final = {"evaluation": "TypeOK", "deadlock": "NoDeadlock"}
-"""What stands in a module for the claims that every spec makes."""
+"""The TLA+ names of the implicit claims."""
 
 _ONE_AT_A_TIME: Final = Lock()
-"""Specs are compiled and searched in this process."""
+"""Serialises compilation and search, which run in this process."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """What was compared of a spec or twin."""
+    """The comparison of one spec or variant."""
 
     spec: str
     parameters: str
@@ -75,45 +75,45 @@ class Row:
     claims: int
     violated: tuple[str, ...]
     counted: str
-    """How TLC counts steps here, if otherwise: `more` or `fewer`."""
+    """`more` or `fewer` if TLC's count of generated states differs."""
     ours: float
     theirs: float
     differences: tuple[str, ...]
 
 
 def compare(path: Path, name: str, folder: Path) -> Row:
-    """Compare a class of a file; TLC works in `folder`."""
+    """Compare one class of a spec file with TLC, which runs in `folder`."""
     wanted = SMALLER.get(f"{path.stem}::{name}", SMALLER.get(path.stem, {}))
     with _ONE_AT_A_TIME:
-        given = dict(applicable_parameters(tuple(wanted.items()), opened(path).named(name)))
+        parameters = dict(applicable_parameters(tuple(wanted.items()), opened(path).named(name)))
         before = time.process_time()
-        spec = prepare_single_spec(f"{path}::{name}", tuple(given.items()))
-        found = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
+        spec = prepare_single_spec(f"{path}::{name}", tuple(parameters.items()))
+        result = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
         ours = time.process_time() - before
         module = _exported(spec)
     properties = [
         each
-        for each in found.properties
+        for each in result.properties
         if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in _STATES_ONLY
     ]
-    broken = [each for each in properties if isinstance(each.verdict, Violated)]
+    violated = [each for each in properties if isinstance(each.verdict, Violated)]
     try:
         whole, others, theirs = compare_verdicts(module, properties, folder)
-        others += _counted(found, whole)
+        others += _counted(result, whole)
     except UnansweredError as error:
         others, theirs = [str(error)[-2000:]], 0.0
-        whole = Answer(Holds, found.figures.generated, found.figures.distinct)
-    counted = _otherwise(spec, found, whole)
+        whole = Answer(Holds, result.figures.generated, result.figures.distinct)
+    counted = _otherwise(spec, result, whole)
     if counted is None:
-        others.append(f"{whole.generated} generated, not {found.figures.generated}")
+        others.append(f"{whole.generated} generated, not {result.figures.generated}")
     return Row(
         f"{path.stem}::{name}",
-        ", ".join(f"{key}={value}" for key, value in given.items()),
-        found.figures.distinct,
-        found.figures.generated,
-        found.figures.depth,
+        ", ".join(f"{key}={value}" for key, value in parameters.items()),
+        result.figures.distinct,
+        result.figures.generated,
+        result.figures.depth,
         len(properties),
-        tuple(each.name for each in broken),
+        tuple(each.name for each in violated),
         counted or "",
         ours,
         theirs,
@@ -127,34 +127,36 @@ def compare_verdicts(
     """Run TLC on all claims that are not violated together, and on each violated one.
 
     Return its answer to the former, its disagreements on the latter, and its processor time.
-    Raises: `UnansweredError`.
+    Raises: `NoVerdictError`.
     """
     _write(module, folder)
-    broken = [each for each in properties if isinstance(each.verdict, Violated)]
-    watched = [each for each in broken if _in_tla(each) in module.config.invariants]
-    holding = [each for each in properties if each not in broken]
+    violated = [each for each in properties if isinstance(each.verdict, Violated)]
+    watched = [each for each in violated if _in_tla(each) in module.config.invariants]
+    holding = [each for each in properties if each not in violated]
     whole = _ask(module, folder, set(map(_in_tla, holding)), list(map(_in_tla, watched)))
-    found, seconds = list[str](), whole.seconds
+    disagreements, seconds = list[str](), whole.seconds
     for each in watched:
         depth = whole.watched.get(_in_tla(each))
-        found += _broken(each, Answer(Holds if depth is None else Violated, None, None, depth))
-    for each in (one for one in broken if one not in watched):
-        asked = _ask(module, folder, {_in_tla(each)})
-        seconds += asked.seconds
-        found += _broken(each, asked)
-    return whole, found, seconds
+        disagreements += _broken(
+            each, Answer(Holds if depth is None else Violated, None, None, depth)
+        )
+    for each in (claim for claim in violated if claim not in watched):
+        single = _ask(module, folder, {_in_tla(each)})
+        seconds += single.seconds
+        disagreements += _broken(each, single)
+    return whole, disagreements, seconds
 
 
 def differences(path: Path, name: str, folder: Path) -> list[str]:
-    """Give in what TLC differs, asked only once: about what is violated, or all else."""
+    """Return the disagreements in one TLC run: on the first violated claim, else on all."""
     spec = prepare_single_spec(f"{path}::{name}", ())
-    found = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
+    result = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
     module = _exported(spec)
     _write(module, folder)
-    broken = [each for each in found.properties if isinstance(each.verdict, Violated)]
-    if broken:
-        return list(_broken(broken[0], _ask(module, folder, {_in_tla(broken[0])})))
-    return list(_counted(found, _ask(module, folder, set(map(_in_tla, found.properties)))))
+    violated = [each for each in result.properties if isinstance(each.verdict, Violated)]
+    if violated:
+        return list(_broken(violated[0], _ask(module, folder, {_in_tla(violated[0])})))
+    return list(_counted(result, _ask(module, folder, set(map(_in_tla, result.properties)))))
 
 
 def _exported(spec: PreparedSpec) -> TlaModule:
@@ -175,9 +177,11 @@ def _in_tla(claim: PropertyResult) -> str:
 def _ask(
     module: TlaModule, folder: Path, claims: Collection[str], watched: Sequence[str] = ()
 ) -> Answer:
-    """Ask TLC about these claims, and all states; it tells when others are false, and goes on."""
+    """Run TLC on `claims`. The `watched` invariants are reported, but do not stop it."""
     unknown = set(claims) - {*module.config.invariants, *module.config.properties}
-    assert unknown <= {"NoDeadlock"}, unknown  # is TLC's own where no method says where runs end
+    assert unknown <= {"NoDeadlock"}, (
+        unknown
+    )  # TLC's own check, if the spec declares no final states
     config = module.config.only(claims)
     name, watching = module.name, [f"Watched{n + 1}" for n in range(len(watched))]
     if watched:
@@ -189,20 +193,20 @@ def _ask(
 
 
 def _watching(name: str, claims: Sequence[str]) -> str:
-    """Give a module with invariants that are always true, and print when a claim is first false."""
+    """Return a module whose invariants always hold, but print when a claim is first false."""
     lines = ["---- MODULE Asked ----", f"EXTENDS {name}, TLC"]
     lines.append(rf"ASSUME \A n \in 1..{len(claims)} : TLCSet(n, FALSE)")
     for number, claim in enumerate(claims, 1):
-        told = f'TLCSet({number}, TRUE) /\\ PrintT(<<"false", "{claim}", TLCGet("level")>>)'
-        lines.append(f"Watched{number} == {claim} \\/ TLCGet({number}) \\/ ({told})")
+        report = f'TLCSet({number}, TRUE) /\\ PrintT(<<"false", "{claim}", TLCGet("level")>>)'
+        lines.append(f"Watched{number} == {claim} \\/ TLCGet({number}) \\/ ({report})")
     return "\n".join([*lines, "====", ""])
 
 
-def _counted(found: Result, theirs: Answer) -> Iterator[str]:
-    """Say in what the counts differ, and whether a claim is violated there that holds here."""
-    figures = found.figures
+def _counted(result: Result, theirs: Answer) -> Iterator[str]:
+    """Yield the differences in counts, or that TLC violates a claim that holds here."""
+    figures = result.figures
     if theirs.verdict is not Holds:
-        yield f"TLC breaks a claim that holds, after {theirs.depth} steps"
+        yield f"TLC violates a claim that holds, after {theirs.depth} steps"
     elif (theirs.distinct, theirs.depth) != (figures.distinct, figures.depth):
         yield (
             f"{theirs.distinct} states and depth {theirs.depth} in TLC, "
@@ -216,23 +220,22 @@ def _broken(claim: PropertyResult, theirs: Answer) -> Iterator[str]:
         yield f"{claim.name} is violated, and holds in TLC"
     elif claim.kind is not ClaimKind.TEMPORAL:
         depth = claim.verdict.trace.depth
-        # TLC's trace ends before a step that changes nothing.
+        # TLC's trace omits a final stuttering step.
         shortest = depth - 1 if claim.kind is ClaimKind.STEP_INVARIANT else depth
         if theirs.depth not in {shortest, depth}:
             yield f"{claim.name}: {theirs.depth} steps in TLC, not {depth}"
 
 
-def _otherwise(spec: PreparedSpec, found: Result, theirs: Answer) -> str | None:
-    """Give how TLC counts steps here: `None` if nothing in the spec is a reason for it.
+def _otherwise(spec: PreparedSpec, result: Result, theirs: Answer) -> str | None:
+    """Return `more`, `fewer` or "" for TLC's step count; `None` if it is unexplained.
 
-    A guard with several ways to be true is a step for each of them to TLC; choices that come to the
-    same value are one.
+    TLC counts a step once per true disjunct of its guard, and merges choices of equal value.
     """
-    if theirs.generated in {found.figures.generated, None}:
+    if theirs.generated in {result.figures.generated, None}:
         return ""
     steps = normalise(spec.loaded.module, keeps=True).actions
     clauses = [clause for step in steps for clause in step.clauses]
-    if theirs.generated > found.figures.generated:
+    if theirs.generated > result.figures.generated:
         guards = [each for each in clauses if isinstance(each, Guard)]
         several = any(_has_ways(each.test) for each in guards)
         return "more" if several else None
