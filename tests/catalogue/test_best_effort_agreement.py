@@ -1,6 +1,7 @@
-"""The catalogue asks best-effort broadcast for agreement in every model; the spec has it in a twin.
+"""Best-effort broadcast has agreement only without crashes, as the catalogue says.
 
-As no twin may hold in a manifest, the model in which it does is here.
+The claim belongs to a variant, and a manifest cannot list a variant that holds, so it is tested
+here.
 """
 
 from __future__ import annotations

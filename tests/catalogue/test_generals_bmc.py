@@ -1,7 +1,7 @@
-"""Oral messages to their last round, as the catalogue has them: where the traitors win.
+"""BMC of oral messages through the last round finds the catalogue's wins for the traitors.
 
-That seven generals are enough for two traitors, and six are not, sessions of the README show, which
-are run.
+That seven generals tolerate two traitors and six do not is shown by executed documentation
+examples.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ SPEC = str(Path(__file__).parents[2] / "specs" / "byzantine_generals_oral.py")
 CLAIMS = ("ic1", "ic2")
 
 
-@pytest.mark.no_cover  # it takes twice the time
+@pytest.mark.no_cover  # coverage doubles the time
 @pytest.mark.parametrize(
     ("generals", "traitors", "rounds", "lost"),
     [

@@ -1,6 +1,6 @@
-"""The worked example of the lecture, a saved run of ISIS, is a run of the spec.
+"""The lecture's worked example, a saved trace of ISIS, is a behaviour of the spec.
 
-Receiver1 and Receiver2 stand for its P3 and P4, which have both proposed 1 before.
+Receiver1 and Receiver2 are the lecture's P3 and P4, which have both proposed 1 before.
 """
 
 from __future__ import annotations
@@ -17,32 +17,32 @@ ROOT = Path(__file__).parents[2]
 SPEC = str(ROOT / "specs" / "isis.py")
 EXAMPLE = ROOT / "specs" / "traces" / "isis_lecture_example.json"
 
-Json: TypeAlias = dict[str, Any]  # Any: JSON has no types
+Json: TypeAlias = dict[str, Any]  # Any: JSON values
 
 
 def report() -> Json:
-    found: Json = json.loads(EXAMPLE.read_text(encoding="utf-8"))
-    return found
+    saved: Json = json.loads(EXAMPLE.read_text(encoding="utf-8"))
+    return saved
 
 
-def steps(of: Json) -> list[Json]:
-    (trace,) = (each["trace"] for each in of["covers"] if each["name"] == "done")
-    found: list[Json] = trace
-    return found
+def steps(saved: Json) -> list[Json]:
+    (trace,) = (each["trace"] for each in saved["covers"] if each["name"] == "done")
+    witness: list[Json] = trace
+    return witness
 
 
-def test_the_example_is_a_run_of_the_spec(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_example_is_a_behaviour_of_the_spec(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["replay", SPEC, str(EXAMPLE)]) == 0
-    shown = capsys.readouterr()
-    assert shown.out.startswith("allowed    14 steps of Isis")
-    assert shown.err == ""
+    output = capsys.readouterr()
+    assert output.out.startswith("allowed    14 steps of Isis")
+    assert output.err == ""
 
 
 def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
     names = {"Receiver1": 3, "Receiver2": 4}
 
-    def priority(of: Json) -> tuple[int, int]:
-        return of["number"], names[of["proposer"]]
+    def priority(value: Json) -> tuple[int, int]:
+        return value["number"], names[value["proposer"]]
 
     taken = steps(report())
     answers = [each["arguments"]["answer"] for each in taken if each["action"] == "collect"]
@@ -61,7 +61,7 @@ def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
     assert report()["parameters"] == {"BASE": 1, "Message": 2, "Receiver": 2}
 
 
-def test_a_step_that_was_changed_is_refused_and_named(
+def test_a_modified_step_is_rejected_and_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     changed = report()
@@ -70,12 +70,12 @@ def test_a_step_that_was_changed_is_refused_and_named(
     path = tmp_path / "changed.json"
     path.write_text(json.dumps(changed), encoding="utf-8")
     assert run(["replay", SPEC, str(path)]) == 12
-    shown = capsys.readouterr().out
-    assert "step 3" in shown
-    assert "learn(" in shown
+    output = capsys.readouterr().out
+    assert "step 3" in output
+    assert "learn(" in output
 
 
-def test_a_state_that_was_changed_is_refused_and_named(
+def test_a_modified_state_is_rejected_and_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     changed = report()
@@ -83,6 +83,6 @@ def test_a_state_that_was_changed_is_refused_and_named(
     path = tmp_path / "changed.json"
     path.write_text(json.dumps(changed), encoding="utf-8")
     assert run(["replay", SPEC, str(path)]) == 12
-    shown = capsys.readouterr().out
-    assert "step 14" in shown
-    assert "log" in shown
+    output = capsys.readouterr().out
+    assert "step 14" in output
+    assert "log" in output

@@ -1,4 +1,4 @@
-"""Paxos and snapshots, written from the papers: what an independent search counted."""
+"""The Paxos and Chandy-Lamport specs have the counts of an independent search."""
 
 from __future__ import annotations
 
@@ -37,18 +37,16 @@ PAXOS_OF_THREE = [
 
 
 @pytest.mark.parametrize(("name", "expected"), PAXOS_OF_TWO)
-def test_paxos_of_two_acceptors_has_the_numbers_of_an_independent_search(
-    name: str, expected: Numbers
-) -> None:
+def test_paxos_with_two_acceptors_has_the_reference_counts(name: str, expected: Numbers) -> None:
     assert numbers(f"specs/paxos.py::{name}", "Acceptor=2") == expected
 
 
 @pytest.mark.parametrize(("name", "expected"), PAXOS_OF_THREE)
-def test_paxos_has_the_numbers_of_an_independent_search(name: str, expected: Numbers) -> None:
+def test_paxos_with_three_acceptors_has_the_reference_counts(name: str, expected: Numbers) -> None:
     assert numbers_by(f"specs/paxos.py::{name}", "", EVERY_STATE) == expected
 
 
-def test_paxos_of_four_acceptors_has_the_numbers_of_an_independent_search() -> None:
+def test_paxos_with_four_acceptors_has_the_reference_counts() -> None:
     found = numbers_by("specs/paxos.py", "Acceptor=4", EVERY_STATE)
     assert found == Numbers(115704, 347624, 21, {}, paxos(14, 16, 14))
 
@@ -97,18 +95,18 @@ SNAPSHOT_OF_THREE = [
 
 
 @pytest.mark.parametrize(("name", "expected"), SNAPSHOT_OF_TWO)
-def test_snapshots_of_two_processes_have_the_numbers_of_an_independent_search(
-    name: str, expected: Numbers
-) -> None:
+def test_snapshots_of_two_processes_have_the_reference_counts(name: str, expected: Numbers) -> None:
     spec = f"specs/chandy_lamport.py::{name}"
     assert numbers(spec, "Process=2 Token=2 SENDS=2") == expected
 
 
 @pytest.mark.parametrize(("name", "expected"), SNAPSHOT_OF_THREE)
-def test_snapshots_have_the_numbers_of_an_independent_search(name: str, expected: Numbers) -> None:
+def test_snapshots_of_three_processes_have_the_reference_counts(
+    name: str, expected: Numbers
+) -> None:
     assert numbers_by(f"specs/chandy_lamport.py::{name}", "", EVERY_STATE) == expected
 
 
-def test_snapshots_of_three_tokens_have_the_numbers_of_an_independent_search() -> None:
+def test_snapshots_of_three_tokens_have_the_reference_counts() -> None:
     found = numbers_by("specs/chandy_lamport.py", "Process=2 Token=3 SENDS=5", EVERY_STATE)
     assert found == Numbers(31326, 74066, 14, {}, snapshot(5, 4))

@@ -1,7 +1,7 @@
-"""Every N: which assumption carries which claim, and the sizes at which each threshold breaks.
+"""Proofs for every N: the assumptions that each claim needs, and where thresholds fail.
 
-Expected values are those of the literature as section "All-N claims" of the catalogue has them:
-agreement, integrity, unforgeability and correctness need only that F <= T, the rest N > 3 T too.
+The expected values are from the literature, as in the catalogue's section "All-N claims".
+Agreement, integrity, unforgeability and correctness need only F <= T; the rest also need N > 3 T.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ RESILIENCE, FAULTS = "N > 3 * T", "F <= T"
 
 @cache
 def proved(name: str, for_all: str) -> Outcome:
-    (found,) = prove_all(ProveRequest(str(ALL_N / name), for_all=tuple(for_all.split(","))))
-    assert isinstance(found, Outcome), found
-    return found
+    (outcome,) = prove_all(ProveRequest(str(ALL_N / name), for_all=tuple(for_all.split(","))))
+    assert isinstance(outcome, Outcome), outcome
+    return outcome
 
 
-def needed(found: Outcome, claim: str) -> set[str]:
-    (proof,) = (each for each in found.result.proofs if each.name == claim)
+def needed(outcome: Outcome, claim: str) -> set[str]:
+    (proof,) = (each for each in outcome.result.proofs if each.name == claim)
     assert all(each.is_needed is not None for each in proof.needs)
     return {each.text for each in proof.needs if each.is_needed}
 
@@ -41,11 +41,11 @@ def needed(found: Outcome, claim: str) -> set[str]:
     [("bracha.py", "N,T,F"), ("srikanth_toueg.py", "N,T,F"), ("majority_vote.py", "N")],
 )
 def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
-    found = proved(name, for_all)
-    assert {each.verdict for each in found.result.properties} == {
+    outcome = proved(name, for_all)
+    assert {each.verdict for each in outcome.result.properties} == {
         Holds(Completeness(Method.FOR_ALL, None))
     }
-    assert found.exit_code == 0
+    assert outcome.exit_code == 0
 
 
 @pytest.mark.no_cover
@@ -61,10 +61,12 @@ def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
         ("srikanth_toueg.py", "relay_when_quiet", {FAULTS, RESILIENCE}),
     ],
 )
-def test_the_assumptions_that_carry_a_claim(name: str, claim: str, carried_by: set[str]) -> None:
-    found = proved(name, "N,T,F")
-    assert needed(found, claim) & {FAULTS, RESILIENCE} == carried_by
-    (proof,) = (each for each in found.result.proofs if each.name == claim)
+def test_each_claim_needs_the_assumptions_that_the_literature_says(
+    name: str, claim: str, carried_by: set[str]
+) -> None:
+    outcome = proved(name, "N,T,F")
+    assert needed(outcome, claim) & {FAULTS, RESILIENCE} == carried_by
+    (proof,) = (each for each in outcome.result.proofs if each.name == claim)
     for need in proof.needs:
         if need.text in carried_by:
             assert need.shown_by is not None
@@ -83,13 +85,13 @@ def test_the_assumptions_that_carry_a_claim(name: str, claim: str, carried_by: s
 
 def spec_of(name: str) -> PreparedSpec:
     target = one_target(str(ALL_N / name))
-    file, (found,) = load_target(target, ())
-    return prepare_spec(target, (), file, found)
+    file, (outcome,) = load_target(target, ())
+    return prepare_spec(target, (), file, outcome)
 
 
 @pytest.mark.no_cover
 @pytest.mark.parametrize(
-    ("twin", "claim", "for_all"),
+    ("variant", "claim", "for_all"),
     [
         ("bracha.py::EchoesOfTwo", "totality_when_quiet", "N,T,F"),
         ("bracha.py::AmplificationOfOne", "integrity", "N,T,F"),
@@ -98,37 +100,37 @@ def spec_of(name: str) -> PreparedSpec:
         ("srikanth_toueg.py::AcceptanceOfTwo", "relay_when_quiet", "N,T,F"),
     ],
 )
-def test_a_broken_threshold_falls_at_sizes_that_can_be_checked_by_hand(
-    twin: str, claim: str, for_all: str
+def test_a_wrong_threshold_is_violated_at_small_sizes(
+    variant: str, claim: str, for_all: str
 ) -> None:
     request = ProveRequest(
-        str(ALL_N / twin), for_all=tuple(for_all.split(",")), properties=(claim,)
+        str(ALL_N / variant), for_all=tuple(for_all.split(",")), properties=(claim,)
     )
-    (found,) = prove_all(request)
-    assert isinstance(found, Outcome)
-    (broken,) = found.result.properties
-    (proof,) = found.result.proofs
-    assert isinstance(broken.verdict, Violated)
+    (outcome,) = prove_all(request)
+    assert isinstance(outcome, Outcome)
+    (failed,) = outcome.result.properties
+    (proof,) = outcome.result.proofs
+    assert isinstance(failed.verdict, Violated)
     sizes = dict(proof.values)
     n, t, f = sizes["N"], sizes["T"], sizes["F"]
     assert isinstance(n, int)
     assert isinstance(t, int)
     assert isinstance(f, int)
-    # All that the protocol assumes is true of them: it is the threshold that is wrong.
+    # The sizes satisfy the protocol's assumptions, so the threshold is at fault.
     assert n > 3 * t
     assert 0 <= f <= t
     assert n <= 10
-    assert broken.verdict.trace.depth <= 8
+    assert failed.verdict.trace.depth <= 8
 
 
 @pytest.mark.no_cover
-@pytest.mark.parametrize("twin", ["HalfIsEnough", "HalfMayCrash"])
-def test_the_thresholds_of_the_vote_break_at_the_sizes_that_the_twins_set(twin: str) -> None:
-    (found,) = prove_all(ProveRequest(str(ALL_N / f"majority_vote.py::{twin}")))
-    assert isinstance(found, Outcome)
-    broken = {each.name for each in found.result.properties if isinstance(each.verdict, Violated)}
-    variant = {"HalfIsEnough": "agreement", "HalfMayCrash": "unanimity_when_quiet"}
-    assert variant[twin] in broken
+@pytest.mark.parametrize("variant", ["HalfIsEnough", "HalfMayCrash"])
+def test_majority_vote_variants_are_violated_at_their_own_sizes(variant: str) -> None:
+    (outcome,) = prove_all(ProveRequest(str(ALL_N / f"majority_vote.py::{variant}")))
+    assert isinstance(outcome, Outcome)
+    failed = {each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)}
+    expected = {"HalfIsEnough": "agreement", "HalfMayCrash": "unanimity_when_quiet"}
+    assert expected[variant] in failed
 
 
 @pytest.mark.no_cover
@@ -136,9 +138,9 @@ def test_the_thresholds_of_the_vote_break_at_the_sizes_that_the_twins_set(twin: 
 def test_two_phase_commit_is_proved_for_some_numbers_of_managers(managers: int) -> None:
     path = ALL_N.parent / "two_phase_commit.py"
     given = (("ResourceManager", str(managers)),)
-    (found,) = prove_all(ProveRequest(str(path), given))
-    assert isinstance(found, Outcome)
-    assert {each.verdict for each in found.result.properties} == {
+    (outcome,) = prove_all(ProveRequest(str(path), given))
+    assert isinstance(outcome, Outcome)
+    assert {each.verdict for each in outcome.result.properties} == {
         Holds(Completeness(Method.INDUCTION, None))
     }
 
@@ -179,18 +181,18 @@ def test_a_bound_that_is_wrong_for_some_size_is_an_evaluation_error(tmp_path: Pa
     path = tmp_path / "ballots.py"
     for bound, least, is_right in (("N", 0, True), ("N - 1", 1, False), ("2 * N - 1", 1, True)):
         path.write_text(WIDE.format(bound=bound, least=least), encoding="utf-8")
-        (found,) = prove_all(ProveRequest(str(path), for_all=("N",)))
-        assert isinstance(found, Outcome), found
-        verdicts = {each.name: each.verdict for each in found.result.properties}
+        (outcome,) = prove_all(ProveRequest(str(path), for_all=("N",)))
+        assert isinstance(outcome, Outcome), outcome
+        verdicts = {each.name: each.verdict for each in outcome.result.properties}
         assert isinstance(verdicts["evaluation"], Holds) == is_right
         assert isinstance(verdicts["evaluation"], Violated) != is_right
-        assert found.exit_code == (0 if is_right else 75)
+        assert outcome.exit_code == (0 if is_right else 75)
 
 
-def test_a_bound_that_no_proof_may_assume_is_wrong_for_one_size_only(tmp_path: Path) -> None:
+def test_a_bound_that_is_wrong_for_one_size_is_reported_at_that_size(tmp_path: Path) -> None:
     path = tmp_path / "ballots.py"
     path.write_text(WIDE.format(bound="2 * N - 2", least=1), encoding="utf-8")
-    (found,) = prove_all(ProveRequest(str(path), for_all=("N",)))
-    assert isinstance(found, Outcome), found
-    proofs = {each.name: each for each in found.result.proofs}
+    (outcome,) = prove_all(ProveRequest(str(path), for_all=("N",)))
+    assert isinstance(outcome, Outcome), outcome
+    proofs = {each.name: each for each in outcome.result.proofs}
     assert dict(proofs["evaluation"].values) == {"N": 1}

@@ -1,4 +1,4 @@
-"""The protocols are held to their counted forms for four to seven processes."""
+"""The broadcast protocols refine their counter abstractions for four to seven processes."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ ONLY_THE_MAPPING = Options(properties=frozenset({"counted"}))
         ("srikanth_toueg_broadcast", "SrikanthTouegBroadcast", "SrikanthTouegCounters"),
     ],
 )
-def test_every_step_is_one_of_the_counted_form_and_all_its_actions_are_taken(
+def test_a_protocol_refines_its_counter_abstraction_and_uses_all_its_actions(
     stem: str, name: str, abstract: str, n: int, t: int
 ) -> None:
     program = program_of(SPECS / f"{stem}.py", name, N=str(n), T=str(t), F=str(t))
     result = explore(program, ONLY_THE_MAPPING, NativeOptions(cache=Cache(None)))
-    (found,) = result.properties
-    assert (found.name, found.kind) == ("counted", ClaimKind.REFINEMENT)
-    assert found.verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
+    (refinement,) = result.properties
+    assert (refinement.name, refinement.kind) == ("counted", ClaimKind.REFINEMENT)
+    assert refinement.verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
     assert result.symmetry.group_order > 1
     (matched,) = result.matched
     assert (matched.abstract, matched.missed) == (abstract, ())

@@ -1,4 +1,4 @@
-"""Protocols that services and machines are built of: what an independent search counted."""
+"""Raft, leases, outbox, Chang-Roberts and German have the counts of an independent search."""
 
 from __future__ import annotations
 
@@ -22,9 +22,7 @@ RAFT = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), RAFT)
-def test_raft_has_the_numbers_of_an_independent_search(
-    name: str, given: str, expected: Numbers
-) -> None:
+def test_raft_has_the_reference_counts(name: str, given: str, expected: Numbers) -> None:
     assert numbers_by(f"specs/raft.py::{name}", given, EVERY_STATE) == expected
 
 
@@ -38,9 +36,7 @@ LEASES = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), LEASES)
-def test_leases_have_the_numbers_of_an_independent_search(
-    name: str, given: str, expected: Numbers
-) -> None:
+def test_leases_have_the_reference_counts(name: str, given: str, expected: Numbers) -> None:
     assert numbers(f"specs/leases.py::{name}", given) == expected
 
 
@@ -56,9 +52,7 @@ OUTBOX = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), OUTBOX)
-def test_an_outbox_has_the_numbers_of_an_independent_search(
-    name: str, given: str, expected: Numbers
-) -> None:
+def test_the_outbox_has_the_reference_counts(name: str, given: str, expected: Numbers) -> None:
     assert numbers(f"specs/outbox.py::{name}", given) == expected
 
 
@@ -76,9 +70,7 @@ RING = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), RING)
-def test_an_election_on_a_ring_has_the_numbers_of_an_independent_search(
-    name: str, given: str, expected: Numbers
-) -> None:
+def test_chang_roberts_has_the_reference_counts(name: str, given: str, expected: Numbers) -> None:
     assert numbers(f"specs/chang_roberts.py::{name}", given) == expected
 
 
@@ -99,7 +91,7 @@ GERMAN = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), GERMAN)
-def test_german_s_protocol_has_the_numbers_of_an_independent_search(
+def test_germans_protocol_has_the_reference_counts(
     name: str, given: str, expected: Numbers
 ) -> None:
     assert numbers_by(f"specs/german.py::{name}", given, EVERY_STATE) == expected

@@ -1,6 +1,6 @@
-"""The catalogue's numbers: what an independent search counted for every spec and twin.
+"""Specs and variants have the catalogue's counts, which come from an independent search.
 
-That the classes of Isis and of two-phase commit have them too, `test_native_agrees` shows.
+`test_native_agrees` shows that the Python engine has them too, for ISIS and two-phase commit.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from support.state_counts import (
     whole_runs,
 )
 
-pytestmark = pytest.mark.no_cover  # it takes twice the time
+pytestmark = pytest.mark.no_cover  # coverage doubles the time
 
 
 def isis(done: int, held_back: int | None, example: int | None) -> dict[str, int | None]:
@@ -46,7 +46,7 @@ ISIS = [
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), ISIS)
-def test_isis_has_the_numbers_of_the_catalogue(name: str, given: str, expected: Numbers) -> None:
+def test_isis_has_the_counts_of_the_catalogue(name: str, given: str, expected: Numbers) -> None:
     assert numbers_by(f"specs/isis.py::{name}", given, EVERY_STATE) == expected
 
 
@@ -65,7 +65,7 @@ TWO_PHASE_COMMIT = [
 
 
 @pytest.mark.parametrize(("name", "managers", "expected"), TWO_PHASE_COMMIT)
-def test_two_phase_commit_has_the_numbers_of_the_catalogue(
+def test_two_phase_commit_has_the_counts_of_the_catalogue(
     name: str, managers: int, expected: Numbers
 ) -> None:
     spec = f"specs/two_phase_commit.py::{name}"
@@ -90,7 +90,7 @@ EAGER_BROADCAST = [
 
 
 @pytest.mark.parametrize(("name", "crashes", "expected"), EAGER_BROADCAST)
-def test_eager_reliable_broadcast_has_the_numbers_of_the_catalogue(
+def test_eager_reliable_broadcast_has_the_counts_of_the_catalogue(
     name: str, crashes: int, expected: Numbers
 ) -> None:
     assert numbers(f"specs/eager_reliable_broadcast.py::{name}", f"F={crashes}") == expected
@@ -103,7 +103,7 @@ BY_STATE = [
 
 
 @pytest.mark.parametrize(("name", "expected"), BY_STATE)
-def test_isis_without_a_network_has_the_numbers_of_the_design(name: str, expected: Numbers) -> None:
+def test_isis_without_a_network_has_the_reference_counts(name: str, expected: Numbers) -> None:
     spec = f"tests/catalogue/specs/isis_by_state.py::{name}"
     assert numbers_by(spec, "", EVERY_STATE) == expected
 
@@ -113,9 +113,9 @@ TWO_PHASE_ORBITS = (34, 80, 166, 314, 553, 920, 1461, 2232, 3300)
 
 @pytest.mark.parametrize(("managers", "orbits"), list(enumerate(TWO_PHASE_ORBITS, 2)))
 def test_two_phase_commit_has_the_orbits_of_the_catalogue(managers: int, orbits: int) -> None:
-    found = numbers_by("specs/two_phase_commit.py", f"ResourceManager={managers}", ORBITS)
-    assert (found.distinct, found.depth) == (orbits, 3 * managers + 1)
-    assert found.covers == commit(3 * managers + 1, managers)
+    counts = numbers_by("specs/two_phase_commit.py", f"ResourceManager={managers}", ORBITS)
+    assert (counts.distinct, counts.depth) == (orbits, 3 * managers + 1)
+    assert counts.covers == commit(3 * managers + 1, managers)
 
 
 ORBITS_OF = [
@@ -133,18 +133,18 @@ ORBITS_OF = [
 
 
 @pytest.mark.parametrize(("spec", "given", "orbits"), ORBITS_OF)
-def test_orbits_have_the_numbers_of_the_catalogue(spec: str, given: str, orbits: int) -> None:
-    found = numbers_by(spec, given, ORBITS)
+def test_orbit_counts_match_the_catalogue(spec: str, given: str, orbits: int) -> None:
+    counts = numbers_by(spec, given, ORBITS)
     every_state = numbers_by(spec, given, EVERY_STATE)
-    assert found.distinct == orbits
-    assert replace(found, distinct=0, generated=0) == replace(every_state, distinct=0, generated=0)
+    assert counts.distinct == orbits
+    assert replace(counts, distinct=0, generated=0) == replace(every_state, distinct=0, generated=0)
 
 
-def test_every_twin_breaks_exactly_what_it_declares() -> None:
-    # Of the specs in `specs`, `mc gate` shows it.
-    spec, twin = outcomes("tests/catalogue/specs/isis_by_state.py", variant="all")
+def test_a_variant_violates_exactly_what_it_declares() -> None:
+    # `mc gate` checks this for the files in `specs`.
+    spec, variant = outcomes("tests/catalogue/specs/isis_by_state.py", variant="all")
     assert (spec.verdict.value, spec.exit_code) == ("holds", 0)
-    assert (twin.verdict.value, twin.exit_code) == ("violated", 0)
+    assert (variant.verdict.value, variant.exit_code) == ("violated", 0)
 
 
 WHOLE_RUNS = [
@@ -206,7 +206,7 @@ WHOLE_RUNS = [
 
 
 @pytest.mark.parametrize(("spec", "given", "holding", "violated"), WHOLE_RUNS)
-def test_claims_about_whole_runs_have_the_verdicts_of_the_catalogue(
+def test_temporal_claims_have_the_verdicts_of_the_catalogue(
     spec: str, given: str, holding: str, violated: str
 ) -> None:
     file, _, name = spec.partition("::")

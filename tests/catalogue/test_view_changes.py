@@ -1,4 +1,4 @@
-"""Where virtual synchrony differs from the catalogue's encoding: both counts, once."""
+"""Pin both counts where the virtual synchrony spec differs from the catalogue's encoding."""
 
 from __future__ import annotations
 
@@ -12,15 +12,17 @@ from modelcheck.cli.main import run
 SPEC = Path(__file__).parents[2] / "specs" / "virtual_synchrony.py"
 
 
-def found_by(capsys: pytest.CaptureFixture[str], *asked: str) -> tuple[int, dict[str, int | None]]:
-    """Give how many states there are, and how many steps each claim takes to break."""
-    run(["check", *asked, "--json"])
+def found_by(
+    capsys: pytest.CaptureFixture[str], *arguments: str
+) -> tuple[int, dict[str, int | None]]:
+    """Run `mc check`; return the state count and each claim's counterexample length."""
+    run(["check", *arguments, "--json"])
     report = json.loads(capsys.readouterr().out)
     return report["distinct"], {each["name"]: each["depth"] for each in report["properties"]}
 
 
 def without(text: str, start: str, end: str) -> str:
-    """Give `text` without what stands from `start` up to `end`."""
+    """Remove the text from `start` up to, but not including, `end`."""
     before, _, rest = text.partition(start)
     _, found, after = rest.partition(end)
     assert found
@@ -40,7 +42,7 @@ def test_naming_the_leader_costs_the_symmetry_between_senders(
     assert [distinct for distinct, _ in counts] == [6570, 3316]
 
 
-# In the catalogue, a state in which only a skip is left is quiet.
+# The catalogue treats a state in which only a skip is enabled as quiescent.
 def test_a_member_that_is_about_to_skip_has_not_installed_yet(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

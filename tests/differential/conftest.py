@@ -1,4 +1,4 @@
-"""The tests of a spec run in one worker, which opens it and makes its graph once."""
+"""Run all tests of a spec in one xdist worker, which loads and explores it once."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Final
 import pytest
 
 _NAMES: Final = ("path", "stem", "spec")
-"""The parameters that tell which spec a test is about."""
+"""The test parameters that identify a spec."""
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Group the tests of this folder by their specs, if they are about one."""
+    """Put the parametrised tests of this folder in one xdist group per spec."""
     for each in items:
         if each.path.parent == Path(__file__).parent and hasattr(each, "callspec"):
             about = [each.callspec.params[name] for name in _NAMES if name in each.callspec.params]

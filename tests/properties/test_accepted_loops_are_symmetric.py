@@ -1,8 +1,7 @@
-"""What the checks of symmetry let pass treats interchangeable elements alike.
+"""Code that passes the symmetry check is equivariant under permutations of a sort.
 
-Hypothesis makes up steps with loops over a symmetric sort, and over sets and dicts of it.  Of those
-that are accepted, the steps out of a state with its two elements exchanged are the steps out of the
-state, with the two exchanged in what they lead to.
+Hypothesis generates actions that loop over a symmetric sort, and over sets and dicts of it. For
+each accepted action, swapping the two elements commutes with taking successors.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from modelcheck.semantics.interpreter.transition_system import initial_states, s
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
+pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
 
 SPEC = '''
 from collections import Counter
@@ -159,7 +158,7 @@ bodies = st.lists(st.one_of(loops, loops, ends), min_size=1, max_size=3).map("\n
 
 
 def swapped(value: Value) -> Value:
-    """Give the value with the two elements of `S` exchanged."""
+    """Return `value` with the two elements of `S` swapped."""
     match value:
         case Atom("S", _, index):
             return Atom("S", f"S{2 - index}", 1 - index)
@@ -183,7 +182,9 @@ def exchanged(state: State | None) -> State | None:
 
 @settings(max_examples=examples(25, 100), deadline=None)
 @given(body=bodies)
-def test_what_is_accepted_is_symmetric(tmp_path_factory: pytest.TempPathFactory, body: str) -> None:
+def test_an_accepted_action_commutes_with_swapping_elements(
+    tmp_path_factory: pytest.TempPathFactory, body: str
+) -> None:
     path = tmp_path_factory.getbasetemp() / "loops.py"
     path.write_text(SPEC + indent(body, " " * 8) + "\n", encoding="utf-8")
     try:

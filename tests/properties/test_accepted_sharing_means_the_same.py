@@ -1,8 +1,7 @@
-"""What the check of aliasing lets pass means in CPython, which shares, what it means to values.
+"""Code that passes the alias check means the same under reference and value semantics.
 
-Hypothesis makes up steps that give names to parts of the state, put them elsewhere, copy them
-and change them in place.  Most are refused; of the others the class, run in CPython, and the IR
-must agree in every state.
+Hypothesis generates actions that alias, move, copy and mutate parts of the state. Most are
+rejected; on the rest, CPython and the IR must agree in every state.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
+pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
 
 SPEC = '''
 from typing import Annotated
@@ -122,7 +121,7 @@ reads = st.builds("self.n = {}".format, st.builds("len({})".format, sets))
 
 
 def some(statement: st.SearchStrategy[str], most: int) -> st.SearchStrategy[str]:
-    """Give a few statements, at times in a branch or a loop."""
+    """Return a strategy for a few statements, sometimes inside a branch or a loop."""
     blocks = st.lists(statement, min_size=1, max_size=most).map("\n".join)
     inner = blocks.map(lambda block: indent(block, "    "))
     return st.one_of(
@@ -139,7 +138,7 @@ bodies = st.tuples(some(names, 3), some(changes, 2), some(reads, 2)).map("\n".jo
 
 @settings(max_examples=examples(50, 200), deadline=None)
 @given(body=bodies)
-def test_what_is_accepted_means_the_same(
+def test_cpython_and_the_ir_agree_on_an_accepted_action(
     tmp_path_factory: pytest.TempPathFactory, body: str
 ) -> None:
     path = tmp_path_factory.getbasetemp() / "spec.py"

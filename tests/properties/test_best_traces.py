@@ -1,4 +1,7 @@
-"""The run that is shown is the best of all the shortest, as a list of all of them tells."""
+"""The reported trace is the best of all shortest ones, checked by enumerating them.
+
+Best means the fewest faults, then the fewest context switches, then the first in step order.
+"""
 
 from __future__ import annotations
 
@@ -31,78 +34,81 @@ from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
 MOST = 3000
-"""How many runs are listed, at most."""
+"""The most traces to enumerate."""
 
 
 def every_other_action_is_a_fault(program: Program) -> Program:
     module = program.module
-    actions = [replace(each, fault=at % 2 == 0) for at, each in enumerate(module.actions)]
+    actions = [replace(each, fault=index % 2 == 0) for index, each in enumerate(module.actions)]
     return replace(program, module=Typed(replace(module, actions=tuple(actions))))
 
 
 def runs(
     machine: TransitionSystem, length: int
 ) -> Iterator[tuple[tuple[int, ...], tuple[Transition, ...]]]:
-    """Give all runs of a length in order, each with the places of its steps."""
-    waiting = [((at,), (taken,)) for at, taken in enumerate(list(machine.initial()))][::-1]
-    while waiting:
-        places, run = waiting.pop()
+    """Yield all traces of `length` steps in order, each with the indexes of its steps."""
+    stack = [((index,), (taken,)) for index, taken in enumerate(list(machine.initial()))][::-1]
+    while stack:
+        indexes, run = stack.pop()
         state = run[-1][3]
         if len(run) > length:
-            yield places, run
+            yield indexes, run
         elif not isinstance(state, StepError):
             steps = list(enumerate(list(machine.steps(state))))
-            waiting += [((*places, at), (*run, taken)) for at, taken in reversed(steps)]
+            stack += [((*indexes, index), (*run, taken)) for index, taken in reversed(steps)]
 
 
 def worth(program: Program, run: tuple[Transition, ...]) -> tuple[int, int]:
-    """Give how many faults a run has, and how often another process acts."""
+    """Return a trace's numbers of faults and of context switches."""
     actions = program.module.actions
-    steps = [(actions[at], arguments) for at, arguments, _, _ in run if at != INIT_ACTION]
-    who = []
+    steps = [(actions[index], arguments) for index, arguments, _, _ in run if index != INIT_ACTION]
+    actors = []
     for action, arguments in steps:
         names = [each.name for each in action.function.parameters]
-        who.append(action.actor if action.by is None else arguments[names.index(action.by)])
-    changes = sum(one != other for one, other in pairwise(who))
+        actors.append(action.actor if action.by is None else arguments[names.index(action.by)])
+    changes = sum(one != other for one, other in pairwise(actors))
     return sum(action.fault for action, _ in steps), changes
 
 
 def names_shown(
-    judge: ClaimEvaluator, machine: TransitionSystem, run: tuple[Transition, ...], kind: ClaimKind
+    evaluator: ClaimEvaluator,
+    machine: TransitionSystem,
+    run: tuple[Transition, ...],
+    kind: ClaimKind,
 ) -> set[str]:
-    """Give the names of what of a kind the last step of a run shows, or its state."""
+    """Return the claims of `kind` that the trace's last step or state violates or reaches."""
     last = run[-1][3]
     if isinstance(last, StepError):
         return {"evaluation"} if kind is ClaimKind.EVALUATION else set()
-    hits = judge.of_state(last) + judge.outside(last)[1]
+    hits = evaluator.of_state(last) + evaluator.outside(last)[1]
     before = run[-2][3] if len(run) > 1 else None
-    hits += judge.of_start(last) if len(run) == 1 else judge.of_step(before, last)
+    hits += evaluator.of_start(last) if len(run) == 1 else evaluator.of_step(before, last)
     if kind is ClaimKind.DEADLOCK and not list(machine.steps(last)):
-        hits += judge.of_stuck(last)
+        hits += evaluator.of_stuck(last)
     return {each.name for each in hits if each.kind is kind}
 
 
 def best(
-    program: Program, kind: ClaimKind, name: str, depth: int, asked: frozenset[str]
+    program: Program, kind: ClaimKind, name: str, depth: int, selected: frozenset[str]
 ) -> Trace | None:
-    """Give the best of all runs that show something; `None` if there are too many, or none."""
+    """Return the best trace for a claim or cover; `None` if there are too many or none."""
     machine = TransitionSystem(program)
-    judge = ClaimEvaluator(machine, asked)
-    found: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
+    evaluator = ClaimEvaluator(machine, selected)
+    candidates: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
     with use_context(machine.run):
-        for number, (places, run) in enumerate(runs(machine, depth)):
+        for number, (indexes, run) in enumerate(runs(machine, depth)):
             if number == MOST:
                 return None
-            if name in names_shown(judge, machine, run, kind):
-                found.append((worth(program, run), places, run))
-        if not found:
+            if name in names_shown(evaluator, machine, run, kind):
+                candidates.append((worth(program, run), indexes, run))
+        if not candidates:
             return None
-        _, _, run = min(found, key=lambda each: each[:2])
+        _, _, run = min(candidates, key=lambda each: each[:2])
         return Trace(tuple(map(machine.step, run)))
 
 
 def compared(program: Program, result: Result) -> Counter[ClaimKind]:
-    """Compare the runs of a result with the best ones; count those that have steps."""
+    """Assert that each trace of `result` is the best one; count the non-empty ones by kind."""
     module = program.module
     shown = [
         (each.kind, each.name, each.verdict.trace)
@@ -114,12 +120,14 @@ def compared(program: Program, result: Result) -> Counter[ClaimKind]:
     tally = Counter[ClaimKind]()
     for kind, name, trace in shown:
         if result.stopped is not None and trace.depth >= result.figures.depth:
-            continue  # of the states that far, not all were seen
+            continue  # this level was not fully explored
         reached = {other for other, run in covers if run.depth < trace.depth}
-        asked = {each.name for each in module.claims} - reached if name == "evaluation" else {name}
+        selected = (
+            {each.name for each in module.claims} - reached if name == "evaluation" else {name}
+        )
         if kind is not ClaimKind.EVALUATION:
-            asked |= {each.name for each in module.refinements}
-        expected = best(program, kind, name, trace.depth, frozenset(asked))
+            selected |= {each.name for each in module.refinements}
+        expected = best(program, kind, name, trace.depth, frozenset(selected))
         if expected is not None:
             steps = [(each.action, each.arguments, each.choices) for each in trace.steps]
             assert steps == [(e.action, e.arguments, e.choices) for e in expected.steps], name
@@ -128,20 +136,20 @@ def compared(program: Program, result: Result) -> Counter[ClaimKind]:
 
 
 ENOUGH: Final = 6
-"""So many made-up specs are enough, if one of them shows something."""
+"""Stop after this many generated specs, once one has a counterexample."""
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_the_run_that_is_shown_is_the_best_of_all_shortest(seed: int, tmp_path: Path) -> None:
+def test_the_reported_trace_is_the_best_of_all_shortest_ones(seed: int, tmp_path: Path) -> None:
     tally = Counter[ClaimKind]()
     for number in range(60):
         if number >= ENOUGH and tally.total() > tally[ClaimKind.COVER]:
             break
-        made = made_up(seed, 16 * number + 1)
+        generated = made_up(seed, 16 * number + 1)
         path = tmp_path / "made_up.py"
-        path.write_text(made.text, encoding="utf-8")
+        path.write_text(generated.text, encoding="utf-8")
         try:
-            program = every_other_action_is_a_fault(program_of(path, made.name))
+            program = every_other_action_is_a_fault(program_of(path, generated.name))
         except SpecError:
             continue
         options = Options(Limits(states=100), keep_going=True, shows_covers=True)
@@ -149,36 +157,36 @@ def test_the_run_that_is_shown_is_the_best_of_all_shortest(seed: int, tmp_path: 
     assert tally.total() > tally[ClaimKind.COVER]
 
 
-def best_for_ever(program: Program, found: PropertyResult, most: int = MOST) -> Trace | None:
-    """Give the best of all runs like this one: as long, to an end or round in the same states."""
-    assert isinstance(found.verdict, Violated)
-    assert found.verdict.loop is not None
-    shown, loop = found.verdict.trace, found.verdict.loop.start
+def best_for_ever(program: Program, claim_result: PropertyResult, most: int = MOST) -> Trace | None:
+    """Return the best fair counterexample of the same length and with the same cycle."""
+    assert isinstance(claim_result.verdict, Violated)
+    assert claim_result.verdict.loop is not None
+    shown, loop = claim_result.verdict.trace, claim_result.verdict.loop.start
     machine = TransitionSystem(program)
-    (claim,) = [each for each in program.module.temporal if each.name == found.name]
-    alike: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
+    (claim,) = [each for each in program.module.temporal if each.name == claim_result.name]
+    candidates: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
     with use_context(machine.run):
         fairness = FairnessEvaluator(machine, machine.ways)
         (arguments,) = [
             each
             for each in all_bindings(claim.head, program.classes)
-            if machine.binding(claim.parameters, each) == found.verdict.binding
+            if machine.binding(claim.parameters, each) == claim_result.verdict.binding
         ]
         states = [machine.instances.packed(each.state or ()) for each in shown.steps]
-        asked, has_ended = (
+        instance, has_ended = (
             TemporalInstance(machine, claim, arguments, states[0]),
             loop == shown.depth,
         )
-        for number, (places, run) in enumerate(runs(machine, shown.depth)):
+        for number, (indexes, run) in enumerate(runs(machine, shown.depth)):
             if number == most:
                 return None
             taken = [each[3] for each in run if not isinstance(each[3], StepError)]
             if len(taken) < len(run) or not (has_ended or taken[loop:] == states[loop:]):
                 continue
             once = taken if has_ended else taken[:-1]
-            if violates(asked, once, loop, fairness) and not fairness.objections(once, loop):
-                alike.append((worth(program, run), places, run))
-        return Trace(tuple(map(machine.step, min(alike, key=lambda each: each[:2])[2])))
+            if violates(instance, once, loop, fairness) and not fairness.objections(once, loop):
+                candidates.append((worth(program, run), indexes, run))
+        return Trace(tuple(map(machine.step, min(candidates, key=lambda each: each[:2])[2])))
 
 
 LETTERS: Final = '''
@@ -239,7 +247,7 @@ class Letters(Spec):
 
 
 class Blinking(Letters):
-    """The lamp blinks for ever."""
+    """The lamp blinks forever."""
 
     @action(fault=True)
     def flicker(self) -> None:
@@ -252,7 +260,7 @@ class Blinking(Letters):
 
 
 @pytest.mark.parametrize("name", ["Letters", "Blinking"])
-def test_so_it_is_for_runs_that_end_and_for_those_that_go_on_for_ever(
+def test_the_reported_lasso_is_the_best_with_and_without_a_final_cycle(
     name: str, tmp_path: Path
 ) -> None:
     path = tmp_path / "letters.py"
@@ -260,10 +268,10 @@ def test_so_it_is_for_runs_that_end_and_for_those_that_go_on_for_ever(
     program = program_of(path, name)
     options = Options(properties=frozenset({"is_read"}))
     result = explore(program, options)
-    (found,) = result.properties
-    assert isinstance(found.verdict, Violated)
-    assert found.verdict.trace == best_for_ever(program, found, most=12_000)
-    steps = [each.action for each in found.verdict.trace.steps[1:]]
+    (claim_result,) = result.properties
+    assert isinstance(claim_result.verdict, Violated)
+    assert claim_result.verdict.trace == best_for_ever(program, claim_result, most=12_000)
+    steps = [each.action for each in claim_result.verdict.trace.steps[1:]]
     assert (
         steps
         == {
@@ -275,29 +283,29 @@ def test_so_it_is_for_runs_that_end_and_for_those_that_go_on_for_ever(
                 "lose",
                 "blink",
                 "blink",
-            ],  # to the loop that was found
+            ],  # the stem and cycle that were found
         }[name]
     )
     assert natively(program, options, workers=1) == result
 
 
-def test_so_it_is_for_made_up_runs_that_go_on_for_ever(tmp_path: Path) -> None:
+def test_the_reported_lasso_of_a_generated_spec_is_the_best(tmp_path: Path) -> None:
     tally = Counter[bool]()
     for number in range(1, 60):
         if number >= ENOUGH and tally[True]:
             break
-        made = made_up(0, number, of_runs=True)
+        generated = made_up(0, number, of_runs=True)
         path = tmp_path / "made_up.py"
-        path.write_text(made.text, encoding="utf-8")
+        path.write_text(generated.text, encoding="utf-8")
         try:
-            program = every_other_action_is_a_fault(program_of(path, made.name))
+            program = every_other_action_is_a_fault(program_of(path, generated.name))
         except SpecError:
             continue
         claims = frozenset(each.name for each in program.module.temporal)
         result = explore(program, Options(Limits(states=100), properties=claims))
         for each in result.properties:
             if isinstance(each.verdict, Violated) and each.verdict.loop is not None:
-                assert best_for_ever(program, each) in {None, each.verdict.trace}, made.text
+                assert best_for_ever(program, each) in {None, each.verdict.trace}, generated.text
                 tally[each.verdict.trace.depth > 1] += 1
     assert tally[True]
 
@@ -373,7 +381,9 @@ class Lamps(Spec):
 '''
 
 
-def test_so_it_is_for_refinements_errors_and_covers_by_either_engine(tmp_path: Path) -> None:
+def test_both_engines_report_the_best_trace_for_refinements_errors_and_covers(
+    tmp_path: Path,
+) -> None:
     path = tmp_path / "lamps.py"
     path.write_text(LAMPS, encoding="utf-8")
     program = program_of(path, "Lamps")

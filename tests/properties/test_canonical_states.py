@@ -1,4 +1,4 @@
-"""The canonical state of any state of any types is in its orbit, and the same all over it."""
+"""For any field types, a state's canonical form is in its orbit and constant on it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.trace import State
 
-pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
+pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
 
 Types: TypeAlias = st.SearchStrategy[Type]
 
@@ -72,9 +72,9 @@ MOST_BITS = 600
 
 @st.composite
 def small_types(draw: st.DrawFn) -> Type:
-    """Give a type of few values: for elements and keys."""
+    """Draw a type with few values, for set elements and dict keys."""
     scalar = st.sampled_from(SCALARS)
-    found: Type = draw(
+    type_: Type = draw(
         st.one_of(
             scalar,
             scalar,
@@ -85,8 +85,8 @@ def small_types(draw: st.DrawFn) -> Type:
             st.tuples(scalar, scalar).map(lambda each: MapType(*each, frozen=True)),
         )
     )
-    assume(cardinality(found) <= MOST_KEYS)
-    return found
+    assume(cardinality(type_) <= MOST_KEYS)
+    return type_
 
 
 def record(types: list[Type]) -> Type:
@@ -98,7 +98,6 @@ def optional(type_: Type) -> Type:
 
 
 def types() -> Types:
-    """Give a type of a field."""
     return st.recursive(
         small_types(),
         lambda inner: st.one_of(
@@ -114,7 +113,6 @@ def types() -> Types:
 
 @cache
 def values(type_: Type) -> st.SearchStrategy[Value]:
-    """Give a value of a type."""
     match type_:
         case NoneType():
             return st.none()
@@ -150,7 +148,7 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
 
 @cache
 def groups() -> tuple[SymmetryGroup, ...]:
-    """Give groups: one sort, several, fixed elements, several classes."""
+    """Return groups with one or several sorts, fixed elements, and several classes."""
     whole = SortPartition(PROCESS, ((0, 1, 2, 3, 4),))
     return (
         SymmetryGroup((whole,)),
@@ -167,15 +165,20 @@ def groups() -> tuple[SymmetryGroup, ...]:
     )
 
 
-def closed(value: Value, ways: list[Permutation]) -> Value:
-    """Give a value that has what it has under every permutation, as far as it can."""
+def closed(value: Value, permutations: list[Permutation]) -> Value:
+    """Close a set or dict under the permutations, as far as possible."""
     match value:
         case frozenset():
-            return frozenset(permute_value(each, way) for each in value for way in ways)
+            return frozenset(
+                permute_value(each, permutation) for each in value for permutation in permutations
+            )
         case MapValue(items=items):
             return MapValue(
-                (permute_value(key, way), permute_value(closed(item, ways), way))
-                for way in ways
+                (
+                    permute_value(key, permutation),
+                    permute_value(closed(item, permutations), permutation),
+                )
+                for permutation in permutations
                 for key, item in items
             )
         case _:
@@ -183,14 +186,17 @@ def closed(value: Value, ways: list[Permutation]) -> Value:
 
 
 def powers(renaming: Permutation) -> list[Permutation]:
-    """Give the permutations that a permutation gives when it is applied again and again."""
-    found = [renaming]
+    """Return the cyclic group that a permutation generates."""
+    elements = [renaming]
     while True:
-        last = found[-1]
-        following = {name: tuple(renaming[name][i] for i in way) for name, way in last.items()}
-        if following == found[0]:
-            return found
-        found.append(following)
+        last = elements[-1]
+        following = {
+            name: tuple(renaming[name][i] for i in permutation)
+            for name, permutation in last.items()
+        }
+        if following == elements[0]:
+            return elements
+        elements.append(following)
 
 
 SETTINGS = settings(
@@ -201,22 +207,23 @@ SETTINGS = settings(
 
 
 def check(data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup) -> None:
-    """Check some states of fields of these types, random ones and regular ones."""
+    """Check canonicalisation on random states and on highly symmetric ones."""
     canonical = compiled(types_, group)
-    everything = list(renamings(group))
-    way = st.sampled_from(everything)
+    group_elements = list(renamings(group))
+    permutation = st.sampled_from(group_elements)
     for _ in range(3):
         drawn: State = data.draw(st.tuples(*map(values, types_)))
-        # In a regular state nothing tells some elements apart, though they cannot be swapped.
-        ways = powers(data.draw(way))
-        for state in (drawn, tuple(closed(value, ways) for value in drawn)):
-            least = canonical.check(state, data.draw(st.lists(way, min_size=20, max_size=20)))
-            assert any(permute_state(state, each) == least for each in everything)
+        # Such a state has elements that no signature distinguishes, yet cannot be swapped.
+        permutations = powers(data.draw(permutation))
+        for state in (drawn, tuple(closed(value, permutations) for value in drawn)):
+            least = canonical.check(
+                state, data.draw(st.lists(permutation, min_size=20, max_size=20))
+            )
+            assert any(permute_state(state, each) == least for each in group_elements)
 
 
 @cache
 def compiled(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonical:
-    """Give the canonical states of a state with fields of these types."""
     return Canonical.of(tuple(Field(f"field{i}", each) for i, each in enumerate(types_)), group)
 
 
@@ -226,7 +233,7 @@ def compiled(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonical:
     st.lists(st.one_of(st.sampled_from(USUAL), types()), min_size=1, max_size=3),
     st.sampled_from(groups()),
 )
-def test_the_canonical_state_is_the_same_all_over_an_orbit(
+def test_the_canonical_state_is_constant_on_an_orbit(
     data: st.DataObject, found: list[Type], group: SymmetryGroup
 ) -> None:
     check(data, tuple(found), group)
@@ -235,7 +242,7 @@ def test_the_canonical_state_is_the_same_all_over_an_orbit(
 @pytest.mark.parametrize("type_", USUAL, ids=show_type)
 @settings(SETTINGS, max_examples=examples(6, 25))
 @given(st.data(), st.sampled_from(groups()))
-def test_it_is_so_for_a_field_of_the_type(
+def test_the_canonical_state_is_constant_on_an_orbit_for_a_common_type(
     type_: Type, data: st.DataObject, group: SymmetryGroup
 ) -> None:
     check(data, (type_,), group)

@@ -1,4 +1,4 @@
-"""Random expressions, written twice: as IR and as Python; both must give the same value."""
+"""Random expressions, built as IR and as Python source, evaluate to the same value."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ from modelcheck.lang import the
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate
 
-pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
+pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
 
 
 class Pair(NamedTuple):
@@ -90,7 +90,7 @@ class Pair(NamedTuple):
 
 
 class Kind(Enum):
-    """The types of expressions that are made up."""
+    """The types of generated expressions."""
 
     INT, BOOL, PAIR, LIST, PAIRS, SET, MAP, BAG, RANGE = range(9)
     ORDERED, UNORDERED, ENTRIES = range(9, 12)
@@ -103,7 +103,7 @@ ORDERED, UNORDERED = IterableType(INT, ordered=True), IterableType(INT, ordered=
 ENTRIES = IterableType(TupleType((INT, INT)), ordered=False)
 
 Scope: TypeAlias = tuple[str, ...]
-"""The names of integers in sight."""
+"""The integer variables in scope."""
 
 Both: TypeAlias = tuple[Expr, str]
 """An expression and its source text."""
@@ -113,7 +113,7 @@ Draw: TypeAlias = Callable[[st.SearchStrategy[Any]], Any]  # Any: as Hypothesis 
 
 @dataclass(frozen=True)
 class Rule:
-    """A way to make `node` of `before`, operands and `after`; `{}` in `text` stand for operands."""
+    """A production: `node(*before, *operands, *after)`, and a format string for its source."""
 
     operands: tuple[Kind, ...]
     text: str
@@ -124,10 +124,10 @@ class Rule:
 
 @dataclass(frozen=True)
 class Comprehension:
-    """A way to make `node` of `before`, parts under one or two `for`s, these, and `after`.
+    """A comprehension production: `node(*before, *parts, generators, *after)`.
 
-    Over sets and dicts the order decides which of two errors comes first, which value comes
-    last, and whether `any` sees an error at all: there only what is `blind` to it is made.
+    Over sets and dicts, iteration order decides which error comes first, which value wins, and
+    whether `any` sees an error. Only productions that are `blind` to order iterate over them.
     """
 
     parts: tuple[Kind, ...]
@@ -194,14 +194,14 @@ def rules(
     *before: object,
     after: tuple[object, ...] = (),
 ) -> list[Rule | Comprehension]:
-    """Give a rule per choice of the operands' kinds."""
+    """Return one rule per tuple of operand kinds."""
     return [Rule(operands, text, node, before, after) for operands in kinds]
 
 
 def infix(
     kinds: Iterable[Kind], node: Callable[..., Expr], ops: Iterable[Enum], *after: object
 ) -> list[Rule | Comprehension]:
-    """Give a rule per operator, both operands of one of `kinds`."""
+    """Return one rule per operator and operand kind."""
     return [
         Rule((kind, kind), f"({{}} {op.value} {{}})", node, (op,), after)
         for op in ops
@@ -301,9 +301,9 @@ NAMED: dict[Kind, Both] = {
 
 
 def write(draw: Draw, kind: Kind, depth: int, scope: Scope) -> Both:
-    """Draw an expression of at most some depth."""
+    """Draw an expression of at most `depth` levels."""
     if kind is K.RANGE:
-        # Short ones: what is in scope is small, unlike what arithmetic makes of it.
+        # Use only leaves, which are small, to keep ranges short.
         (start, first), (stop, last), (step, by) = (_leaf(draw, K.INT, scope) for _ in range(3))
         return Range(start, stop, step, ORDERED), f"range({first}, {last}, {by})"
     if depth == 0:
@@ -336,7 +336,7 @@ def _leaf(draw: Draw, kind: Kind, scope: Scope) -> Both:
 def _generators(
     draw: Draw, depth: int, scope: Scope, *, blind: bool
 ) -> tuple[tuple[Generator, ...], str, Scope]:
-    made: list[Generator] = []
+    generators: list[Generator] = []
     texts: list[str] = []
     sources = [K.LIST, K.PAIRS, K.RANGE, K.ORDERED, *([K.SET, K.ENTRIES] if blind else [])]
     for _ in range(draw(st.integers(1, 2))):
@@ -346,10 +346,10 @@ def _generators(
         iterable, source = write(draw, kind, depth, scope)
         scope = (*scope, *names)
         tests = [write(draw, K.BOOL, depth, scope)] if draw(st.booleans()) else []
-        made.append(Generator(names, pairs, iterable, tuple(test for test, _ in tests)))
+        generators.append(Generator(names, pairs, iterable, tuple(test for test, _ in tests)))
         conditions = "".join(f" if {test}" for _, test in tests)
         texts.append(f"for {', '.join(names)} in {source}{conditions}")
-    return tuple(made), " ".join(texts), scope
+    return tuple(generators), " ".join(texts), scope
 
 
 @st.composite
@@ -374,42 +374,42 @@ namespaces = st.fixed_dictionaries(
 
 
 def updated(bag: Counter[int], other: Counter[int]) -> Counter[int]:
-    """Give `bag` after `bag.update(other)`, which is not an expression in Python."""
+    """Return `bag` after `bag.update(other)`, which is not an expression in Python."""
     later = Counter(bag)
     later.update(other)
     return later
 
 
-def value_of(thing: object) -> Value:
-    """Give the IR's value of a CPython object."""
-    match thing:
+def value_of(obj: object) -> Value:
+    """Convert a Python object to an IR value."""
+    match obj:
         case bool() | int():
-            return thing
+            return obj
         case Pair(a, b):
             return Record("Pair", ("a", "b"), (a, b))
         case Counter():
-            return BagValue(cast("Counter[int]", thing).items())
+            return BagValue(cast("Counter[int]", obj).items())
         case dict():
-            return MapValue(cast("dict[int, int]", thing).items())
+            return MapValue(cast("dict[int, int]", obj).items())
         case set():
-            return frozenset(cast("set[int]", thing))
+            return frozenset(cast("set[int]", obj))
         case list():
-            return tuple(map(value_of, cast("list[object]", thing)))
+            return tuple(map(value_of, cast("list[object]", obj)))
         case _:
-            message = f"no value for {thing!r}"
+            message = f"no value for {obj!r}"
             raise NotImplementedError(message)
 
 
 @settings(max_examples=examples(500, 1000), deadline=None)
 @given(written_twice(), namespaces)
-def test_an_expression_gives_what_cpython_gives_or_both_raise(
+def test_an_expression_has_the_value_of_cpython_or_both_raise(
     both: Both, namespace: dict[str, object]
 ) -> None:
     expr, text = both
-    env = Env({}, {name: value_of(thing) for name, thing in namespace.items()})
-    words = {"Pair": Pair, "Counter": Counter, "the": the, "updated": updated}
+    env = Env({}, {name: value_of(obj) for name, obj in namespace.items()})
+    functions = {"Pair": Pair, "Counter": Counter, "the": the, "updated": updated}
     try:
-        expected = value_of(eval(text, {**words, **namespace}))  # noqa: S307  # our own text
+        expected = value_of(eval(text, {**functions, **namespace}))  # noqa: S307  # generated by this test
     except (ArithmeticError, LookupError, ValueError):
         try:
             value = evaluate(expr, env)

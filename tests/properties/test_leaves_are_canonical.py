@@ -1,4 +1,4 @@
-"""Every value of a type stands in its leaves in one way, and every other filling is forbidden."""
+"""Each value of a type has exactly one canonical assignment to its SMT leaves."""
 
 from __future__ import annotations
 
@@ -71,13 +71,15 @@ TYPES: Final[tuple[Type, ...]] = (
 
 @pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 @pytest.mark.parametrize("type_", TYPES, ids=str)
-def test_each_value_fills_its_leaves_in_one_way(type_: Type, numbers: IntEncoding) -> None:
+def test_each_value_has_exactly_one_canonical_leaf_assignment(
+    type_: Type, numbers: IntEncoding
+) -> None:
     algebra = Algebra.over(numbers, (PHASE, NODE))
-    found = leaves(type_, "value")
+    type_leaves = leaves(type_, "value")
     decoded = [
-        decode(type_, iter(filling), lambda name, at: algebra.atoms[name][at])
-        for filling in product(*map(_fillings, found))
-        if _is_canonical(type_, found, filling, algebra)
+        decode(type_, iter(assignment), lambda name, at: algebra.atoms[name][at])
+        for assignment in product(*map(_fillings, type_leaves))
+        if _is_canonical(type_, type_leaves, assignment, algebra)
     ]
     every: tuple[Value, ...] = keys(type_)
     assert len(decoded) == len(every)
@@ -86,7 +88,7 @@ def test_each_value_fills_its_leaves_in_one_way(type_: Type, numbers: IntEncodin
 
 @pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 @pytest.mark.parametrize("type_", TYPES, ids=str)
-def test_a_value_is_written_as_it_is_read(type_: Type, numbers: IntEncoding) -> None:
+def test_decoding_inverts_flattening(type_: Type, numbers: IntEncoding) -> None:
     algebra = Algebra.over(numbers, (PHASE, NODE))
     for value in keys(type_):
         pieces = flatten(type_, lift(value), algebra).pieces
@@ -106,16 +108,16 @@ def _fillings(leaf: Leaf) -> list[bool | int]:
 
 
 def _is_canonical(
-    type_: Type, found: tuple[Leaf, ...], filling: tuple[bool | int, ...], algebra: Algebra
+    type_: Type, type_leaves: tuple[Leaf, ...], assignment: tuple[bool | int, ...], algebra: Algebra
 ) -> bool:
-    """Tell whether reading and writing a filling gives it back."""
+    """Return whether a leaf assignment survives unflattening and flattening."""
     pieces: list[LeafTerm] = [
         bool(part) if isinstance(leaf, BoolLeaf) else concrete(part)
-        for leaf, part in zip(found, filling, strict=True)
+        for leaf, part in zip(type_leaves, assignment, strict=True)
     ]
     written = flatten(type_, unflatten(type_, iter(pieces), algebra), algebra)
     assert written.fits is True
-    return tuple(_known(piece) for piece in written.pieces) == filling
+    return tuple(_known(piece) for piece in written.pieces) == assignment
 
 
 def _known(piece: LeafTerm) -> bool | int:

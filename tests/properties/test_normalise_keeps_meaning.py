@@ -1,4 +1,4 @@
-"""The normal form of made-up bodies does what the interpreter does with the bodies themselves."""
+"""Normalisation preserves the semantics of generated IR bodies."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function
     from modelcheck.semantics.trace import Binding, State, Step
 
-pytestmark = pytest.mark.no_cover  # it takes nearly twice the time
+pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
 
 P = ParamSpec("P")
 
@@ -44,26 +44,28 @@ def outcomes(steps: Iterable[Step]) -> list[tuple[object, ...]]:
 
 @_SETTINGS
 @given(actions(), st.lists(states(), min_size=3, max_size=6))
-def test_a_normal_step_has_the_outcomes_of_its_body(action: Function, tried: list[State]) -> None:
+def test_a_normalised_action_has_the_outcomes_of_its_body(
+    action: Function, tried: list[State]
+) -> None:
     spec = module(action)
     normal = normalise(spec)
     for state in tried:
         expected = outcomes(successors(spec, state))
-        found = outcomes(normal_successors(normal, state))
-        assert found == expected, f"{show_typed(spec)}\n{show_normal(normal)}\n{state}"
+        actual = outcomes(normal_successors(normal, state))
+        assert actual == expected, f"{show_typed(spec)}\n{show_normal(normal)}\n{state}"
 
 
 @_SETTINGS
 @given(claims(), st.lists(states(), min_size=2, max_size=4))
-def test_a_normal_claim_says_what_its_body_says(claim: Function, tried: list[State]) -> None:
+def test_a_normalised_claim_has_the_value_of_its_body(claim: Function, tried: list[State]) -> None:
     spec = module(claims=(claim,))
     normal = normalise(spec)
     for state in tried:
         for first in ELEMENTS:
             binding: Binding = (("p", first), ("e", ELEMENTS[0]))
             expected = said(claim_holds, spec, spec.claims[0], binding, state)
-            found = said(normal_claim_holds, normal, normal.claims[0], binding, state)
-            assert found == expected, f"{show_typed(spec)}\n{show_normal(normal)}\n{state}"
+            actual = said(normal_claim_holds, normal, normal.claims[0], binding, state)
+            assert actual == expected, f"{show_typed(spec)}\n{show_normal(normal)}\n{state}"
 
 
 def said(holds: Callable[P, bool], /, *args: P.args, **kwargs: P.kwargs) -> bool | type[Exception]:
@@ -75,7 +77,7 @@ def said(holds: Callable[P, bool], /, *args: P.args, **kwargs: P.kwargs) -> bool
 
 @_SETTINGS
 @given(actions(), claims())
-def test_no_faults_are_found_in_normal_forms(action: Function, claim: Function) -> None:
+def test_normal_forms_pass_the_ir_verifier(action: Function, claim: Function) -> None:
     spec = module(action, claims=(claim,))
     assert verify_module(spec) == ()
     normal = normalise(spec)

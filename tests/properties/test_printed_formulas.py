@@ -1,4 +1,4 @@
-"""Python for a formula is true where the formula is, and does not raise there."""
+"""A formula printed as Python is true, and does not raise, wherever the formula is true."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ POTS = {key: z3.Int(f"pots[{key}]") for key in KEYS}
 
 
 def names() -> SourceNames:
-    said = [
+    entries = [
         SourceName(N, "N"),
         SourceName(OPEN, "self.open"),
         SourceName(HUE, "self.hue", members=KEYS),
     ]
     for key in KEYS:
         negation = f"{key} not in self.pots"
-        said.append(SourceName(THERE[key], f"{key} in self.pots", negation=negation))
+        entries.append(SourceName(THERE[key], f"{key} in self.pots", negation=negation))
         table = "self.pots"
         text, there = f"self.pots[{key}]", (THERE[key],)
-        said.append(SourceName(POTS[key], text, there, all_values_of=table))
-    return {each.term.get_id(): each for each in said}
+        entries.append(SourceName(POTS[key], text, there, all_values_of=table))
+    return {each.term.get_id(): each for each in entries}
 
 
 small = st.integers(-4, 4)
@@ -45,10 +45,10 @@ small = st.integers(-4, 4)
 @st.composite
 def sums(draw: st.DrawFn) -> Term:
     parts = draw(st.lists(st.tuples(small, st.sampled_from([N, HUE, *POTS.values()])), max_size=4))
-    total = z3.Sum([z3.IntVal(draw(small)), *(often * term for often, term in parts)])
+    total = z3.Sum([z3.IntVal(draw(small)), *(coefficient * term for coefficient, term in parts)])
     divisor = draw(st.sampled_from([0, 2, 3]))
-    word = draw(st.booleans())
-    return total if divisor == 0 else total / divisor if word else total % divisor
+    divides = draw(st.booleans())
+    return total if divisor == 0 else total / divisor if divides else total % divisor
 
 
 @st.composite
@@ -76,14 +76,14 @@ pots = st.dictionaries(st.sampled_from(KEYS), small)
 
 @settings(deadline=None, max_examples=examples(70, 120))
 @given(formulas, small, st.booleans(), st.sampled_from(KEYS), pots)
-def test_python_says_what_the_formula_does(
+def test_the_printed_python_agrees_with_the_formula(
     formula: Formula,
     n: int,
-    is_open: bool,  # Hypothesis gives it by name
+    is_open: bool,  # passed by name by Hypothesis
     hue: str,
     held: dict[str, int],
 ) -> None:
-    found = to_python(formula, names())
+    printed = to_python(formula, names())
     model = z3.Solver()
     model.add(n == N, is_open == OPEN, KEYS.index(hue) == HUE)
     for key in KEYS:
@@ -92,9 +92,9 @@ def test_python_says_what_the_formula_does(
     enum = SimpleNamespace(RED="Hue.RED", BLUE="Hue.BLUE")
     state = SimpleNamespace(open=is_open, hue=hue, pots=held)
     try:
-        said = bool(eval(found.text, {"Hue": enum, "self": state, "N": n}))  # noqa: S307  # that is what it is for
+        value = bool(eval(printed.text, {"Hue": enum, "self": state, "N": n}))  # noqa: S307  # the code under test
     except KeyError:
-        assert not is_true_in(model.model(), found.formula)
+        assert not is_true_in(model.model(), printed.formula)
         return
-    assert said == is_true_in(model.model(), formula), found.text
-    assert said or not is_true_in(model.model(), found.formula), found.text
+    assert value == is_true_in(model.model(), formula), printed.text
+    assert value or not is_true_in(model.model(), printed.formula), printed.text

@@ -1,4 +1,4 @@
-"""Whatever characters a name or a message has, a report is what its form says."""
+"""Reports are well formed whatever characters a name or a message contains."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from modelcheck.report.trace_formats.writers import render_no_verdict_trace
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 from modelcheck.source.span import Span
 
-# All of Unicode: controls, halves of pairs, what is not a character.
+# All of Unicode, including controls, lone surrogates and noncharacters.
 ANY = st.text(st.characters(exclude_categories=()))
 NASTY = "a\nb\r\x1b[31m]]>&<\"'|`%::,\0\ud800\ufffe\u2028\x85\t\x9b2J"
 
@@ -51,7 +51,7 @@ def test_junit_is_xml(name: str, message: str) -> None:
             NoVerdict(name, NoVerdictReason.BUG, 255, (NoResult(message, ""),)), "junit"
         ),
     ):
-        root = ET.fromstring(text.encode())  # noqa: S314  # our own
+        root = ET.fromstring(text.encode())  # noqa: S314  # our own output
         (problem,) = (*root.iter("failure"), *root.iter("error"))
         assert problem.get("message") == f"there is no result: {escape_controls(message)}"
 
@@ -59,25 +59,25 @@ def test_junit_is_xml(name: str, message: str) -> None:
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)
-def test_json_is_a_line_that_any_program_reads(name: str, message: str) -> None:
-    found = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
-    for line in (gate_json(gated(name, message)), no_verdict_json(found)):
+def test_json_is_one_valid_line(name: str, message: str) -> None:
+    no_verdict = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
+    for line in (gate_json(gated(name, message)), no_verdict_json(no_verdict)):
         assert "\n" not in line
         read = json.loads(line.encode())
-        json.dumps(read, ensure_ascii=False).encode()  # no half of a pair comes out of it
+        json.dumps(read, ensure_ascii=False).encode()  # no lone surrogates
 
 
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)
-def test_a_form_of_runs_is_what_it_says(name: str, message: str) -> None:
-    found = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
-    trace = json.loads(render_no_verdict_trace(found, {}, "itf").encode())
+def test_trace_formats_are_well_formed(name: str, message: str) -> None:
+    no_verdict = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
+    trace = json.loads(render_no_verdict_trace(no_verdict, {}, "itf").encode())
     assert trace["states"] == []
-    graph = render_no_verdict_trace(found, {}, "dot")
+    graph = render_no_verdict_trace(no_verdict, {}, "dot")
     graph.encode()
     assert re.fullmatch(r'digraph \{\n  label="(?:[^"\\\n]|\\.)*";\n[^\0]*\n\}', graph)
-    diagram = render_no_verdict_trace(found, {}, "mermaid")
+    diagram = render_no_verdict_trace(no_verdict, {}, "mermaid")
     head, title, participant, *notes = diagram.split("\n")
     assert (head, participant, len(notes)) == ("sequenceDiagram", "  participant mc", 1)
     for row in (title, notes[0].replace("<br/>", "").replace(": ", "", 1)):
@@ -91,17 +91,17 @@ def test_an_annotation_is_one_command(name: str, message: str) -> None:
     text = gate_github(gated(name, message))
     assert "\n" not in text
     assert "\r" not in text
-    properties, told = text.removeprefix("::error ").split("::", 1)
+    properties, body = text.removeprefix("::error ").split("::", 1)
     keys = [each.partition("=")[0] for each in properties.split(",")]
     assert keys == ["file", "line", "col", "endLine", "endColumn", "title"]
-    undone = told.replace("%0A", "\n").replace("%0D", "\r").replace("%25", "%")
-    assert undone == f"there is no result: {escape_controls(message)}; run it again"
+    unescaped = body.replace("%0A", "\n").replace("%0D", "\r").replace("%25", "%")
+    assert unescaped == f"there is no result: {escape_controls(message)}; run it again"
 
 
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)
-def test_a_table_has_a_line_for_each_run(name: str, message: str) -> None:
+def test_a_table_has_one_line_per_row(name: str, message: str) -> None:
     table, _, last = gate_markdown(gated(name, message)).partition("\n\n")
     assert last == "1 run, 1 not as declared\n"
     head, _, row = table.split("\n")
@@ -113,7 +113,7 @@ def test_a_table_has_a_line_for_each_run(name: str, message: str) -> None:
 @settings(deadline=None)
 @given(ANY)
 @example(NASTY)
-def test_what_is_shown_moves_no_cursor_and_can_be_written(text: str) -> None:
+def test_escaped_text_has_no_controls_and_can_be_encoded(text: str) -> None:
     shown = escape_controls(text)
     assert "\n" not in shown
     assert not any(character < " " or "\x7f" <= character < "\xa0" for character in shown)
@@ -121,11 +121,11 @@ def test_what_is_shown_moves_no_cursor_and_can_be_written(text: str) -> None:
     lines = escape_controls_multiline(text)
     assert lines.count("\n") == text.count("\n")
     assert "\x1b" not in lines
-    found = NoVerdict(text, NoVerdictReason.REFUSED, 2, (NoResult(text, ""),))
-    assert len(no_verdict_text(found, {}).split("\n")) in {3, 4}
+    no_verdict = NoVerdict(text, NoVerdictReason.REFUSED, 2, (NoResult(text, ""),))
+    assert len(no_verdict_text(no_verdict, {}).split("\n")) in {3, 4}
 
 
-def test_our_own_colours_stay() -> None:
+def test_our_own_colours_are_not_escaped() -> None:
     for tone in Style:
         painted = ansi_color("holds", tone)
         assert escape_controls_multiline(painted, ANSI_ESCAPES) == painted

@@ -1,4 +1,4 @@
-"""Numbers in formulas are those of Python, within the bounds that are known of them."""
+"""Symbolic integers behave like Python's, within their known bounds."""
 
 from __future__ import annotations
 
@@ -35,42 +35,41 @@ kinds = pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEnc
 
 @st.composite
 def ranges(draw: st.DrawFn) -> tuple[int, int, int]:
-    """Make up bounds, and an integer that keeps them."""
+    """Draw (low, value, high) with the value between the bounds."""
     low, value, high = sorted(draw(st.tuples(*[st.integers(LEAST, MOST)] * 3)))
     return low, value, high
 
 
 class Free:
-    """Numbers of which formulas know no more than their bounds, and what each of them is."""
+    """Creates symbolic variables, and evaluates terms under their concrete values."""
 
     def __init__(self, numbers: IntEncoding) -> None:
         self.numbers = numbers
         self.values: list[tuple[Term, Term]] = []
 
     def number(self, name: str, low: int, value: int, high: int) -> SymbolicInt:
-        """Give a number with these bounds, which is `value`."""
+        """Return a bounded integer variable that is assigned `value`."""
         constant, number = self.numbers.variable(name, low, high)
         self.values.append((constant, self.numbers.constant(concrete(value), low, high)))
         assert self.is_true(self.numbers.within(constant, low, high))
         return number
 
     def truth(self, name: str, *, value: bool) -> Formula:
-        """Give a formula which is true if `value` is."""
+        """Return a Boolean variable that is assigned `value`."""
         self.values.append((z3.Bool(name), z3.BoolVal(value)))
         return z3.Bool(name)
 
     def of(self, term: Term) -> Term:
-        """Give what a term is."""
         return z3.simplify(z3.substitute(term, *self.values))
 
     def is_true(self, formula: Formula) -> bool:
-        """Tell whether a formula is true, and make sure that it is false otherwise."""
+        """Evaluate a formula, asserting that it simplifies to a constant."""
         found = self.of(as_term(formula))
         assert z3.is_true(found) or z3.is_false(found)
         return bool(z3.is_true(found))
 
     def is_value(self, number: SymbolicInt, value: int) -> bool:
-        """Tell whether the number is the value, and its bounds know that it may be."""
+        """Return whether `number` evaluates to `value`, asserting that its bounds allow it."""
         assert number.low is not None
         assert number.high is not None
         assert number.low <= value <= number.high
@@ -80,37 +79,37 @@ class Free:
 @kinds
 @pytest.mark.parametrize("name", OPERATIONS)
 @given(left=ranges(), right=ranges(), knows=st.sampled_from(["neither", "left", "right", "both"]))
-def test_operations_give_what_python_gives(
+def test_arithmetic_matches_python(
     numbers: IntEncoding,
     name: str,
     left: tuple[int, int, int],
     right: tuple[int, int, int],
     knows: str,
 ) -> None:
-    free = Free(numbers)
+    assignment = Free(numbers)
     a, b = left[1], right[1]
-    mine = concrete(a) if knows in {"left", "both"} else free.number("a", *left)
-    theirs = concrete(b) if knows in {"right", "both"} else free.number("b", *right)
-    made: SymbolicInt = getattr(numbers, name)(mine, theirs)
+    mine = concrete(a) if knows in {"left", "both"} else assignment.number("a", *left)
+    theirs = concrete(b) if knows in {"right", "both"} else assignment.number("b", *right)
+    result: SymbolicInt = getattr(numbers, name)(mine, theirs)
     if b != 0 or name not in {"floordiv", "mod"}:
-        assert free.is_value(made, OPERATIONS[name](a, b))
+        assert assignment.is_value(result, OPERATIONS[name](a, b))
 
 
 @kinds
 @given(left=ranges(), right=ranges())
-def test_comparisons_say_what_python_says(
+def test_comparisons_match_python(
     numbers: IntEncoding, left: tuple[int, int, int], right: tuple[int, int, int]
 ) -> None:
-    free = Free(numbers)
-    a, b = free.number("a", *left), free.number("b", *right)
-    assert free.is_true(numbers.less(a, b)) == (left[1] < right[1])
-    assert free.is_true(numbers.equal(a, b)) == (left[1] == right[1])
-    assert free.is_true(at_most(numbers, a, b)) == (left[1] <= right[1])
+    assignment = Free(numbers)
+    a, b = assignment.number("a", *left), assignment.number("b", *right)
+    assert assignment.is_true(numbers.less(a, b)) == (left[1] < right[1])
+    assert assignment.is_true(numbers.equal(a, b)) == (left[1] == right[1])
+    assert assignment.is_true(at_most(numbers, a, b)) == (left[1] <= right[1])
 
 
 @kinds
 @given(left=ranges(), right=ranges(), test=st.booleans(), is_known=st.booleans())
-def test_a_choice_between_numbers_gives_the_one_that_is_meant(
+def test_if_then_else_selects_the_right_integer(
     numbers: IntEncoding,
     left: tuple[int, int, int],
     right: tuple[int, int, int],
@@ -118,30 +117,30 @@ def test_a_choice_between_numbers_gives_the_one_that_is_meant(
     test: bool,
     is_known: bool,
 ) -> None:
-    free = Free(numbers)
-    a, b = free.number("a", *left), free.number("b", *right)
-    made = numbers.either(test if is_known else free.truth("test", value=test), a, b)
-    assert free.is_value(made, left[1] if test else right[1])
+    assignment = Free(numbers)
+    a, b = assignment.number("a", *left), assignment.number("b", *right)
+    result = numbers.either(test if is_known else assignment.truth("test", value=test), a, b)
+    assert assignment.is_value(result, left[1] if test else right[1])
 
 
 @kinds
 @given(each=st.lists(ranges(), max_size=5), truths=st.lists(st.booleans(), max_size=5))
-def test_sums_and_counts_are_those_of_python(
+def test_sums_and_counts_match_python(
     numbers: IntEncoding, each: list[tuple[int, int, int]], truths: list[bool]
 ) -> None:
-    free = Free(numbers)
-    found = [free.number(f"n{at}", *bounds) for at, bounds in enumerate(each)]
-    tests = [free.truth(f"t{at}", value=truth) for at, truth in enumerate(truths)]
-    assert free.is_value(total(numbers, found), sum(value for _, value, _ in each))
-    assert free.is_value(count(numbers, tests), sum(truths))
+    assignment = Free(numbers)
+    found = [assignment.number(f"n{index}", *bounds) for index, bounds in enumerate(each)]
+    tests = [assignment.truth(f"t{index}", value=truth) for index, truth in enumerate(truths)]
+    assert assignment.is_value(total(numbers, found), sum(value for _, value, _ in each))
+    assert assignment.is_value(count(numbers, tests), sum(truths))
 
 
 @kinds
 @given(bounds=ranges())
-def test_a_constant_is_read_as_what_was_written(
+def test_reading_a_constant_inverts_encoding_it(
     numbers: IntEncoding, bounds: tuple[int, int, int]
 ) -> None:
     low, value, high = bounds
-    free = Free(numbers)
-    found = free.of(numbers.constant(free.number("n", low, value, high), low, high))
+    assignment = Free(numbers)
+    found = assignment.of(numbers.constant(assignment.number("n", low, value, high), low, high))
     assert (numbers.read(found, low) if low < high else low) == value

@@ -1,4 +1,4 @@
-"""Types are sets of values: how two types relate shows in the values that they have."""
+"""Relations between types agree with relations between their sets of values."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ plain = st.sampled_from([BOOL, NONE, NODE, SLOT, COLOUR, VOTE, LETTER]) | ranges
 
 
 def _union(options: list[Type]) -> Type:
-    """Give the union that an annotation may have: without those that values do not tell apart."""
+    """Return the union of `options`, dropping any that overlaps an earlier one."""
     kept: list[Type] = []
     for option in options:
         if not any(is_overlapping(option, other) for other in kept):
@@ -63,7 +63,6 @@ types = st.recursive(
 
 
 def values(type_: Type) -> st.SearchStrategy[Value]:
-    """Give the values of a type."""
     match type_:
         case UnionType(options):
             return st.one_of(*map(values, options))
@@ -117,31 +116,31 @@ def test_both_types_are_assignable_to_their_assignable_join(one, other):
 
 
 @given(typed, types)
-def test_a_value_is_of_every_type_that_its_own_is_assignable_to_apart_from_bounds(one, other):
+def test_a_value_belongs_to_every_assignable_type_apart_from_bounds(one, other):
     type_, value = one
     assert has(erase_bounds(type_), value)
     assert not is_assignable(type_, other) or has(erase_bounds(other), value)
 
 
 @given(types, types)
-def test_what_is_assignable_is_comparable_and_what_is_comparable_agrees(one, other):
+def test_assignable_implies_comparable_and_comparable_implies_consistent(one, other):
     assert not is_assignable(one, other) or is_comparable(one, other)
     assert not is_comparable(one, other) or is_consistent(one, other)
 
 
 @given(typed, types)
-def test_types_that_share_a_value_are_confusable(one, other):
+def test_types_that_share_a_value_may_compare_equal(one, other):
     type_, value = one
-    assume(not isinstance(value, BagValue))  # `Counter()` is in every type of bags
+    assume(not isinstance(value, BagValue))  # `Counter()` belongs to every bag type
     assert not has(other, value) or may_compare_equal(type_, other)
 
 
 @given(typed)
-def test_the_narrowest_type_of_a_value_has_it(one):
+def test_a_value_belongs_to_its_narrowest_type(one):
     type_, value = one
     assert has(type_of_value(value, type_), value)
 
 
 @given(types)
-def test_what_can_be_put_in_a_row_allows_less_than(type_):
+def test_an_orderable_type_supports_less_than(type_):
     assert unorderable_component(type_) is not None or supports_less_than(type_)

@@ -1,4 +1,4 @@
-"""TLC gives the explorer's verdicts and state counts on the exports of generated specs."""
+"""TLC gives the checker's verdicts and state counts on the exports of generated specs."""
 
 from __future__ import annotations
 
@@ -50,20 +50,20 @@ def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
     try:
         program = program_of(lower(load_spec_file(path, {}), spec.name))
     except SpecError:
-        pytest.skip("the front end refuses it")
+        pytest.skip("the front end rejects it")
     if not all(each.holds for each in check_assumptions(program)):
         pytest.skip("an assumption is false")
-    found = explore(program, Options(Limits(states=MAX_STATES), keep_going=True))
-    violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
-    if found.figures.distinct >= MAX_STATES or "evaluation" in violated:
+    result = explore(program, Options(Limits(states=MAX_STATES), keep_going=True))
+    violated = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
+    if result.figures.distinct >= MAX_STATES or "evaluation" in violated:
         pytest.skip("too many states, or an evaluation error, at which TLC stops")
     module = with_exportable_claims(program.module)
     is_constrained = bool(module.of_kind(ClaimKind.CONSTRAINT))
-    # Under a constraint, the explorer also refutes a temporal claim by a prefix that is cut off.
+    # Under a constraint, the checker also refutes a temporal claim by a bad prefix.
     temporal = {each.name for each in module.temporal} - (violated if is_constrained else set())
     claims = [
         each
-        for each in found.properties
+        for each in result.properties
         if each.kind is not ClaimKind.TEMPORAL or each.name in temporal
     ]
     exported = export(module, with_symmetry=False)
@@ -73,9 +73,9 @@ def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
         answer, differences, _ = compare_verdicts(exported, claims, tmp_path)
     except UnansweredError as error:
         if re.search(r"The constraint of \w+ is equal to FALSE|ran out of memory", str(error)):
-            pytest.skip("TLC refuses a constant constraint, or cannot expand so much fairness")
+            pytest.skip("TLC rejects a constant constraint, or cannot expand so much fairness")
         raise
     assert answer.verdict is Holds
     assert differences == []
-    if not is_constrained:  # TLC does not count the states outside
-        assert (answer.distinct, answer.depth) == (found.figures.distinct, found.figures.depth)
+    if not is_constrained:  # TLC does not count excluded states
+        assert (answer.distinct, answer.depth) == (result.figures.distinct, result.figures.depth)

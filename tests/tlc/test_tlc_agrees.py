@@ -1,7 +1,7 @@
-"""TLC says the same as the checker of small specs, each exported as a TLA+ module.
+"""TLC agrees with the checker on the TLA+ exports of small specs.
 
-Those of `specs` beside this file are about fairness, with one claim about whole runs each.  Of the
-library, `tests/compare_with_tlc.py` compares every spec and twin.
+The specs in the adjacent `specs` folder test fairness, with one temporal claim each.
+`tests/compare_with_tlc.py` compares every spec and variant of the library.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Compiled code compares the entries of a dict as Python does, however many bits they take."""
+"""Regression tests for LLVM miscompilations on narrow integers."""
 
 from __future__ import annotations
 
@@ -59,10 +59,11 @@ class Agreeing(Spec):
 '''
 
 
-# LLVM 22 compiles `x >> 2 == x & 1` on integers of 3 bits, which is what is left of this claim,
-# to a comparison of x with x rotated: modelcheck/explicit/codegen/llvm/emitter.py, NOTE(widths).
+# This claim reduces to `x >> 2 == x & 1` on 3-bit integers, which LLVM 22 miscompiles to a
+# comparison of x with a rotation of x. See NOTE(widths) in
+# modelcheck/explicit/codegen/llvm/emitter.py.
 @pytest.mark.parametrize("size", range(2, 10))
-def test_entries_that_are_equal_are_found_equal_at_every_width(size: int, tmp_path: Path) -> None:
+def test_equal_dict_entries_compare_equal_at_every_width(size: int, tmp_path: Path) -> None:
     path = tmp_path / "agreeing.py"
     path.write_text(SPEC, encoding="utf-8")
     program = program_of(path, "Agreeing", Process=str(size))
@@ -113,9 +114,9 @@ class Lamp(Spec):
 '''
 
 
-# LLVM 22 takes what the choice of 0 or 1 gives for 1 here, if it reads that from a constant array:
-# modelcheck/explicit/codegen/llvm/module.py, NOTE(tables).
-def test_a_number_that_is_chosen_among_constants_is_that_number(tmp_path: Path) -> None:
+# LLVM 22 folds the choice of 0 or 1 to 1 if it is loaded from a constant array. See NOTE(tables) in
+# modelcheck/explicit/codegen/llvm/module.py.
+def test_a_choice_among_constants_yields_each_constant(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(CHOSEN, encoding="utf-8")
     program, options = program_of(path, "Lamp"), Options(keep_going=True)

@@ -1,6 +1,6 @@
-"""Bodies in which class, typed IR, normal form or compiled code once parted, or might: they agree.
+"""CPython, the typed IR, the normal form, SMT and compiled code agree on tricky bodies.
 
-Each is the body of an action, run from every state that it leads to, or of a claim.
+Each case is the body of a claim, or of an action that is run from every state it reaches.
 """
 
 from __future__ import annotations
@@ -115,14 +115,14 @@ BODIES = [
     "self.table.pop(max(Node), oneof([0, 1]))",
     "self.table.pop(min(Node), self.table[max(Node)])",
     "self.n = self.table.pop(min(Node), oneof([0, 1]))",
-    # What `pop` gives instead may be of another type.
+    # The default of `pop` may have a different type.
     "self.table.pop(min(Node), None)",
     """
     found = self.table.pop(oneof(Node), None)
     if found is not None:
         self.n = found + 1
     """,
-    # A key with a choice in it is chosen once, and after the place was found.
+    # A key that contains a choice is evaluated once, after its container.
     "self.table.pop(oneof(Node), 0)",
     "self.n = self.table.pop(oneof(Node))",
     "self.grid[min(Node)].setdefault(oneof(Node), True)",
@@ -133,14 +133,14 @@ BODIES = [
     "self.log.pop(oneof([0, -1]))",
     "del self.grid[oneof(Node)]",
     "self.table[oneof(Node)] += oneof([0, 1])",
-    # What is cleared has to be there.
+    # Clearing a missing entry raises.
     "self.grid[oneof(Node)].clear()",
     "self.logs[min(Node)].clear()",
     "for node in self.table:\n    self.grid[node].clear()",
-    # Each option of a union has a way of its own into the store and back.
+    # Each member of a union has its own packed encoding.
     "self.maybe = None if self.maybe is not None else {oneof(Node)}",
     "self.low = 6 if self.low == 0 else 0",
-    # What stands before `as` has shown what the name is.
+    # The pattern before `as` narrows the captured name.
     """
     match self.leader:
         case Node() as n:
@@ -148,10 +148,10 @@ BODIES = [
         case None:
             self.leader = max(Node)
     """,
-    # `update` keeps counts that have fallen below zero, other operations on bags do not.
+    # `update` keeps negative counts; other bag operations drop them.
     "self.bag[min(Node)] -= 1\nself.bag.update([max(Node)])",
     "self.bag[min(Node)] -= 1\nself.bag += Counter([max(Node)])",
-    # `require(False)` ends the step: what the other branch has set is there afterwards.
+    # `require(False)` ends the step, so the other branch's locals are definitely assigned.
     """
     if self.leader is None:
         self.leader = oneof(Node)
@@ -172,7 +172,7 @@ BODIES = [
         other = max(Node)
     self.log = [self.leader, other]
     """,
-    # A choice without options disables the step, unless it is not made or something raised before.
+    # An empty choice disables the step, unless it is skipped or an exception comes first.
     """
     if len(self.log) > 0:
         self.log.pop()
@@ -184,7 +184,7 @@ BODIES = [
         self.n = oneof(self.table[node] for node in self.log[1:]) + self.table[max(Node)]
     self.n += 1
     """,
-    # The last case takes what is left where there is a case for everything.
+    # In an exhaustive `match`, the last case takes all remaining values.
     """
     match self.leader:
         case Node() as node:
@@ -224,7 +224,7 @@ BODIES = [
                 self.log.append(max(Node))
         self.leader = last
     """,
-    # A case takes the subject apart as it was, also where it binds a name of it.
+    # A pattern unpacks the original subject, even if it rebinds a name that the subject uses.
     """
     node = max(Node)
     votes = {max(Node): Vote(min(Node), True), min(Node): Vote(max(Node), False)}
@@ -233,9 +233,9 @@ BODIES = [
             self.leader = node
             self.n = 1 if yes else 0
     """,
-    # A record of one field is taken apart.
+    # A one-field record can be unpacked.
     "for (node,) in self.acks:\n    self.leader = node",
-    # What is asserted is known from there on; where it is false, the run has an error.
+    # An assertion narrows types, and is an evaluation error if it is false.
     """
     if self.leader is None:
         self.leader = oneof(Node)
@@ -244,12 +244,12 @@ BODIES = [
         assert self.leader is not None
         self.log = [self.leader]
     """,
-    # Where nothing is left, the next round takes something away all the same, and raises.
+    # The loop pops from an empty list, and raises.
     """
     while len(self.log) > self.n - 1:
         self.log.pop()
     """,
-    # `while` goes on for as long as its condition is true, however many rounds there could be.
+    # `while` runs until its condition is false, with no fixed iteration bound.
     """
     self.log = [oneof(Node), oneof(Node)]
     while len(self.log) > 0:
@@ -288,7 +288,7 @@ BODIES = [
         left -= {max(Node)}
         self.table[node] = len(left)
     """,
-    # What has equal keys stays in its order, also the other way round.
+    # Sorting is stable, also in reverse.
     """
     nodes = [oneof(Node), oneof(Node), oneof(Node)]
     if self.n == 0:
@@ -301,34 +301,34 @@ BODIES = [
         self.log = nodes[1:]
     self.n = (self.n + 1) % 3
     """,
-    # Keys that tell elements apart put them in one order, whatever holds them.
+    # Distinct sort keys give one order, whatever the container.
     """
     self.table = {node: oneof((0, 1)) for node in Node}
     items = sorted(self.table.items(), key=lambda item: (item[1], item[0]))
     self.log = [node for node, _ in items][1:]
     """,
     "self.log = sorted(set(Node), key=lambda node: (node != max(Node), node), reverse=True)[:2]",
-    # `False` is before `True`.
+    # `False` sorts before `True`.
     """
     votes = {Vote(node, oneof((False, True))) for node in [min(Node), max(Node)]}
     last = max((vote.yes, vote.node) for vote in votes)
     self.leader = last[1]
     self.n = 1 if (self.n > 0, 2) <= (last[0], self.n) else 0
     """,
-    # A bag has each of its elements with its count, as a dict has.
+    # A bag has `items` and `values`, like a dict.
     """
     self.bag[oneof(Node)] += 1
     self.table = {node: count for node, count in self.bag.items() if count > 1}
     self.n = min(sum(self.bag.values()), 2)
     self.bag = Counter() if self.bag.total() > 2 else self.bag
     """,
-    # A part of a pair may be asked for by a number that is not written there.
+    # A tuple may be indexed by a variable.
     """
     pair = (min(Node), max(Node))
     self.leader = pair[self.n]
     self.n = oneof((0, 1, 2))
     """,
-    # The parts of a key are a key of their own in each round.
+    # The unpacked parts of a key form a distinct key in each iteration.
     """
     costs = {(a, b): oneof((0, 1)) if a < b else 0 for a in Node for b in Node}
     others = {pair: 2 for pair in costs}
@@ -336,7 +336,7 @@ BODIES = [
         others[b, a] = cost
     self.table = {node: others[node, min(Node)] for node in Node}
     """,
-    # True is what has elements, a number that is not 0, and what is not `None`.
+    # Non-empty collections, non-zero integers and values other than `None` are truthy.
     """
     if not self.log and (self.leader or self.n):
         self.log = [self.leader] if self.leader else []
@@ -347,14 +347,14 @@ BODIES = [
     self.bag = Counter(self.log) if self.n else Counter([max(Node)])
     self.n = 0 if self.n else 2
     """,
-    # The first of what comes in an order.
+    # `next` on an ordered iterable.
     """
     first = next((node for node in self.log if node != min(Node)), None)
     self.leader = first or next(node for node in Node if self.n == 0)
     self.n = 0 if bool(self.log) and next(iter(self.log)) == first else 1
     self.log = [oneof(Node), oneof(Node)]
     """,
-    # Fields that have to be named are.
+    # Keyword-only fields.
     """
     jobs = {Job(node=node, urgent=oneof((False, True))) for node in Node}
     match min(jobs, key=lambda job: (not job.urgent, job.node)):
@@ -371,19 +371,19 @@ CLAIMS = [
     "return max(self.log, default=self.log[1]) in self.table",
     "return the([self.n], default=1 // self.n) == 0",
     "return self.table.get(min(Node), 1 // self.n) > 0",
-    # The default is of another type than the elements, and not compared with them.
+    # The default has a different type from the elements, and is not compared with them.
     "first = min(self.log, default=None)\nreturn first is None or first == min(Node)",
     "last = max(set(self.log), default=None)\nreturn last is None or last in self.log",
-    # Some values are never the same, or never there.
+    # Comparisons with values that can never be equal or present.
     "return self.leader not in self.log",
     "return [] <= self.log and not self.log < []",
-    # A record of other fields is never one of these.
+    # A record of another type is never a member.
     """
     sent: Counter[Ack | Vote] = Counter(self.acks)
     vote = Vote(min(Node), True)
     return sent[vote] == 0 and vote not in sent
     """,
-    # What is empty as it is written has elements of no type, and no rounds.
+    # An empty literal has no element type and no iterations.
     "return all(len(made[:1]) == self.n for _, made in {node: [] for node in []}.items())",
     """
     empty: dict[Node, list[Node]] = {}
@@ -409,13 +409,13 @@ self.table = {node: 1 for node in oneof(subsets(Node))}
 NUMBERS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
 
 Made: TypeAlias = Callable[..., LoadedSpec]
-"""Gives the spec with an action of this body, and with a claim of some kind."""
+"""Loads the spec with a given action body and, optionally, a claim."""
 
 pytestmark = pytest.mark.xdist_group("bodies")  # each spec is opened once, not once per worker
 
 
 def written(body: str, claim: str | None, kind: str) -> str:
-    """Give the text of a spec with an action of this body, and a claim of some kind."""
+    """Return the source of a spec with this action body and an optional claim."""
     text = SPEC + indent(dedent(body), " " * 8) + "\n"
     if claim is not None:
         text += f"\n    @{kind}\n    def holds(self) -> bool:\n" + indent(dedent(claim), " " * 8)
@@ -423,8 +423,8 @@ def written(body: str, claim: str | None, kind: str) -> str:
 
 
 @pytest.fixture(scope="module")
-def made(tmp_path_factory: pytest.TempPathFactory) -> Made:
-    """Give what opens specs, each of them once."""
+def load(tmp_path_factory: pytest.TempPathFactory) -> Made:
+    """Return a memoised spec loader."""
 
     @cache
     def spec(body: str, claim: str | None = None, kind: str = "invariant") -> LoadedSpec:
@@ -436,45 +436,45 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> Made:
 
 
 @pytest.mark.parametrize("body", [*BODIES, BUMP])
-def test_the_three_meanings_of_a_body_agree(body: str, made: Made) -> None:
-    assert Comparison(Reachable(made(body))).explore(100).steps > 0
+def test_the_three_semantics_agree_on_an_action_body(body: str, load: Made) -> None:
+    assert Comparison(Reachable(load(body))).explore(100).steps > 0
 
 
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_the_three_meanings_of_a_claim_agree(claim: str, made: Made) -> None:
-    explored = Comparison(Reachable(made(BUMP, claim)), made(BUMP).module).explore(100)
+def test_the_three_semantics_agree_on_a_claim(claim: str, load: Made) -> None:
+    explored = Comparison(Reachable(load(BUMP, claim)), load(BUMP).module).explore(100)
     assert explored.truths
 
 
 @pytest.mark.parametrize("body", [*BODIES, BUMP])
-def test_a_body_as_formulas_has_the_steps_of_its_class(body: str, made: Made) -> None:
-    normal = normalise(made(body).module)
+def test_the_smt_encoding_of_a_body_matches_the_interpreter(body: str, load: Made) -> None:
+    normal = normalise(load(body).module)
     states = visited(normal.module, 3)
-    for numbers in NUMBERS:
-        Formulas(encode_system(normal, numbers)).agree(states)
+    for encoding in NUMBERS:
+        Formulas(encode_system(normal, encoding)).agree(states)
 
 
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_a_claim_as_formulas_says_what_its_class_says(claim: str, made: Made) -> None:
-    known = made(BUMP).module
-    alone = normalise(otherwise(made(BUMP, claim).module, known))  # the steps have been compared
-    states = [(state, ()) for state, _ in visited(known, 6)]
-    for numbers in NUMBERS:
-        Formulas(encode_system(alone, numbers)).agree(states)
+def test_the_smt_encoding_of_a_claim_matches_the_interpreter(claim: str, load: Made) -> None:
+    base = load(BUMP).module
+    alone = normalise(otherwise(load(BUMP, claim).module, base))  # steps are compared elsewhere
+    states = [(state, ()) for state, _ in visited(base, 6)]
+    for encoding in NUMBERS:
+        Formulas(encode_system(alone, encoding)).agree(states)
 
 
 @pytest.mark.parametrize("body", BODIES)
-def test_a_compiled_body_gives_the_result_of_its_class(body: str, made: Made) -> None:
-    program = program_of(made(body))
+def test_the_engines_agree_on_an_action_body(body: str, load: Made) -> None:
+    program = program_of(load(body))
     options = Options(keep_going=True)
     assert natively(program, options, workers=1) == explore_in_python(program, options)
 
 
 @pytest.mark.parametrize("kind", ["invariant", "cover", "constraint", "final"])
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_a_compiled_claim_gives_the_result_of_its_class(claim: str, kind: str, made: Made) -> None:
-    program = program_of(made(BUMP, claim, kind))
+def test_the_engines_agree_on_a_claim(claim: str, kind: str, load: Made) -> None:
+    program = program_of(load(BUMP, claim, kind))
     options = Options(keep_going=True)
-    cares = (OptLevel.QUICK, OptLevel.FULL) if kind == "invariant" else (OptLevel.QUICK,)
-    found = natively(program, options, workers=1, cares=cares)
-    assert found == explore_in_python(program, options)
+    opt_levels = (OptLevel.QUICK, OptLevel.FULL) if kind == "invariant" else (OptLevel.QUICK,)
+    actual = natively(program, options, workers=1, cares=opt_levels)
+    assert actual == explore_in_python(program, options)

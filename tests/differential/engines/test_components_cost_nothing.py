@@ -1,4 +1,4 @@
-"""A spec in layers has the states and steps of the same spec written flat, in every engine."""
+"""A spec built from components has the states and steps of its flat equivalent."""
 
 from __future__ import annotations
 
@@ -21,24 +21,24 @@ TWINS = [
 ]
 ALL = Options(keep_going=True)
 AMONG, MOST = 400, 60
-"""How many states are run in all three meanings, and of how many nearest to the start."""
+"""The size of the BFS pool, and of the sample from it on which the semantics are compared."""
 
 files = pytest.mark.parametrize("path", FILES, ids=[path.stem for path in FILES])
 
 
 @files
-def test_compiled_layers_give_the_result_of_the_class_and_have_the_counts_of_the_flat_spec(
+def test_a_layered_spec_has_the_counts_of_the_flat_spec_in_both_engines(
     path: Path,
 ) -> None:
     layered, flat = (program_of(path, name) for name in ("Layered", "Flat"))
-    found = explore_in_python(layered, ALL)
-    assert natively(layered, ALL, workers=1, cares=one_of(layered)) == found
-    assert found.figures == natively(flat, ALL, workers=1, cares=(OptLevel.QUICK,)).figures
-    assert found.complete
+    result = explore_in_python(layered, ALL)
+    assert natively(layered, ALL, workers=1, cares=one_of(layered)) == result
+    assert result.figures == natively(flat, ALL, workers=1, cares=(OptLevel.QUICK,)).figures
+    assert result.complete
 
 
 @files
-def test_layers_have_the_orbits_of_the_flat_spec(path: Path) -> None:
+def test_a_layered_spec_has_the_orbits_of_the_flat_spec(path: Path) -> None:
     programs = [program_of(path, name) for name in ("Layered", "Flat")]
     layered, flat = (explore(each, ALL, means()) for each in programs)
     assert (layered.engine, flat.engine) == ("native", "native")
@@ -47,24 +47,24 @@ def test_layers_have_the_orbits_of_the_flat_spec(path: Path) -> None:
 
 
 @files
-def test_the_three_meanings_of_layers_agree(path: Path) -> None:
+def test_the_three_semantics_agree_on_a_layered_spec(path: Path) -> None:
     explored = Comparison(reachable(path, "Layered")).explore(MOST, AMONG)
     assert explored.complete or explored.states == MOST
     assert explored.errors == 0
 
 
 @pytest.mark.parametrize(("path", "name"), TWINS)
-def test_a_twin_may_be_made_of_another_component_or_handler(path: Path, name: str) -> None:
+def test_a_variant_may_replace_a_component_or_handler(path: Path, name: str) -> None:
     program = program_of(path, name)
-    found = explore_in_python(program, ALL)
-    assert natively(program, ALL, workers=1, cares=(OptLevel.QUICK,)) == found
-    broken = [each.name for each in found.properties if isinstance(each.verdict, Violated)]
+    result = explore_in_python(program, ALL)
+    assert natively(program, ALL, workers=1, cares=(OptLevel.QUICK,)) == result
+    violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
     mark = opened(path).named(name).variant
     assert mark is not None
-    assert tuple(broken) == mark.breaks
+    assert tuple(violated) == mark.breaks
 
 
-def test_the_catalogue_counts_perfect_links_over_lossy_ones_as_the_layers_do() -> None:
+def test_layered_perfect_links_have_the_counts_of_the_catalogue() -> None:
     (path,) = (each for each in FILES if each.stem == "layered_links")
     good, forgetful = (
         explore_in_python(program_of(path, name), ALL) for name in ("Layered", "WithoutMemory")

@@ -1,4 +1,4 @@
-"""Of made-up specs, too, what is found with one state per orbit is what is found in every state."""
+"""Symmetry reduction preserves the results of generated specs."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 20
 WHICH: Final = 3
-"""Most of these specs have symmetries."""
+"""Most of this seed's specs have symmetries."""
 LIMITS: Final = Limits(states=3000, depth=3)
 TINY: Final = 100
-"""Of how many states orbits are counted, too."""
+"""Orbits are counted by brute force up to this many states."""
 COMPARED: Final = 0.3
-"""Which part of the specs has symmetries, and few enough states, at the least."""
+"""The smallest fraction of specs that must be symmetric and small enough to compare."""
 
 
 def told(result: Result) -> tuple[object, ...]:
-    """Give what a result says, up to the names of elements."""
+    """Return the parts of a result that are invariant under symmetry."""
     return (
         result.stopped,
         result.figures.depth,
@@ -54,7 +54,7 @@ def told(result: Result) -> tuple[object, ...]:
 
 
 def orbits(program: Program) -> int:
-    """Give the number of orbits of the states that are visited, by brute force."""
+    """Count the orbits of the visited states by brute force."""
     everything = list(renamings(symmetry_group(program.module)))
     return len(
         {
@@ -64,46 +64,48 @@ def orbits(program: Program) -> int:
     )
 
 
-def compare(made: MadeUp, folder: Path, number: int) -> str:
-    """Compare a made-up spec with and without symmetry; tell what became of it."""
+def compare(generated: MadeUp, folder: Path, number: int) -> str:
+    """Compare a spec with and without symmetry reduction, and return a label for the outcome."""
     path = folder / "made_up.py"
-    path.write_text(made.text, encoding="utf-8")
+    path.write_text(generated.text, encoding="utf-8")
     try:
-        program = program_of(path, made.name)
+        program = program_of(path, generated.name)
     except SpecError:
         return "refused"
     if symmetry_group(program.module).order == 1:
         return "without symmetry"
     options = Options(LIMITS, keep_going=True)
-    care = OptLevel.FULL if number % 8 == 0 else OptLevel.QUICK  # which takes half the time
+    opt_level = OptLevel.FULL if number % 8 == 0 else OptLevel.QUICK  # twice as fast
     try:
-        off = explore(program, options, means(is_symmetric=False, care=care))
+        off = explore(program, options, means(is_symmetric=False, care=opt_level))
     except Unsupported:
         return "left"
     if off.stopped is Reason.STATES:
         return "large"
-    on = explore(program, options, means(care=care))
-    assert told(on) == told(off), f"{made.text}\n\nwith symmetry: {on}\n\nwithout: {off}"
+    on = explore(program, options, means(care=opt_level))
+    assert told(on) == told(off), f"{generated.text}\n\nwith symmetry: {on}\n\nwithout: {off}"
     if on.note is not None:
         return "raising"
     assert on.figures.distinct <= off.figures.distinct
-    is_open = any(each.kind is ClaimKind.CONSTRAINT for each in program.module.claims)
-    if off.figures.distinct <= TINY and not is_open:
-        assert on.figures.distinct == orbits(program), made.text
+    has_constraint = any(each.kind is ClaimKind.CONSTRAINT for each in program.module.claims)
+    if off.figures.distinct <= TINY and not has_constraint:
+        assert on.figures.distinct == orbits(program), generated.text
         return "counted"
     return "alike"
 
 
-def test_made_up_specs_say_the_same_with_and_without_symmetry(
+def test_generated_specs_have_the_same_results_with_and_without_symmetry(
     tmp_path: Path, record_property: Callable[[str, object], None]
 ) -> None:
-    became: Counter[str] = Counter()
+    outcomes: Counter[str] = Counter()
 
-    def look(made: MadeUp) -> None:
-        became[compare(made, tmp_path, became.total())] += 1
+    def check_spec(generated: MadeUp) -> None:
+        outcomes[compare(generated, tmp_path, outcomes.total())] += 1
 
-    try_specs(look, SPECS, WHICH)
-    for what, many in became.items():
-        record_property(what, many)
-    assert became["counted"] > 0
-    assert became["counted"] + became["alike"] + became["raising"] >= COMPARED * made_up(SPECS)
+    try_specs(check_spec, SPECS, WHICH)
+    for outcome, count in outcomes.items():
+        record_property(outcome, count)
+    assert outcomes["counted"] > 0
+    assert outcomes["counted"] + outcomes["alike"] + outcomes["raising"] >= COMPARED * made_up(
+        SPECS
+    )

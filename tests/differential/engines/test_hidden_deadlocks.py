@@ -1,4 +1,4 @@
-"""A deadlock that is said to be hidden is one in the same spec without the step that hides it."""
+"""A reported hidden deadlock is a real deadlock once the masking action is removed."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ SPEC: Final = Path(__file__).parents[1] / "specs" / "resting.py"
 @pytest.fixture(
     params=[native_hidden_deadlock.NATIVE_THRESHOLD, 1], ids=["few", "many"], autouse=True
 )
-def _many(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let compiled code look at what a search noted, too, as it does where that is much."""
+def _native_threshold(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also test the native analysis, which normally runs only on large state spaces."""
     monkeypatch.setattr(native_hidden_deadlock, "NATIVE_THRESHOLD", request.param)
 
 
@@ -34,25 +34,25 @@ def hidden(result: Result) -> MaskedDeadlock | None:
 
 
 def explored(name: str) -> Result:
-    """Explore a class by both engines, which must agree; and with symmetry, where it matters."""
+    """Explore a spec, asserting that both engines agree, with and without symmetry."""
     program = program_of(SPEC, name)
     result = explore(program, Options(keep_going=True))
     assert natively(program, Options(keep_going=True), workers=2) == result
     symmetric = hidden(explore_natively(program, Options(keep_going=True), means()))
-    found = hidden(result)
-    assert (found and found.actions) == (symmetric and symmetric.actions)
-    assert (found and found.trace.depth) == (symmetric and symmetric.trace.depth)
+    actual = hidden(result)
+    assert (actual and actual.actions) == (symmetric and symmetric.actions)
+    assert (actual and actual.trace.depth) == (symmetric and symmetric.trace.depth)
     return result
 
 
 def deadlock(result: Result) -> tuple[int, State | None]:
-    """Give the length of the shortest run to a deadlock, and its last state."""
-    (run,) = (
+    """Return the length and last state of the shortest trace to a deadlock."""
+    (trace,) = (
         each.verdict.trace
         for each in result.properties
         if each.kind is ClaimKind.DEADLOCK and isinstance(each.verdict, Violated)
     )
-    return run.depth, run.steps[-1].state
+    return trace.depth, trace.steps[-1].state
 
 
 @pytest.mark.parametrize(
@@ -63,22 +63,22 @@ def deadlock(result: Result) -> tuple[int, State | None]:
         ("Table", "TableWithoutClock", ("clock",)),
     ],
 )
-def test_what_hides_a_deadlock_is_named_with_the_run_to_it(
+def test_the_masking_action_is_reported_with_the_trace_to_the_deadlock(
     name: str, without: str, actions: tuple[str, ...]
 ) -> None:
-    found = hidden(explored(name))
-    assert found is not None
-    assert found.actions == actions
-    assert (found.trace.depth, found.trace.steps[-1].state) == deadlock(explored(without))
+    actual = hidden(explored(name))
+    assert actual is not None
+    assert actual.actions == actions
+    assert (actual.trace.depth, actual.trace.steps[-1].state) == deadlock(explored(without))
 
 
 @pytest.mark.parametrize(
     "name", ["PatientSafe", "PoliteTable", "Deadline", "Gossip", "Leader", "Lamp"]
 )
-def test_a_spec_that_goes_on_or_may_be_meant_to_hides_no_deadlock(name: str) -> None:
+def test_a_spec_that_keeps_making_progress_has_no_hidden_deadlock(name: str) -> None:
     assert hidden(explored(name)) is None
 
 
-def test_where_what_is_said_of_the_end_raises_nothing_is_final() -> None:
-    found = explored("Shelf")
-    assert [each.name for each in found.untested] == ["all_read"]
+def test_a_state_whose_final_predicate_raises_is_not_final() -> None:
+    actual = explored("Shelf")
+    assert [each.name for each in actual.untested] == ["all_read"]

@@ -1,6 +1,6 @@
-"""Initial states that are made by choices: compiled code gives what running the class gives.
+"""A compiled `@init` with choices yields the same initial states as the Python engine.
 
-Everything is compared that the engines say: counts, verdicts, and the runs that are shown.
+Counts, verdicts and traces are all compared.
 """
 
 from __future__ import annotations
@@ -129,55 +129,57 @@ def lock(folder: Path, body: str, sort: str = "Ordered") -> Program:
 
 
 @pytest.fixture(autouse=True)
-def compiled() -> object:
+def always_compile_init() -> object:
     with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", 0):
         yield
 
 
 @pytest.mark.parametrize("keep_going", [False, True], ids=["first", "all"])
 @pytest.mark.parametrize("body", BODIES.values(), ids=BODIES)
-def test_chosen_starts_are_those_of_the_class(body: str, tmp_path: Path, keep_going: bool) -> None:
+def test_the_engines_agree_on_initial_choices(body: str, tmp_path: Path, keep_going: bool) -> None:
     program, options = lock(tmp_path, body), Options(keep_going=keep_going)
     assert natively(program, options, workers=1) == explore_in_python(program, options)
 
 
 @pytest.mark.parametrize("body", WRONG.values(), ids=WRONG)
-def test_what_is_wrong_with_a_start_is_left_to_the_class(body: str, tmp_path: Path) -> None:
-    with pytest.raises(Unsupported) as left:
+def test_a_failing_init_falls_back_to_the_python_engine(body: str, tmp_path: Path) -> None:
+    with pytest.raises(Unsupported) as raised:
         natively(lock(tmp_path, body), Options(), workers=1)
-    assert left.value.why == BAD_START
+    assert raised.value.why == BAD_START
 
 
 @pytest.mark.parametrize("body", [*BODIES.values(), WRONG["raises"]], ids=[*BODIES, "raises"])
-def test_random_runs_begin_where_those_of_the_class_do(body: str, tmp_path: Path) -> None:
+def test_simulation_starts_in_the_same_states_in_both_engines(body: str, tmp_path: Path) -> None:
     program, runs = lock(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
-    found = simulate(program, runs, make_stepper=partial(NativeStepper, names=None, native=means()))
-    assert replace(found, engine="python") == simulate(program, runs)
+    result = simulate(
+        program, runs, make_stepper=partial(NativeStepper, names=None, native=means())
+    )
+    assert replace(result, engine="python") == simulate(program, runs)
 
 
-def test_that_the_class_makes_many_starts_is_said(tmp_path: Path) -> None:
+def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> None:
     body = """
         self.shows = {w: oneof(range(3)) for w in Wheel}
         self.loose = set()
         require(len({a * 100 for a in range(100)}) > 1)"""
     program, options = lock(tmp_path, body), Options()
-    found = explore(program, options, means(is_symmetric=False))
-    assert found.note is not None
-    assert found.note.startswith(
+    result = explore(program, options, means(is_symmetric=False))
+    assert result.note is not None
+    assert result.note.startswith(
         "Lock: the Python engine enumerates the initial states, which is slow: a `"
     )
-    assert found.note.endswith(", in line 26; use tighter integer bounds")
-    assert replace(found, engine="python", note=None) == explore_in_python(program, options)
+    assert result.note.endswith(", in line 26; use tighter integer bounds")
+    assert replace(result, engine="python", note=None) == explore_in_python(program, options)
 
 
 @pytest.mark.parametrize("body", ["each", "different", "late"])
-def test_one_start_per_orbit_is_stored(body: str, tmp_path: Path) -> None:
+def test_one_initial_state_per_orbit_is_stored(body: str, tmp_path: Path) -> None:
     program, options = lock(tmp_path, BODIES[body], "Symmetric"), Options(keep_going=True)
-    found = explore(program, options, means())
-    assert found.symmetry.group_order == 6
-    whole = explore_in_python(program, options)
-    assert found.figures.distinct < whole.figures.distinct
-    assert _told(found) == _told(whole)
+    result = explore(program, options, means())
+    assert result.symmetry.group_order == 6
+    unreduced = explore_in_python(program, options)
+    assert result.figures.distinct < unreduced.figures.distinct
+    assert _told(result) == _told(unreduced)
 
 
 def _told(result: Result) -> object:
@@ -185,34 +187,34 @@ def _told(result: Result) -> object:
     return kinds, [(each.name, each.witness is None) for each in result.covers]
 
 
-SEED: Final = int(os.environ.get("MADE_UP_SEED", "16"))
-MADE_UP: Final = int(os.environ.get("MADE_UP_STARTS", "8"))
+SEED: Final = int(os.environ.get("FUZZ_SEED", "16"))
+MADE_UP: Final = int(os.environ.get("FUZZ_INITS", "8"))
 
 
 def _made_up(random: Random) -> str:
-    """Make a body that chooses, with guards on what was chosen here and there."""
+    """Generate an `@init` body with choices, and guards on them."""
     lines = ["self.loose = set()", "self.shows = {w: 0 for w in Wheel}", "a = 1", "b = 1"]
     names = ["a", "b"]
     for _ in range(random.randint(3, 6)):
         low, high = random.randint(0, 1), random.randint(2, 4)
-        some = f"oneof(range({low}, {high}))"
+        choice = f"oneof(range({low}, {high}))"
         one, other = random.sample(names, 2)
         relation = random.choice(("<", "<=", "!=", "=="))
         entry, next_ = f"self.shows[{random.choice('wv')}]", f"self.shows[{random.choice('wv')}]"
-        rounds = f"for w in Wheel for v in Wheel{random.choice(('', ' if w != v'))}"
+        clauses = f"for w in Wheel for v in Wheel{random.choice(('', ' if w != v'))}"
         lines.append(
             random.choice(
                 (
-                    f"a = {some}",
-                    f"b = {some} if {one} {relation} 1 else {other}",
-                    f"self.shows = {{w: {some} for w in Wheel}}",
-                    f"self.shows = {{w: (a + {some}) % 4 for w in Wheel}}",
-                    f"self.shows = {{w: {some} // max(1, {one}) for w in Wheel}}",
+                    f"a = {choice}",
+                    f"b = {choice} if {one} {relation} 1 else {other}",
+                    f"self.shows = {{w: {choice} for w in Wheel}}",
+                    f"self.shows = {{w: (a + {choice}) % 4 for w in Wheel}}",
+                    f"self.shows = {{w: {choice} // max(1, {one}) for w in Wheel}}",
                     f"self.loose = set(oneof(subsets(Wheel, max={low + 1})))",
                     f"require({one} {relation} {other} or {one} > 1)",
                     f"require({one} < 4 and {other} // ({one} + {low}) < 3)",
-                    f"require(all({entry} {relation} {next_} or w == v {rounds}))",
-                    f"require(all({entry} < 3 or w in self.loose {rounds}))",
+                    f"require(all({entry} {relation} {next_} or w == v {clauses}))",
+                    f"require(all({entry} < 3 or w in self.loose {clauses}))",
                     f"require(len(set(self.shows.values())) == {high - 1})",
                 )
             )
@@ -221,7 +223,7 @@ def _made_up(random: Random) -> str:
 
 
 def _starts(program: Program) -> tuple[bytes, bytes]:
-    """Give the initial states as compiled code makes them, and as the class does."""
+    """Return the packed initial states from compiled code and from the Python engine."""
     machine = TransitionSystem(program)
     layout, bits = layout_fields(program.module.fields), assign_claim_bits(program.module)
     with use_context(machine.run):
@@ -235,11 +237,11 @@ def _starts(program: Program) -> tuple[bytes, bytes]:
     return compiled, b"".join(packed)
 
 
-def test_made_up_starts_are_those_of_the_class(tmp_path: Path) -> None:
-    random, some = Random(SEED), 0  # noqa: S311  # the same ones every time
+def test_the_engines_agree_on_generated_init_bodies(tmp_path: Path) -> None:
+    random, compared = Random(SEED), 0  # noqa: S311  # deterministic
     for _ in range(MADE_UP):
-        with suppress(Unsupported):  # there is none, or an error: the class shows it
+        with suppress(Unsupported):  # no initial state, or an error: left to the Python engine
             compiled, expected = _starts(lock(tmp_path, _made_up(random)))
             assert compiled == expected
-            some += 1
-    assert some > MADE_UP // 3
+            compared += 1
+    assert compared > MADE_UP // 3

@@ -1,7 +1,7 @@
-"""Integers near and beyond 64 bits: compiled code means what CPython does, or refuses the spec.
+"""On integers near or beyond 64 bits, compiled code matches CPython or rejects the spec.
 
-Python's integers have no end.  Those of compiled code have 64 bits, and those of a state that
-many values: what does not fit is left to the class, step by step or as a whole.
+Python's integers are unbounded. Whatever does not fit in a machine word falls back to the Python
+engine, for one step or for the whole spec.
 """
 
 from __future__ import annotations
@@ -118,11 +118,9 @@ def written(folder: Path, **parts: str) -> Path:
     return path
 
 
-# The first of these ended the process: a division that has no result is a signal to it.
+# In machine code, the overflowing division of the first case raises SIGFPE.
 @pytest.mark.parametrize("what", INSIDE)
-def test_numbers_that_leave_64_bits_on_the_way_are_those_of_the_class(
-    what: str, tmp_path: Path
-) -> None:
+def test_intermediate_overflow_gives_the_result_of_cpython(what: str, tmp_path: Path) -> None:
     program = program_of(written(tmp_path, body=INSIDE[what]), "Numbers")
     options = Options(keep_going=True)
     expected = explore_in_python(program, options)
@@ -130,9 +128,9 @@ def test_numbers_that_leave_64_bits_on_the_way_are_those_of_the_class(
     assert natively(program, options, workers=1) == expected
 
 
-# Two states of the first were one, and what was found of the third was not there in CPython.
+# Truncating these would merge distinct states or invent violations.
 @pytest.mark.parametrize("parts", REFUSED)
-def test_numbers_that_no_word_holds_are_left_to_the_class(
+def test_integers_wider_than_a_word_are_unsupported_natively(
     parts: dict[str, str], tmp_path: Path
 ) -> None:
     program, options = program_of(written(tmp_path, **parts), "Numbers"), Options()
@@ -141,9 +139,9 @@ def test_numbers_that_no_word_holds_are_left_to_the_class(
         natively(program, options, workers=1)
 
 
-# `mc dump --stage layout` said that all of them take 62 bits.
+# `mc dump --stage layout` prints these widths.
 @pytest.mark.parametrize("most", [1, 2**61, 2**62 - 1, 2**62, 2**63, 2**64, 2**70])
-def test_a_layout_has_the_bits_of_every_number(most: int) -> None:
+def test_bit_width_is_exact_for_large_ranges(most: int) -> None:
     assert (
         bit_width(IntType(-1, most - 2))
         == bit_width(IntType(0, most - 1))

@@ -1,8 +1,7 @@
-"""Compiled code gives the very result that running the class gives.
+"""The native engine gives exactly the result of the Python engine.
 
-Verdicts, counts, runs, bindings, messages: everything that the two engines say is compared.
-`python tests/compare_engines.py` looks at more made-up specs; `reports/engine_fuzzing.md` says what
-such runs have found.
+Verdicts, counts, traces, bindings and messages are all compared. `python tests/compare_engines.py`
+checks more generated specs; `reports/engine_fuzzing.md` has the results.
 """
 
 from __future__ import annotations
@@ -44,13 +43,13 @@ from modelcheck.semantics.trace import State
 
 ROOT: Final = Path(__file__).parents[3]
 SPECS: Final = made_up(60)
-"""How many specs are made up."""
+"""The number of generated specs."""
 OF_RUNS: Final = made_up(12)
-"""And how many with claims about whole runs."""
+"""The number of generated specs with temporal claims."""
 LEFT: Final = 0.05
-"""Which part of them may be more than compiled code can take."""
+"""The largest fraction that the native engine may not support."""
 ALIKE: Final = 0.8
-"""Which part has an initial state, and is compared, at the least."""
+"""The smallest fraction that must have an initial state and be compared."""
 FILES: Final = (
     "specs/isis.py",
     "specs/two_phase_commit.py",
@@ -79,72 +78,70 @@ MOST: Final = Limits(states=None if IS_FULL else 1000)
     "options",
     [Options(MOST, keep_going=True), Options(MOST), Options(Limits(states=9), keep_going=True)],
 )
-def test_compiled_specs_give_the_results_of_their_classes(
-    path: str, name: str, options: Options
-) -> None:
+def test_the_engines_give_equal_results(path: str, name: str, options: Options) -> None:
     program = loader.program_of(spec_of(ROOT / path, name))
     expected = explore_in_python(program, options)
-    cares = one_of(program)
-    assert natively(program, options, workers=1, cares=cares) == expected
-    assert natively(program, options, workers=2, cares=cares[:1]) == expected
+    opt_levels = one_of(program)
+    assert natively(program, options, workers=1, cares=opt_levels) == expected
+    assert natively(program, options, workers=2, cares=opt_levels[:1]) == expected
 
 
 def reachable(program: Program) -> set[State]:
     seen = {step.state for step in initial_states(program) if step.state is not None}
-    waiting = list(seen)
-    while waiting:
-        for step in successors(program, waiting.pop()):
+    pending = list(seen)
+    while pending:
+        for step in successors(program, pending.pop()):
             if step.error is None and step.state is not None and step.state not in seen:
                 seen.add(step.state)
-                waiting.append(step.state)
+                pending.append(step.state)
     return seen
 
 
 @pytest.mark.parametrize("path", ["specs/isis.py", "specs/two_phase_commit.py"])
-def test_compiled_specs_visit_the_states_of_their_classes(path: str) -> None:
+def test_the_engines_visit_the_same_states(path: str) -> None:
     program = loader.program_of(spec_of(ROOT / path, main(ROOT / path)))
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     machine = TransitionSystem(program)
     with use_context(machine.run):
         reference = ReferenceFallback(machine, code.layout, code.bits, None)
         initial = enumerate_initial_states(reference, Cache(None)).pieces()
-        effort = SearchConfig(actions=len(program.module.actions), workers=2)
-        found = search(code.kernel, code.bits.meaning(None), initial, reference, effort)
-        visited = [unpack_state(state, code.layout) for state in found.states()]
+        config = SearchConfig(actions=len(program.module.actions), workers=2)
+        result = search(code.kernel, code.bits.meaning(None), initial, reference, config)
+        visited = [unpack_state(state, code.layout) for state in result.states()]
     assert len(visited) == len(set(visited))
     assert set(visited) == reachable(program)
 
 
-def test_a_better_kernel_goes_on_where_a_quick_one_was() -> None:
+def test_switching_to_the_optimised_kernel_mid_search_changes_nothing() -> None:
     program = program_of(ROOT / "specs/isis.py", "Isis")
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
-    assert code.better is not None  # this spec is long
+    assert code.better is not None  # this spec is large enough for tiering
     better = cache(code.better)
     machine = TransitionSystem(program)
     with use_context(machine.run):
         reference = ReferenceFallback(machine, code.layout, code.bits, None)
         initial = list(enumerate_initial_states(reference, Cache(None)).pieces())
         meaning = code.bits.meaning(None)
-        effort = SearchConfig(actions=len(program.module.actions), patience=0.0, work=100)
-        quick = search(code.kernel, meaning, initial, reference, effort)
-        mixed = search(code.kernel, meaning, initial, reference, effort, better=better)
-        best = search(better(), meaning, initial, reference, effort)
+        config = SearchConfig(actions=len(program.module.actions), patience=0.0, work=100)
+        quick = search(code.kernel, meaning, initial, reference, config)
+        mixed = search(code.kernel, meaning, initial, reference, config, better=better)
+        best = search(better(), meaning, initial, reference, config)
     assert list(quick.states()) == list(mixed.states()) == list(best.states())
     assert quick.generated == mixed.generated == best.generated
 
 
-def test_compiled_made_up_specs_give_the_results_of_their_classes() -> None:
+def test_the_engines_agree_on_generated_specs() -> None:
     tally = compare_all(seed=0, specs=SPECS)
-    assert tally["different"] == 0  # the specs are printed
+    assert tally["different"] == 0  # failing specs are printed
     assert tally["left"] <= LEFT * SPECS
     assert tally["alike"] >= ALIKE * SPECS
     for answers in ("runs to a violation", "runs to a cover", "cut by --max-states"):
         assert tally[answers] >= SPECS // 20, answers
 
 
-def test_compiled_made_up_claims_about_whole_runs_are_judged_as_by_their_classes() -> None:
+def test_the_engines_agree_on_generated_temporal_claims() -> None:
     tally = compare_all(seed=0, specs=OF_RUNS, compare=compare_runs, of_runs=True)
-    assert tally["different"] == 0  # the specs are printed
+    assert tally["different"] == 0  # failing specs are printed
     assert tally["alike"] >= ALIKE * OF_RUNS
     assert tally["runs to a violation"] >= OF_RUNS // 2
 
@@ -202,19 +199,19 @@ RAISING: Final = """
 """
 
 
-# Two of them show what stands first; of all four, some show that nothing else counts.
+# Pairs show which exception comes first; a few full orders show that nothing else matters.
 ORDERS: Final = [*permutations("1234", 2), *[*permutations("1234", 4)][:: 1 if IS_FULL else 5]]
 
 
 @pytest.mark.parametrize("order", [*ORDERS, *"1234"])
-def test_what_raises_first_is_what_is_shown(order: Sequence[str], tmp_path: Path) -> None:
+def test_the_engines_report_the_same_first_exception(order: Sequence[str], tmp_path: Path) -> None:
     path = tmp_path / "made.py"
     actions = "".join(RAISING.format(n=each) for each in order)
     path.write_text(RAISERS.format(actions=actions), encoding="utf-8")
     program = program_of(path, "Made")
     for options in (Options(), Options(keep_going=True)):
-        found = natively(program, options, workers=1, cares=one_of(program))
-        assert found == explore_in_python(program, options)
+        result = natively(program, options, workers=1, cares=one_of(program))
+        assert result == explore_in_python(program, options)
 
 
 BACK: Final = '''
@@ -253,15 +250,15 @@ class Made(Spec):
 '''
 
 
-def test_what_a_step_to_a_known_state_reaches_is_seen_where_something_else_raises(
+def test_a_step_to_a_visited_state_reaches_its_cover_although_a_claim_raises(
     tmp_path: Path,
 ) -> None:
     path = tmp_path / "made.py"
     path.write_text(BACK, encoding="utf-8")
     program = program_of(path, "Made")
-    found = explore_in_python(program, Options(keep_going=True))
-    assert [each.name for each in found.covers if each.witness] == ["went_down"]
-    assert natively(program, Options(keep_going=True), workers=1) == found
+    result = explore_in_python(program, Options(keep_going=True))
+    assert [each.name for each in result.covers if each.witness] == ["went_down"]
+    assert natively(program, Options(keep_going=True), workers=1) == result
 
 
 STUCK: Final = '''
@@ -293,7 +290,7 @@ class Stuck(Spec):
 
 
 @pytest.mark.parametrize("asked", ["dark", "lamp", "deadlock"])
-def test_a_deadlock_is_told_only_where_it_is_asked_for(asked: str, tmp_path: Path) -> None:
+def test_a_deadlock_is_reported_only_if_selected(asked: str, tmp_path: Path) -> None:
     path = tmp_path / "stuck.py"
     path.write_text(STUCK, encoding="utf-8")
     program = program_of(path, "Stuck")
@@ -326,7 +323,7 @@ class Begin(Spec):
 
 
 @pytest.mark.parametrize("states", [1, 2])
-def test_what_raises_beyond_the_limit_on_states_is_not_told(states: int, tmp_path: Path) -> None:
+def test_an_exception_beyond_the_state_limit_is_not_reported(states: int, tmp_path: Path) -> None:
     path = tmp_path / "begin.py"
     path.write_text(BEYOND, encoding="utf-8")
     program = program_of(path, "Begin")

@@ -1,6 +1,6 @@
-"""What compiled code can hold: numbers of either width, and what is refused by name.
+"""Limits of the native engine: state id widths, and counts of claims, actions and choices.
 
-Where it cannot take a spec, the class is run instead, and the result says why.
+An unsupported spec falls back to the Python engine, and the result says why.
 """
 
 from __future__ import annotations
@@ -38,27 +38,27 @@ ISIS: Final = ROOT / "specs/isis.py"
 
 
 @pytest.mark.parametrize(("file", "name"), SPECS)
-def test_wide_indexes_give_the_results_of_narrow_ones(file: str, name: str) -> None:
+def test_64_bit_state_ids_give_the_results_of_32_bit_ones(file: str, name: str) -> None:
     program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
     narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
     with patch("modelcheck.explicit.jit.tiered_compilation.state_id_format", return_value=IDS_64):
         assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
 
 
-def test_the_code_of_either_width_is_kept_apart(tmp_path: Path) -> None:
+def test_each_state_id_width_has_its_own_cache_entry(tmp_path: Path) -> None:
     program, cache = program_of(ISIS, "Isis"), Cache(tmp_path)
     native = NativeOptions(is_symmetric=False, cache=cache)
     small, large = 1 << 30, 1 << 50
-    found = [
-        compile_spec(program.module, TRIVIAL_GROUP, cache, most).kernel.indexes
-        for most in (small, large, small, large)
+    actual = [
+        compile_spec(program.module, TRIVIAL_GROUP, cache, budget).kernel.indexes
+        for budget in (small, large, small, large)
     ]
-    assert found == [IDS_32, IDS_64, IDS_32, IDS_64]
-    # The actions and claims of one spec, and a kernel of each width: code, and which that is.
+    assert actual == [IDS_32, IDS_64, IDS_32, IDS_64]
+    # Actions, claims and one kernel per width; each has a code file and an index file.
     assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
     expected = explore_in_python(program, Options())
-    for most in (small, large):
-        with patch("modelcheck.explicit.engines.native.max_budget_bytes", return_value=most):
+    for budget in (small, large):
+        with patch("modelcheck.explicit.engines.native.max_budget_bytes", return_value=budget):
             result = explore(program, Options(), native)
         assert replace(result, engine="python") == expected
 
@@ -108,27 +108,27 @@ def counting(folder: Path, claim: str, count: int) -> Path:
 
 @pytest.mark.parametrize("claim", [CLAIM, STEP_CLAIM], ids=["states", "steps"])
 @pytest.mark.parametrize("count", [62, 63, 130])
-def test_claims_are_compiled_however_many_there_are(claim: str, count: int, tmp_path: Path) -> None:
-    # Of those behind the 61st, which share a bit where there are more than 62, some are violated.
+def test_any_number_of_claims_can_be_compiled(claim: str, count: int, tmp_path: Path) -> None:
+    # With more than 62 claims, those after the 61st share a bit; some of them are violated.
     program = program_of(counting(tmp_path, claim, count), "Counting")
     for keep_going in (False, True):
         options = Options(keep_going=keep_going)
-        found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
-        assert found == explore_in_python(program, options)
+        actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+        assert actual == explore_in_python(program, options)
 
 
-def test_of_many_claims_only_those_that_are_asked_for_are_told(tmp_path: Path) -> None:
+def test_only_selected_claims_are_reported_when_claims_share_a_bit(tmp_path: Path) -> None:
     program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
     options = Options(properties=frozenset({"claim_5", "claim_62", "claim_69"}))
-    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
-    assert found == explore_in_python(program, options)
+    actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    assert actual == explore_in_python(program, options)
 
 
-def test_of_many_claims_one_that_is_false_is_told_where_the_search_is_cut(tmp_path: Path) -> None:
+def test_a_violation_that_shares_a_bit_is_reported_at_the_state_limit(tmp_path: Path) -> None:
     program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
     options = Options(Limits(states=3), keep_going=True)
-    found = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
-    assert found == explore_in_python(program, options)
+    actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    assert actual == explore_in_python(program, options)
 
 
 MAPPING: Final = """
@@ -138,7 +138,7 @@ MAPPING: Final = """
 """
 
 
-def test_of_more_mappings_than_bits_each_is_judged(tmp_path: Path) -> None:
+def test_every_refinement_is_checked_when_there_are_more_than_bits(tmp_path: Path) -> None:
     path = counting(tmp_path, MAPPING, 64)
     text = path.read_text(encoding="utf-8")
     start = text.index("class Counting")
@@ -146,9 +146,9 @@ def test_of_more_mappings_than_bits_each_is_judged(tmp_path: Path) -> None:
     text = f"{text[:start]}{rising}\n{text[start:]}".replace("import Spec", "import Spec, refines")
     path.write_text(text, encoding="utf-8")
     program = program_of(path, "Counting")
-    found = natively(program, Options(keep_going=True), workers=1, cares=(OptLevel.QUICK,))
-    assert found == explore_in_python(program, Options(keep_going=True))
-    violated = {each.name for each in found.properties if isinstance(each.verdict, Violated)}
+    actual = natively(program, Options(keep_going=True), workers=1, cares=(OptLevel.QUICK,))
+    assert actual == explore_in_python(program, Options(keep_going=True))
+    violated = {each.name for each in actual.properties if isinstance(each.verdict, Violated)}
     assert violated == {"mapping_0", "mapping_63", "evaluation", "deadlock"}
 
 
@@ -159,27 +159,29 @@ COVER: Final = """
 """
 
 
-def test_more_covers_than_bits_are_left_to_the_class_and_the_result_says_so(
+def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, "")
     path = counting(tmp_path, COVER, 63)
     spec = prepare_single_spec(str(path), ())
-    found = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
+    actual = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
     why = "it has 63 covers, finals and constraints, and the limit is 62"
     instead = "check a few at a time with `--property`"
     line = (
         path.read_text(encoding="utf-8").splitlines().index("    def cover_62(self) -> bool:") + 1
     )
-    assert found.note == f"the python engine explores {spec.spec}: {why}, in line {line}; {instead}"
+    assert (
+        actual.note == f"the python engine explores {spec.spec}: {why}, in line {line}; {instead}"
+    )
     expected = explore_in_python(spec.program, Options(keep_going=True))
-    assert replace(found, note=None) == expected
+    assert replace(actual, note=None) == expected
     some = Options(properties=frozenset({"cover_3", "cover_62"}))
     fewer = natively(spec.program, some, workers=1, cares=(OptLevel.QUICK,))
     assert fewer == explore_in_python(spec.program, some)
 
 
-def test_more_actions_than_numbers_are_refused() -> None:
+def test_too_many_actions_are_unsupported() -> None:
     module = program_of(ISIS, "Isis").module
     many = replace(module, actions=module.actions[:1] * 65_536)
     with pytest.raises(Unsupported) as refused:
@@ -219,12 +221,12 @@ class Choosing(Spec):
 
 
 @pytest.mark.parametrize("count", [61, 62, 63, 80])
-def test_steps_with_more_choices_than_are_written_down_are_taken_too(
+def test_steps_with_more_choices_than_are_recorded_are_still_taken(
     count: int, tmp_path: Path
 ) -> None:
     path = tmp_path / "choosing.py"
     path.write_text(CHOOSING.format(count=count, most=count), encoding="utf-8")
     program, options = program_of(path, "Choosing"), Options(keep_going=True)
-    found = natively(program, options, workers=1)
-    assert found == explore_in_python(program, options)
-    assert found.figures.generated == 1 + 2 ** (-(-count // 16))
+    actual = natively(program, options, workers=1)
+    assert actual == explore_in_python(program, options)
+    assert actual.figures.generated == 1 + 2 ** (-(-count // 16))

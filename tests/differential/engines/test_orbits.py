@@ -1,6 +1,6 @@
-"""With symmetry one state per orbit is visited, and what is found is what is found without it.
+"""Symmetry reduction visits one state per orbit and preserves all results.
 
-Numbers are those of the literature's models, found by other programs.
+The expected counts are those of models in the literature, computed by other tools.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ CLASSES = [
     if path.stem != "raising" and "(Symmetric" in path.read_text(encoding="utf-8")
     for name in (names(path) if IS_FULL or path not in SPECS else twins(path)[:1])
 ]
-"""Those that have symmetries.  Of the library's specs, `mc gate specs` compares the rest."""
+"""The specs with symmetries. `mc gate specs` compares the remaining library variants."""
 ALIKE = {"fifo_broadcast": {"Process": "2", "K": "1,1"}}
-"""Parameters with which processes do alike."""
+"""Parameters that make the processes symmetric."""
 
 
 def program_of(stem: str, parameters: Mapping[str, str], name: str | None = None) -> Program:
@@ -76,7 +76,7 @@ LARGE = [
 @pytest.mark.parametrize(
     ("stem", "parameters", "order", "states", "orbits"), [*COUNTED, *(LARGE if IS_FULL else [])]
 )
-def test_the_canonical_states_are_one_per_orbit(
+def test_there_is_one_canonical_state_per_orbit(
     stem: str, parameters: dict[str, str], order: int, states: int, orbits: int
 ) -> None:
     program = program_of(stem, parameters)
@@ -85,24 +85,24 @@ def test_the_canonical_states_are_one_per_orbit(
 
 
 @pytest.mark.parametrize("count", range(5, 11))
-def test_two_phase_commit_has_as_many_orbits_as_is_known(count: int) -> None:
+def test_two_phase_commit_has_the_published_orbit_counts(count: int) -> None:
     program = program_of(TWO_PHASE, {"ResourceManager": str(count)})
     known = {5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}
-    found = explore(program, Options(), means(care=OptLevel.FULL))
-    assert found.figures.distinct == known[count]
+    result = explore(program, Options(), means(care=OptLevel.FULL))
+    assert result.figures.distinct == known[count]
 
 
-def test_two_phase_commit_of_twenty_is_in_reach() -> None:
+def test_two_phase_commit_with_twenty_managers_completes() -> None:
     program = program_of(TWO_PHASE, {"ResourceManager": "20"})
-    found = explore(program, Options(), means())
-    assert found.complete
-    assert found.figures.depth == 3 * 20 + 1
+    result = explore(program, Options(), means())
+    assert result.complete
+    assert result.figures.depth == 3 * 20 + 1
 
 
 def told(result: Result, options: Options) -> tuple[object, ...]:
-    """Give all that a result says but for its figures, which are of orbits or of states.
+    """Return a result without its counts, which symmetry reduction changes.
 
-    Of covers that are not shown, that is how far away they are: the run to one is any shortest.
+    Unless covers are shown, only their depths are kept, since any shortest witness is valid.
     """
     lengths = [(each.name, each.witness and each.witness.depth) for each in result.covers]
     covers = result.covers if options.shows_covers else lengths
@@ -110,19 +110,19 @@ def told(result: Result, options: Options) -> tuple[object, ...]:
 
 
 @pytest.mark.parametrize(("stem", "name"), CLASSES)
-def test_what_is_found_with_symmetry_is_found_without(stem: str, name: str) -> None:
+def test_results_are_equal_with_and_without_symmetry(stem: str, name: str) -> None:
     program = program_of(stem, ALIKE.get(stem, {}), name)
     options = Options(keep_going=True, shows_covers=len(stem + name) % 3 == 0)
-    # Both kinds of code take turns; the one that is optimised takes three times the time.
-    care = OptLevel.QUICK if len(stem + name) % 4 else OptLevel.FULL
-    on = explore(program, options, means(care=care))
+    # Mix both optimisation levels; the full one takes three times as long.
+    opt_level = OptLevel.QUICK if len(stem + name) % 4 else OptLevel.FULL
+    on = explore(program, options, means(care=opt_level))
     off = explore(program, options, means(is_symmetric=False, care=OptLevel.QUICK))
     assert told(on, options) == told(off, options)
     assert on.figures.distinct <= off.figures.distinct
 
 
 @pytest.mark.parametrize("name", names(PATHS["raising"]))
-def test_what_one_order_of_evaluation_hides_is_found(name: str) -> None:
+def test_symmetry_does_not_hide_order_dependent_exceptions(name: str) -> None:
     program = program_of("raising", {}, name)
     options = Options(keep_going=True)
     on = explore(program, options, means(care=OptLevel.FULL))
@@ -133,7 +133,7 @@ def test_what_one_order_of_evaluation_hides_is_found(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["PerfectLinks", "SendingOnce"])
-def test_whole_runs_are_not_looked_for_again_where_every_state_was_visited(
+def test_liveness_results_are_reused_after_an_unreduced_search(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     program, options = program_of("perfect_links", {}, name), Options(keep_going=True)

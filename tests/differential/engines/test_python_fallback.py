@@ -1,6 +1,6 @@
-"""All that compiled code leaves to the class: the line that asks for it, and what to write instead.
+"""Every reason to fall back to the Python engine, with its source line and suggested fix.
 
-Whoever finds another reason adds it here, with a spec that is as small as it can be.
+Add any new reason here, with a minimal spec.
 """
 
 from __future__ import annotations
@@ -109,7 +109,7 @@ REASONS: Final = {
         ),
     ),
 }
-"""Of each the field, its first value and a change; what is said; and the same as that advises."""
+"""Per case: (field type, initial value, update), the reason, the hint, and the fixed version."""
 
 
 def board(folder: Path, parts: tuple[str, str, str]) -> Path:
@@ -119,20 +119,20 @@ def board(folder: Path, parts: tuple[str, str, str]) -> Path:
     return path
 
 
-@pytest.mark.parametrize(("parts", "why", "instead", "mended"), REASONS.values(), ids=REASONS)
-def test_what_is_left_to_the_class_is_told_with_a_way_out(
+@pytest.mark.parametrize(("parts", "why", "instead", "fixed"), REASONS.values(), ids=REASONS)
+def test_a_fallback_names_its_cause_and_a_fix_that_works(
     parts: tuple[str, str, str],
     why: str,
     instead: str,
-    mended: tuple[str, str, str],
+    fixed: tuple[str, str, str],
     tmp_path: Path,
 ) -> None:
     path = board(tmp_path, parts)
     line = next(n for n, each in enumerate(path.read_text().splitlines(), 1) if "held:" in each)
-    with pytest.raises(Unsupported) as left:
+    with pytest.raises(Unsupported) as raised:
         compile_actions(program_of(path, "Board").module)
-    assert (left.value.told, left.value.instead) == (f"{why}, in line {line}", instead)
-    compile_actions(program_of(board(tmp_path, mended), "Board").module)
+    assert (raised.value.told, raised.value.instead) == (f"{why}, in line {line}", instead)
+    compile_actions(program_of(board(tmp_path, fixed), "Board").module)
 
 
 RUNS: Final = '''
@@ -160,14 +160,14 @@ class Lamp(Spec):
 '''
 
 
-def test_that_the_class_looks_for_runs_is_said(tmp_path: Path) -> None:
+def test_checking_liveness_in_python_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(RUNS, encoding="utf-8")
     program, options = program_of(path, "Lamp"), Options()
     with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
-        found = explore(program, options, means())
-    assert found.note == (
+        result = explore(program, options, means())
+    assert result.note == (
         "Lamp: liveness is checked by the Python engine, which is slow: a `set[0..9900]` "
         "takes 9,901 bits, and the limit is 8,192, in line 22; use tighter integer bounds"
     )
-    assert replace(found, engine="python", note=None) == explore_in_python(program, options)
+    assert replace(result, engine="python", note=None) == explore_in_python(program, options)

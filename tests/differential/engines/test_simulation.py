@@ -1,4 +1,4 @@
-"""Random runs are the same, whether compiled code takes their steps or the class does."""
+"""Random simulation gives the same traces in both engines."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ROOT = Path(__file__).parents[3]
         ("tests/differential/specs/mixed.py", "Mixed"),
     ],
 )
-def test_one_seed_gives_one_result_by_either_engine(path: str, name: str) -> None:
+def test_a_seed_gives_the_same_result_in_both_engines(path: str, name: str) -> None:
     program = loader.program_of(spec_of(ROOT / path, name))
     runs = SimulationOptions(runs=12, max_length=30, seed=5)
     compiled = partial(NativeStepper, names=None, native=means())

@@ -1,4 +1,4 @@
-"""Few values of types with very many: compiled code keeps their numbers, where no set could."""
+"""The native engine handles short lists of a type too large for a bitset."""
 
 from __future__ import annotations
 
@@ -80,7 +80,9 @@ class Net(Spec):
 
 
 @pytest.mark.parametrize("keep_going", [False, True], ids=["first", "all"])
-def test_messages_in_a_list_are_received_as_by_the_class(tmp_path: Path, keep_going: bool) -> None:
+def test_the_engines_agree_on_a_list_of_messages_of_a_large_type(
+    tmp_path: Path, keep_going: bool
+) -> None:
     path = tmp_path / "net.py"
     path.write_text(SPEC, encoding="utf-8")
     program, options = program_of(path, "Net"), Options(Limits(states=2500), keep_going=keep_going)

@@ -1,4 +1,4 @@
-"""Large sets, of which compiled code keeps the members: the class says the same of them."""
+"""The native engine's sorted-array sets agree with the Python engine."""
 
 from __future__ import annotations
 
@@ -22,26 +22,26 @@ SPECS: Final = made_up(40)
 
 @pytest.mark.parametrize("name", ["Exchange", "Chattering"])
 @pytest.mark.parametrize("states", [17, 700])
-def test_sets_of_messages_say_what_the_class_says(name: str, states: int) -> None:
+def test_the_engines_agree_on_sparse_sets_of_messages(name: str, states: int) -> None:
     program = program_of(MESSAGES, name)
     options = Options(Limits(states=states), keep_going=True)
-    found = natively(program, options, 1)
-    assert found == explore(program, options)
-    assert found.figures.distinct == states
+    result = natively(program, options, 1)
+    assert result == explore(program, options)
+    assert result.figures.distinct == states
 
 
-def test_claims_about_whole_runs_may_ask_of_large_sets() -> None:
+def test_temporal_claims_may_read_sparse_sets() -> None:
     program = program_of(MESSAGES, "Delivery")
-    found = natively(program, Options(), 1, cares=(OptLevel.QUICK,))
-    assert found == explore(program, Options())
-    verdicts = {each.name: type(each.verdict) for each in found.properties}
+    result = natively(program, Options(), 1, cares=(OptLevel.QUICK,))
+    assert result == explore(program, Options())
+    verdicts = {each.name: type(each.verdict) for each in result.properties}
     assert verdicts == {"one_is_heard": Holds, "all_stay": Violated}
 
 
-def test_made_up_sets_say_what_their_classes_say() -> None:
+def test_the_engines_agree_on_generated_specs_with_sparse_sets() -> None:
     tally = compare_all(seed=0, specs=SPECS, compare=compare_sparse)
-    assert tally["different"] == 0  # the specs are printed
-    assert tally["alike"] >= SPECS // 5  # others have sets in sets, or choose among all subsets
+    assert tally["different"] == 0  # failing specs are printed
+    assert tally["alike"] >= SPECS // 5  # the rest nest sets or choose among all subsets
 
 
 def test_a_spec_without_large_sets_is_unchanged() -> None:

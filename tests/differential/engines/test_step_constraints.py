@@ -1,4 +1,4 @@
-"""A `@constraint` that looks at `old(self)` leaves steps out, as TLC's ACTION_CONSTRAINT does."""
+"""A `@constraint` that reads `old(self)` excludes steps, like TLC's ACTION_CONSTRAINT."""
 
 from __future__ import annotations
 
@@ -69,27 +69,27 @@ class Counters(Spec):
 
 
 def explored(folder: Path, *change: str) -> Result:
-    """Explore the spec with a change; both engines say the same."""
+    """Explore the spec with an optional text replacement, asserting that the engines agree."""
     path = folder / "counters.py"
     path.write_text(changed(SPEC, *change) if change else SPEC, encoding="utf-8")
     program, options = program_of(path, "Counters"), Options()
-    found = explore(program, options)
-    assert natively(program, options, 1, (OptLevel.QUICK,)) == found
-    return found
+    result = explore(program, options)
+    assert natively(program, options, 1, (OptLevel.QUICK,)) == result
+    return result
 
 
-def test_a_step_that_is_left_out_is_generated_and_reaches_nothing(tmp_path: Path) -> None:
-    found = explored(tmp_path)
+def test_an_excluded_step_is_generated_but_its_target_is_not_stored(tmp_path: Path) -> None:
+    result = explored(tmp_path)
     # TLC, with the conjunction as ACTION_CONSTRAINT: 1081 states generated, 216 distinct, depth 16.
-    figures = found.figures
+    figures = result.figures
     assert (figures.distinct, figures.generated, figures.depth) == (216, 1081, 15)
-    assert found.stopped is Reason.CONSTRAINT
-    ends = product(range(7), repeat=3)  # a step by two leads to these
-    assert found.outside == sum(max(x) >= 2 and x.count(6) <= 1 for x in ends)
+    assert result.stopped is Reason.CONSTRAINT
+    ends = product(range(7), repeat=3)  # the targets of steps by two
+    assert result.outside == sum(max(x) >= 2 and x.count(6) <= 1 for x in ends)
 
 
 @needs_tlc
-def test_tlc_counts_the_same_of_the_module_that_is_exported(tmp_path: Path) -> None:
+def test_tlc_has_the_same_counts_on_the_exported_module(tmp_path: Path) -> None:
     (tmp_path / "counters.py").write_text(SPEC, encoding="utf-8")
     folder = tmp_path / "tla"
     call = ["export", str(tmp_path / "counters.py"), "-o", str(folder), "--symmetry", "off"]
@@ -99,60 +99,60 @@ def test_tlc_counts_the_same_of_the_module_that_is_exported(tmp_path: Path) -> N
     assert (answer.verdict, answer.distinct, answer.generated) == (Holds, 216, 1081)
 
 
-def test_what_a_left_out_step_leads_to_is_judged_and_has_no_steps(tmp_path: Path) -> None:
-    found = explored(tmp_path, "<= 6 for", "!= 6 for")
-    violated = next(each.verdict for each in found.properties if each.name == "in_bounds")
+def test_the_target_of_an_excluded_step_is_checked_but_not_expanded(tmp_path: Path) -> None:
+    result = explored(tmp_path, "<= 6 for", "!= 6 for")
+    violated = next(each.verdict for each in result.properties if each.name == "in_bounds")
     assert isinstance(violated, Violated)
     assert violated.trace.depth == 5
-    # No step leads on from a counter at 6, and that is not a deadlock: TLC says so, too.
-    assert all(each.name != "deadlock" for each in found.properties)
+    # A counter at 6 has no successor, but that is no deadlock. TLC agrees.
+    assert all(each.name != "deadlock" for each in result.properties)
 
 
-def test_a_state_without_steps_that_are_kept_is_no_deadlock(tmp_path: Path) -> None:
-    found = explored(tmp_path, "!= old(self).x[p] + 2", "== old(self).x[p]")
-    assert found.figures.distinct == 1
-    assert {type(each.verdict) for each in found.properties} == {Inconclusive}
+def test_a_state_with_only_excluded_steps_is_no_deadlock(tmp_path: Path) -> None:
+    result = explored(tmp_path, "!= old(self).x[p] + 2", "== old(self).x[p]")
+    assert result.figures.distinct == 1
+    assert {type(each.verdict) for each in result.properties} == {Inconclusive}
 
 
-def test_nothing_is_cut_where_every_step_is_kept(tmp_path: Path) -> None:
-    found = explored(tmp_path, "!= old(self).x[p] + 2", ">= old(self).x[p]")
-    assert found.complete
-    assert {type(each.verdict) for each in found.properties} == {Holds}
+def test_the_search_is_complete_if_no_step_is_excluded(tmp_path: Path) -> None:
+    result = explored(tmp_path, "!= old(self).x[p] + 2", ">= old(self).x[p]")
+    assert result.complete
+    assert {type(each.verdict) for each in result.properties} == {Holds}
 
 
-def test_runs_keep_to_it(tmp_path: Path) -> None:
-    """A run that jumps over 3 is left out; without the constraint it breaks the claim."""
+def test_liveness_checking_respects_step_constraints(tmp_path: Path) -> None:
+    """A behaviour that skips 3 is excluded; without the constraint it violates the claim."""
     without_three = ("lambda: self.x[p] >= 5", "lambda: self.x[p] == 3")
-    kept = next(
+    constrained = next(
         each for each in explored(tmp_path, *without_three).properties if each.name == "all_arrive"
     )
-    assert kept.verdict == Inconclusive(Reason.CONSTRAINT)
+    assert constrained.verdict == Inconclusive(Reason.CONSTRAINT)
     text = changed(changed(SPEC, *without_three), "!= old(self).x[p] + 2", ">= old(self).x[p]")
     (tmp_path / "free.py").write_text(text, encoding="utf-8")
     free = explore(program_of(tmp_path / "free.py", "Counters"), Options())
-    broken = next(each for each in free.properties if each.name == "all_arrive")
-    assert isinstance(broken.verdict, Violated)
+    unconstrained = next(each for each in free.properties if each.name == "all_arrive")
+    assert isinstance(unconstrained.verdict, Violated)
 
 
-def test_random_runs_end_where_a_step_is_left_out(tmp_path: Path) -> None:
+def test_simulation_stops_at_an_excluded_step_in_both_engines(tmp_path: Path) -> None:
     (tmp_path / "counters.py").write_text(SPEC, encoding="utf-8")
     program, runs = program_of(tmp_path / "counters.py", "Counters"), SimulationOptions(50, 20, 3)
-    by_class = simulate(program, runs)
+    in_python = simulate(program, runs)
     compiled = simulate(
         program, runs, make_stepper=lambda machine: NativeStepper(machine, None, means())
     )
-    assert by_class.figures == compiled.figures
-    assert by_class.lengths == compiled.lengths
+    assert in_python.figures == compiled.figures
+    assert in_python.lengths == compiled.lengths
 
 
 @pytest.mark.parametrize("depth", [3, 6])
-def test_formulas_keep_to_it(
+def test_bmc_respects_step_constraints(
     depth: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = changed(changed(SPEC, "size=3", "size=1"), "self.x[p] <= 6", "self.x[p] != 4")
     (tmp_path / "counters.py").write_text(text, encoding="utf-8")
     call = [str(tmp_path / "counters.py"), "--property", "in_bounds", "--max-depth", str(depth)]
     run(["bmc", *call])
-    said = capsys.readouterr().out
-    # Two steps by one lead to 2, and a third, which is left out, to 4.
-    assert "run        3 steps" in said, said
+    output = capsys.readouterr().out
+    # Two steps by one reach 2, and a third, excluded step reaches 4.
+    assert "run        3 steps" in output, output

@@ -1,7 +1,7 @@
-"""A clause that is said to be asked nowhere can be replaced by anything, and one that is asked not.
+"""Check vacuity reports by mutation: only a vacuous clause can be replaced by anything.
 
-By hand, one would write `False` for the clause, and then `True`, and look whether the claim still
-holds.  That is done here, for each clause by itself, by running the changed class.
+Each clause in turn is replaced by `False` and by `True`, and the Python engine checks whether the
+claim still holds.
 """
 
 from __future__ import annotations
@@ -28,21 +28,23 @@ def holding(result: Result) -> set[str]:
     return {each.name for each in result.properties if isinstance(each.verdict, Holds)}
 
 
-def replaced(text: str, span: Span, by: str) -> str:
+def replaced(text: str, span: Span, replacement: str) -> str:
     lines = text.splitlines(keepends=True)
     before = "".join(lines[: span.line - 1]) + lines[span.line - 1][: span.column - 1]
     after = lines[span.end_line - 1][span.end_column - 1 :] + "".join(lines[span.end_line :])
-    return f"{before}({by}){after}"
+    return f"{before}({replacement}){after}"
 
 
 def bodies(text: str) -> dict[str, range]:
-    """Give the lines of each method."""
-    found = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
-    return {each.name: range(each.lineno, (each.end_lineno or each.lineno) + 1) for each in found}
+    """Return the line range of each method."""
+    functions = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
+    return {
+        each.name: range(each.lineno, (each.end_lineno or each.lineno) + 1) for each in functions
+    }
 
 
 @pytest.mark.parametrize(("path", "name"), CASES)
-def test_a_claim_holds_whatever_stands_for_a_clause_that_is_never_asked(
+def test_a_claim_holds_whatever_replaces_a_vacuous_clause(
     path: str, name: str, tmp_path: Path
 ) -> None:
     text = (ROOT / path).read_text(encoding="utf-8")
@@ -50,22 +52,24 @@ def test_a_claim_holds_whatever_stands_for_a_clause_that_is_never_asked(
     module = program.module
     result = explore(program, Options(keep_going=True))
     assert natively(program, Options(keep_going=True), workers=1) == result
-    said = [
+    reported = [
         each.why.clause.span for each in result.untested if isinstance(each.why, UnreachedClause)
     ]
 
-    def still_holds(clause: Expr, claim: str, by: str) -> bool:
+    def still_holds(clause: Expr, claim: str, replacement: str) -> bool:
         changed = tmp_path / Path(path).name
-        changed.write_text(replaced(text, clause.span, by), encoding="utf-8")
+        changed.write_text(replaced(text, clause.span, replacement), encoding="utf-8")
         only = frozenset({claim})
         return claim in holding(explore(program_of(changed, name), Options(properties=only)))
 
     free: set[str] = set()
     for clause in instrument_claims(module).clauses:
-        # One in a helper may be asked by other claims as well, and by actions.
+        # A clause in a helper may also be evaluated by other claims and by actions.
         if not clause.is_due or clause.expr.span.line not in bodies(text)[clause.claim]:
             continue
-        is_free = all(still_holds(clause.expr, clause.claim, by) for by in ("False", "True"))
-        assert is_free or clause.expr.span not in said, clause
+        is_free = all(
+            still_holds(clause.expr, clause.claim, replacement) for replacement in ("False", "True")
+        )
+        assert is_free or clause.expr.span not in reported, clause
         free |= {clause.claim} if is_free else set()
     assert free == {each.name for each in result.untested if isinstance(each.why, UnreachedClause)}

@@ -1,4 +1,4 @@
-"""Runs of bounded length, looked at by z3, and every state, explored, say the same of claims."""
+"""Bounded model checking agrees with explicit search on the library specs."""
 
 from __future__ import annotations
 
@@ -24,10 +24,7 @@ from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, R
 ROOT = Path(__file__).parents[3]
 
 DEPTH = 1
-"""How long the runs are that are looked at, where nothing else is said.
-
-It takes seconds to make formulas of such a spec.
-"""
+"""The default depth, for specs that take seconds to encode."""
 DEPTHS = {
     "best_effort_broadcast": 5,
     "byzantine_generals_signed": 4,
@@ -53,20 +50,20 @@ SMALL = {
     "leader_total_order": (("Process", "2"), ("K", "1,1")),
     "sequencer_total_order": (("Process", "2"), ("K", "1,1")),
 }
-"""Parameters for which formulas are made quickly, so that runs can be longer."""
+"""Smaller parameters that encode quickly, so that the depth can be greater."""
 WITHOUT_TWINS = {*SMALL} - {"consensus_vote"}
 
 
 def opened_spec(path: Path, name: str) -> PreparedSpec:
-    given = SMALL.get(path.stem, ())
-    file = opened(path, *given)
+    parameters = SMALL.get(path.stem, ())
+    file = opened(path, *parameters)
     found = file.named(name)
-    return prepare_spec(Target(path, name), applicable_parameters(given, found), file, found)
+    return prepare_spec(Target(path, name), applicable_parameters(parameters, found), file, found)
 
 
-def lengths(result: Result, most: int) -> dict[str, int]:
-    """Give the lengths of the runs that are shown, of those up to `most`; of no refinement."""
-    broken = [
+def lengths(result: Result, max_length: int) -> dict[str, int]:
+    """Return the lengths up to `max_length` of counterexamples and witnesses, but no refinement."""
+    violated = [
         (each.name, each.verdict.trace.depth)
         for each in result.properties
         if isinstance(each.verdict, Violated) and each.kind is not ClaimKind.REFINEMENT
@@ -76,7 +73,7 @@ def lengths(result: Result, most: int) -> dict[str, int]:
         for each in result.covers
         if each.witness is not None
     ]
-    return {name: length for name, length in broken + reached if length <= most}
+    return {name: length for name, length in violated + reached if length <= max_length}
 
 
 def verdicts(result: Result) -> dict[str, str]:
@@ -99,7 +96,7 @@ CLASSES = [
 @pytest.mark.parametrize(
     ("path", "name"), CLASSES, ids=[f"{path.stem}::{name}" for path, name in CLASSES]
 )
-def test_the_shortest_runs_are_as_long_as_the_explorer_says(path: Path, name: str) -> None:
+def test_bmc_and_explicit_search_find_traces_of_equal_length(path: Path, name: str) -> None:
     spec = opened_spec(path, name)
     limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
     bounded = run_bmc(spec, Options(limits, keep_going=True))
@@ -117,7 +114,7 @@ def test_the_shortest_runs_are_as_long_as_the_explorer_says(path: Path, name: st
         assert {"Holds"}.isdisjoint(verdicts(bounded).values())
 
 
-def test_of_a_refinement_nothing_is_said() -> None:
+def test_bmc_is_inconclusive_on_a_refinement() -> None:
     spec = opened_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
     result = run_bmc(spec, Options(keep_going=True))
     (found,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)

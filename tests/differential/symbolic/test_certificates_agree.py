@@ -1,4 +1,4 @@
-"""Certificates of real protocols, answered by z3 and by cvc5: they agree on every obligation."""
+"""z3 and cvc5 agree on every obligation in the certificates of real protocols."""
 
 from __future__ import annotations
 
@@ -32,27 +32,27 @@ SPECS = Path(__file__).parents[3] / "specs"
         ("two_phase_commit", (), "QF_BV"),
     ],
 )
-def test_another_solver_accepts_every_obligation(
+def test_cvc5_accepts_every_obligation(
     spec: str, for_all: tuple[str, ...], logic: str, tmp_path: Path
 ) -> None:
     path = str(SPECS / f"{spec}.py")
     certificate = certificate_of(path, *for_all)
     assert certificate.not_proved == ()
-    every = obligations_of(certificate)
-    for each in every:
+    obligations = obligations_of(certificate)
+    for each in obligations:
         assert f"(set-logic {logic})" in each.smtlib
         assert answer_of_cvc5(each.smtlib) == each.answer.value, each.name
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
     rechecked = recheck(saved, path, None)
     assert rechecked.open is None
-    assert rechecked.answered == len(every)
+    assert rechecked.answered == len(obligations)
 
 
 MOST_SECONDS = 20.0
-"""How long cvc5 may think about an obligation: some take it minutes."""
+"""cvc5's timeout per obligation; some would take it minutes."""
 UNKNOWN = "unknown"
-"""How its answer begins where it has none; then it may say why."""
+"""The prefix of cvc5's answer when it gives up; a reason may follow."""
 DECLARED = [
     path
     for path in find_specs(SPECS)
@@ -62,46 +62,44 @@ DECLARED = [
 
 
 @pytest.mark.parametrize("path", DECLARED, ids=[path.stem for path in DECLARED])
-def test_another_solver_contradicts_no_proof_that_a_manifest_declares(
-    path: Path, tmp_path: Path
-) -> None:
+def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path: Path) -> None:
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     request = ProveRequest(str(path), for_all=expected.for_all, k=1, certified=True)
-    (found,) = prove_all(request)
-    assert isinstance(found, Outcome)
-    certificate = found.result.certificate
+    (outcome,) = prove_all(request)
+    assert isinstance(outcome, Outcome)
+    certificate = outcome.result.certificate
     assert certificate is not None
     assert {*expected.proved} <= {*certificate.claims}
-    every = obligations_of(certificate)
-    answers = [answer_of_cvc5(each.smtlib, MOST_SECONDS) for each in every]
-    told = [
+    obligations = obligations_of(certificate)
+    answers = [answer_of_cvc5(each.smtlib, MOST_SECONDS) for each in obligations]
+    contradictions = [
         (each.name, answer)
-        for each, answer in zip(every, answers, strict=True)
+        for each, answer in zip(obligations, answers, strict=True)
         if answer != each.answer.value and not answer.startswith(UNKNOWN)
     ]
-    assert not told
+    assert not contradictions
     assert not all(answer.startswith(UNKNOWN) for answer in answers)
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
-    assert recheck(saved, str(path), None).answered == len(every)
+    assert recheck(saved, str(path), None).answered == len(obligations)
 
 
 EVALUATION = [InductionProof(("evaluation",), 1)]
 
 
 @pytest.mark.parametrize("spec", ["g_set", "perfect_links", "two_phase_set", "two_phase_commit"])
-def test_both_solvers_give_the_same_answers_whatever_these_are(spec: str) -> None:
+def test_both_solvers_agree_on_valid_and_invalid_obligations(spec: str) -> None:
     certificate = certificate_of(str(SPECS / f"{spec}.py"), made=EVALUATION)
     context = fresh_context()
     for each in obligations_of(certificate):
-        found = check_script(each.smtlib, Deadline(None), context)
-        answer = "sat" if isinstance(found, Sat) else "unsat"
-        assert isinstance(found, Sat | Unsat)
+        outcome = check_script(each.smtlib, Deadline(None), context)
+        answer = "sat" if isinstance(outcome, Sat) else "unsat"
+        assert isinstance(outcome, Sat | Unsat)
         assert answer_of_cvc5(each.smtlib) == answer, each.name
 
 
 @pytest.mark.parametrize("spec", ["byzantine_generals_signed", "g_counter", "isis", "paxos"])
-def test_states_of_every_type_are_written_in_words_of_the_standard(spec: str) -> None:
+def test_every_state_type_is_encoded_in_standard_smt_lib(spec: str) -> None:
     certificate = certificate_of(str(SPECS / f"{spec}.py"), made=EVALUATION)
     for each in obligations_of(certificate):
         read_by_cvc5(each.smtlib)

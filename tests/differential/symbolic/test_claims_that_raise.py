@@ -1,7 +1,8 @@
-"""Claims that raise are evaluation errors to all methods alike, and only where they are asked.
+"""All methods report a claim that raises as an evaluation error, only if it is evaluated.
 
-A claim over a step raises at its end; what is said of final states is asked where there is no
-step; after the first binding that breaks a claim no other is asked, nor a cover that was reached.
+A step claim raises in the successor state. A `@final` predicate is evaluated only in states without
+successors. No binding is evaluated after the first that violates a claim, and no cover after it is
+reached.
 """
 
 from __future__ import annotations
@@ -136,7 +137,7 @@ def opened_spec(path: Path) -> PreparedSpec:
 
 
 def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
-    """Give the verdicts, and the lengths of the runs that break claims."""
+    """Return each claim's verdict type and counterexample length."""
     return {
         each.name: (
             type(each.verdict),
@@ -153,7 +154,7 @@ def proofs(path: Path) -> dict[str, Verdict]:
 
 
 @pytest.mark.parametrize("name", EVERY)
-def test_bounded_runs_end_where_the_class_raises(name: str, tmp_path: Path) -> None:
+def test_bmc_reports_the_same_exceptions_as_the_python_engine(name: str, tmp_path: Path) -> None:
     spec = opened_spec(written(tmp_path, EVERY[name]))
     bounded = told(run_bmc(spec, Options(Limits(depth=5), keep_going=True)))
     assert bounded == told(explore(spec.program, Options(keep_going=True)))
@@ -161,7 +162,7 @@ def test_bounded_runs_end_where_the_class_raises(name: str, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("name", RAISING)
-def test_an_induction_sees_claims_that_raise(name: str, tmp_path: Path) -> None:
+def test_induction_finds_claims_that_raise(name: str, tmp_path: Path) -> None:
     path = written(tmp_path, RAISING[name])
     found = proofs(path)["evaluation"]
     assert isinstance(found, Violated)
@@ -170,7 +171,9 @@ def test_an_induction_sees_claims_that_raise(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", QUIET)
-def test_an_induction_asks_no_claim_that_the_class_does_not_ask(name: str, tmp_path: Path) -> None:
+def test_induction_ignores_exceptions_in_claims_that_are_never_evaluated(
+    name: str, tmp_path: Path
+) -> None:
     assert isinstance(proofs(written(tmp_path, QUIET[name]))["evaluation"], Holds)
 
 
@@ -206,7 +209,9 @@ class Made(Spec):
 
 
 @pytest.mark.parametrize("least", [0, 2])
-def test_a_claim_on_steps_raises_at_no_size_or_at_some(least: int, tmp_path: Path) -> None:
+def test_evaluation_is_proved_for_all_sizes_only_if_a_step_claim_never_raises(
+    least: int, tmp_path: Path
+) -> None:
     path = tmp_path / "made.py"
     path.write_text(OF_EVERY_SIZE.format(least=least), encoding="utf-8")
     (found,) = prove_all(ProveRequest(str(path), for_all=("N",), certified=True))

@@ -1,7 +1,6 @@
-"""Formulas over sorts of any size say of small states and their steps what the interpreter says.
+"""The first-order encoding agrees with the Python engine on small sort sizes.
 
-A claim is proved for every size from these formulas: where they allowed too little, a proof would
-be of another spec.
+Proofs for all sizes rest on this encoding: if it lost a step, they would be about another spec.
 """
 
 from __future__ import annotations
@@ -36,11 +35,11 @@ FOLLOWED: Final = (
     "two_phase_set",
     "uniform_reliable_broadcast",
 )
-"""The specs of the library of which there are such formulas."""
+"""The library specs that have a first-order encoding."""
 
 
 def agree(path: Path, size: int, states: int) -> None:
-    """Compare what is said of some states of a spec whose sorts have so many elements each."""
+    """Compare some states of a spec, with `size` elements in every sort."""
     named = spec_of(path, main(path)).module.named
     sorts = [each.type.name for each in named if isinstance(each.type, SortType)]
     assert unsized(path, None, dict.fromkeys(sorts, size)).agree(states) > 0
@@ -48,11 +47,11 @@ def agree(path: Path, size: int, states: int) -> None:
 
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("name", FOLLOWED)
-def test_formulas_of_the_library_have_its_steps_and_claims(name: str, size: int) -> None:
+def test_the_encoding_of_a_library_spec_has_its_steps_and_claims(name: str, size: int) -> None:
     agree(LIBRARY / f"{name}.py", size, STATES)
 
 
 @pytest.mark.parametrize("size", [1, 2, 3] if IS_FULL else [1, 2])
 @pytest.mark.parametrize("path", sorted(HERE.glob("*.py")), ids=lambda path: path.stem)
-def test_formulas_of_all_kinds_of_values_mean_what_they_say(path: Path, size: int) -> None:
+def test_the_encoding_is_correct_for_every_kind_of_value(path: Path, size: int) -> None:
     agree(path, size, STATES + 1)

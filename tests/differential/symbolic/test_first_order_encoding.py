@@ -191,7 +191,7 @@ def test_a_violated_claim_is_not_proved(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [*FALSE_INVARIANTS, *FAILURES])
-def test_the_transition_relation_of_a_known_trap_is_the_explorers(
+def test_the_transition_relation_of_a_known_trap_matches_the_python_engine(
     name: str, tmp_path: Path
 ) -> None:
     path = write_spec(tmp_path, (FALSE_INVARIANTS | FAILURES)[name])
@@ -209,7 +209,7 @@ choice after a short circuit, `min` over an emptied dict, and an inner dict that
 
 
 @pytest.mark.parametrize("number", sorted({*range(made_up(18)), *REGRESSIONS}))
-def test_the_transition_relation_of_a_generated_spec_is_the_explorers(
+def test_the_transition_relation_of_a_generated_spec_matches_the_python_engine(
     number: int, tmp_path: Path
 ) -> None:
     path = tmp_path / "generated.py"

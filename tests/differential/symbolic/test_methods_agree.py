@@ -1,7 +1,7 @@
-"""Explorer, bounded model checking and induction agree where they overlap, on small specs.
+"""Explicit search, bounded model checking and k-induction agree on small specs.
 
-What is proved, the explorer does not break; what one breaks in few steps, the others break too,
-in as many.  `python tests/compare_engines.py --proofs` looks at more made-up specs.
+No proved claim has a counterexample, and all methods find short counterexamples of the same length.
+`python tests/compare_engines.py --proofs` checks more generated specs.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from support.thoroughness import IS_FULL
 
 ROOT: Final = Path(__file__).parents[3]
 STATES: Final = 2_000
-"""How many states the explorer looks at: all of these specs, or more than three steps of them."""
+"""The state limit: enough for each of these specs entirely, or for more than three steps."""
 PATHS: Final = (
     "specs/all_n/srikanth_toueg.py",
     "specs/perfect_failure_detector.py",
@@ -26,7 +26,7 @@ PATHS: Final = (
     "tests/differential/specs/groups.py",
 )
 MOST: Final = None if IS_FULL else 3
-"""How many classes of a file are looked at."""
+"""The number of classes checked per file."""
 CLASSES: Final = [(ROOT / path, name) for path in PATHS for name in names(ROOT / path)[:MOST]]
 MADE_UP: Final = 16
 
@@ -36,23 +36,23 @@ MADE_UP: Final = 16
 )
 def test_the_methods_agree(path: Path, name: str) -> None:
     with limited_z3():
-        told = compare(f"{path}::{name}", STATES)
-    assert not told["left open by z3"]
-    assert not told["too large"]
-    assert told["runs of one length"] + told["without a run in both"] + told["hold in both"] > 0
-    assert told["proved and not broken"] + told["broken in both"] > 0
+        tally = compare(f"{path}::{name}", STATES)
+    assert not tally["left open by z3"]
+    assert not tally["too large"]
+    assert tally["runs of one length"] + tally["without a run in both"] + tally["hold in both"] > 0
+    assert tally["proved and not broken"] + tally["broken in both"] > 0
 
 
-def test_the_methods_agree_on_made_up_specs() -> None:
+def test_the_methods_agree_on_generated_specs() -> None:
     with limited_z3():
-        told = compare_all(seed=0, specs=MADE_UP, compare=compare_made_up)
-    assert told["different"] == 0  # the specs are printed
-    assert told["compared"] >= MADE_UP // 3
+        tally = compare_all(seed=0, specs=MADE_UP, compare=compare_made_up)
+    assert tally["different"] == 0  # failing specs are printed
+    assert tally["compared"] >= MADE_UP // 3
     for answers in ("runs of one length", "broken in both", "proved and not broken"):
-        assert told[answers] >= MADE_UP // 4, answers
+        assert tally[answers] >= MADE_UP // 4, answers
 
 
-def test_z3_gives_up_without_a_clock() -> None:
+def test_z3_gives_up_at_its_resource_limit() -> None:
     with limited_z3(effort=1):
-        told = compare(f"{ROOT / PATHS[0]}::{names(ROOT / PATHS[0])[0]}", STATES)
-    assert told["left open by z3"] > 0
+        tally = compare(f"{ROOT / PATHS[0]}::{names(ROOT / PATHS[0])[0]}", STATES)
+    assert tally["left open by z3"] > 0

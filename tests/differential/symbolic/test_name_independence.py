@@ -1,6 +1,6 @@
-"""What the parts of a spec are called changes nothing in what z3 is asked.
+"""Names in a spec cannot collide in its SMT encoding.
 
-Each constant of z3 has a name, and two of one name and sort are one: these specs had such.
+z3 identifies constants with equal names and sorts; each spec here provokes such a collision.
 """
 
 from __future__ import annotations
@@ -161,7 +161,7 @@ def opened_spec(path: Path) -> PreparedSpec:
 
 
 def lengths(result: Result) -> dict[str, int]:
-    """Give the lengths of the runs that break claims."""
+    """Return the counterexample length of each violated claim."""
     verdicts = {each.name: each.verdict for each in result.properties}
     return {
         name: found.trace.depth for name, found in verdicts.items() if isinstance(found, Violated)
@@ -169,14 +169,14 @@ def lengths(result: Result) -> dict[str, int]:
 
 
 def verdicts(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
-    """Tell of each claim whether an induction violates it."""
+    """Return, for each claim, whether the prover finds it violated."""
     (found,) = prove_all(ProveRequest(str(path), for_all=for_all))
     assert isinstance(found, Outcome)
     return {each.name: isinstance(each.verdict, Violated) for each in found.result.properties}
 
 
 @pytest.mark.parametrize("name", SPECS)
-def test_bounded_runs_are_those_of_the_class(name: str, tmp_path: Path) -> None:
+def test_bmc_finds_the_counterexamples_of_the_python_engine(name: str, tmp_path: Path) -> None:
     spec = opened_spec(written(tmp_path, SPECS[name]))
     found = lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
     assert found == lengths(explore(spec.program, Options(keep_going=True)))
@@ -184,7 +184,7 @@ def test_bounded_runs_are_those_of_the_class(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", SPECS)
-def test_an_induction_proves_nothing_that_a_run_breaks(name: str, tmp_path: Path) -> None:
+def test_induction_reports_the_violation(name: str, tmp_path: Path) -> None:
     assert any(verdicts(written(tmp_path, SPECS[name])).values())
 
 
@@ -213,5 +213,5 @@ class Made(Spec):
 '''
 
 
-def test_a_field_is_no_constant_that_stands_for_any_integer(tmp_path: Path) -> None:
+def test_a_field_does_not_collide_with_a_symbolic_parameter(tmp_path: Path) -> None:
     assert verdicts(written(tmp_path, FIELD_AS_AN_UNKNOWN), ("N",))["never"]

@@ -1,4 +1,4 @@
-"""What a broken twin breaks, as the explorer finds, is not proved for every size."""
+"""The claims that a variant violates are not proved for all sizes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TWINS: Final = [
 
 
 @pytest.mark.parametrize(("path", "name"), TWINS, ids=[name for _, name in TWINS])
-def test_what_a_twin_breaks_is_not_proved_for_every_size(path: Path, name: str) -> None:
+def test_a_claim_that_a_variant_violates_is_not_proved_for_all_sizes(path: Path, name: str) -> None:
     target = Target(path, name)
     file, (cls,) = load_target(target, ())
     variant = file.named(name).variant

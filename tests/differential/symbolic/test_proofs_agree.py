@@ -1,4 +1,4 @@
-"""No proof of a made-up spec is refuted: `python tests/compare_proofs.py` looks at more of them."""
+"""No proof of a generated spec is refuted; `python tests/compare_proofs.py` checks more."""
 
 from __future__ import annotations
 
@@ -11,23 +11,26 @@ from support.oracles.method_comparison import limited_z3
 from support.thoroughness import made_up
 
 
-def test_the_explorer_refutes_no_proof() -> None:
-    told = compare_all(seed=0, count=made_up(4))
-    assert not any(each[WRONG] for each in told.values())  # the specs are printed
-    assert all(each["claims proved"] for each in told.values())
+def test_explicit_search_refutes_no_proof() -> None:
+    tallies = compare_all(seed=0, count=made_up(4))
+    assert not any(each[WRONG] for each in tallies.values())  # failing specs are printed
+    assert all(each["claims proved"] for each in tallies.values())
 
 
 @pytest.mark.parametrize("number", [787, 1462])
-def test_what_was_found_once_is_still_python(number: int, tmp_path: Path) -> None:
-    # Of these specs a search took numbers for truths, or named a lemma after a tuple.
+def test_inferred_lemmas_are_valid_python(number: int, tmp_path: Path) -> None:
+    # These specs tempt lemma inference to use integers as Booleans, or to name a lemma after a
+    # tuple.
     with limited_z3():
         assert not told_of(2026, number, tmp_path)[WRONG]
 
 
-def test_a_proof_that_is_wrong_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    def all_(_target: object, _given: object, names: list[str], *_: object) -> frozenset[str]:
+def test_an_unsound_proof_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    def prove_everything(
+        _target: object, _given: object, names: list[str], *_: object
+    ) -> frozenset[str]:
         return frozenset(names)
 
-    monkeypatch.setattr(compare_proofs, "reprove_claims", all_)
-    told = compare_all(seed=0, count=1)
-    assert any(each[WRONG] for each in told.values())
+    monkeypatch.setattr(compare_proofs, "reprove_claims", prove_everything)
+    tallies = compare_all(seed=0, count=1)
+    assert any(each[WRONG] for each in tallies.values())

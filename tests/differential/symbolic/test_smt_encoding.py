@@ -1,6 +1,6 @@
-"""As formulas, specs have the states and steps that they are to have, and no others.
+"""The SMT encoding of a spec has exactly its states and steps.
 
-Those of the library's specs are the class's, those of made-up specs the interpreter's.
+The reference is the Python engine for library specs, and the IR interpreter for generated ones.
 """
 
 from __future__ import annotations
@@ -30,75 +30,75 @@ from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, Unb
 from modelcheck.symbolic.values.algebra import EncodingError
 
 NEAREST: Final = 40
-"""The states of a spec that are looked at are among so many that are nearest to its start."""
+"""States are sampled from this many, in BFS order."""
 STATES, STATES_OF_TWINS = (NEAREST, NEAREST) if IS_FULL else (2, 1)
-"""How many are looked at."""
+"""The sample sizes."""
 MADE_UP: Final = 12
 STATES_EACH: Final = 8 if IS_FULL else 2
-"""How many states of a made-up spec are looked at."""
+"""The number of states compared per generated spec."""
 DEPTH: Final = 3
 WIDTH: Final = 8
-"""How long runs of made-up specs are, and how many states are at most at the end of such."""
+"""The unrolling depth for generated specs, and the most states allowed at one depth."""
 EACH: Final = 3 if IS_FULL else 8
-"""One in so many made-up specs is compared in what takes longest: in runs, or action by action."""
+"""One generated spec in this many gets each slow comparison: unrolling, or per-action encoding."""
 NARROW: Final = 1 if IS_FULL else 4
-"""One in so many of those whose runs lead to few states only is compared in runs as well."""
+"""One in this many of the specs with few states per depth is unrolled too."""
 BEYOND: Final = 0.1
-"""Which part of the made-up specs no formula may be made of: these have sets of large records."""
+"""The largest fraction of generated specs that may be unencodable, for sets of large records."""
 WHY_BEYOND: Final = (
     "which has more than 4096 values",  # a set over these would have as many bits
-    "the subsets of",  # two to the number of elements, or in an order that is not known
-    "elements that may be missing",  # making such a list takes the square of their number
+    "the subsets of",  # exponentially many, or in an unknown order
+    "elements that may be missing",  # such a list has a quadratic encoding
 )
 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
 NUMBERS: Final = (BitVectorEncoding(), UnboundedIntEncoding())
-"""Specs take turns with them, where not all is compared; so do twins, with being looked at."""
+"""Outside a thorough run, specs alternate between these, and every other variant is skipped."""
 
 
-def agree(module: Module, numbers: IntEncoding, found: Sequence[Reached], many: int) -> None:
-    """Compare what a spec says of so many of the states, those that differ most."""
-    chosen = different(of_actions(module, found), many)
-    system = encode_system(normalise(Typed(module)), numbers)
+def agree(module: Module, encoding: IntEncoding, states: Sequence[Reached], count: int) -> None:
+    """Compare the encoding on a diverse sample of `count` states."""
+    chosen = different(of_actions(module, states), count)
+    system = encode_system(normalise(Typed(module)), encoding)
     Formulas(system).agree((each.state, each.steps) for each in chosen)
 
 
 @every_spec
-def test_formulas_of_a_spec_have_its_states_and_steps(path: Path) -> None:
+def test_the_encoding_of_a_spec_has_its_states_and_steps(path: Path) -> None:
     spec = reachable(path, main(path))
-    for numbers in NUMBERS if IS_FULL else [NUMBERS[SPECS.index(path) % 2]]:
-        agree(spec.module, numbers, spec.nearest(NEAREST), STATES)
+    for encoding in NUMBERS if IS_FULL else [NUMBERS[SPECS.index(path) % 2]]:
+        agree(spec.module, encoding, spec.nearest(NEAREST), STATES)
 
 
 @every_spec
-def test_formulas_have_the_steps_that_twins_do_otherwise(path: Path) -> None:
-    known = spec_of(path, main(path)).module
+def test_the_encoding_of_a_variant_has_its_changed_steps(path: Path) -> None:
+    base = spec_of(path, main(path)).module
     for name in twins(path)[:: 1 if IS_FULL else 2]:
         module = spec_of(path, name).module
-        if IS_FULL or has_otherwise(module, known):
-            found = reachable(path, name).nearest(NEAREST)
-            compared = module if IS_FULL else otherwise(module, known)
-            agree(compared, BitVectorEncoding(), found, STATES_OF_TWINS)
+        if IS_FULL or has_otherwise(module, base):
+            states = reachable(path, name).nearest(NEAREST)
+            compared = module if IS_FULL else otherwise(module, base)
+            agree(compared, BitVectorEncoding(), states, STATES_OF_TWINS)
 
 
-def made_of(made: MadeUp, folder: Path, number: int) -> TransitionSystem:
-    """Give a made-up spec as formulas, written in one of three ways."""
+def made_of(generated: MadeUp, folder: Path, number: int) -> TransitionSystem:
+    """Encode a generated spec in one of three ways, depending on `number`."""
     path = folder / "made_up.py"
-    path.write_text(made.text, encoding="utf-8")
-    normal = normalise(lower(load_spec_file(path, {}), made.name).module)
+    path.write_text(generated.text, encoding="utf-8")
+    normal = normalise(lower(load_spec_file(path, {}), generated.name).module)
     if number % EACH == 0:
         return encode_for_reachable_states(normal, BitVectorEncoding(), 12).system(normal)
     return encode_system(normal, BitVectorEncoding() if number % 2 else UnboundedIntEncoding())
 
 
-def test_formulas_of_made_up_specs_have_their_states_and_steps(tmp_path: Path) -> None:
+def test_the_encoding_of_a_generated_spec_has_its_states_and_steps(tmp_path: Path) -> None:
     tried: Counter[str] = Counter()
     runs: list[int] = []
 
-    def look(made: MadeUp) -> None:
+    def check_spec(generated: MadeUp) -> None:
         tried["all"] += 1
         try:
-            formulas = Formulas(made_of(made, tmp_path, tried["all"]))
+            formulas = Formulas(made_of(generated, tmp_path, tried["all"]))
         except SpecError:
             tried["refused"] += 1
             return
@@ -111,14 +111,14 @@ def test_formulas_of_made_up_specs_have_their_states_and_steps(tmp_path: Path) -
             formulas.agree(visited(formulas.module, STATES_EACH))
             is_narrow = len(levels(formulas.module, DEPTH, WIDTH)) > DEPTH
             tried["narrow"] += is_narrow
-            in_runs = tried["all"] % EACH == 1 or (
+            unrolls = tried["all"] % EACH == 1 or (
                 is_narrow and tried["narrow"] % NARROW == 1 % NARROW
             )
-            runs.append(formulas.agree_in_runs(DEPTH if in_runs else 0, WIDTH))
+            runs.append(formulas.agree_in_runs(DEPTH if unrolls else 0, WIDTH))
         except DisagreementError as error:
-            message = f"{made.text}\n{error}"
+            message = f"{generated.text}\n{error}"
             raise DisagreementError(message) from None
 
-    try_specs(look, MADE_UP, which=1)
+    try_specs(check_spec, MADE_UP, which=1)
     assert tried["beyond"] <= BEYOND * tried["all"]
     assert runs.count(DEPTH + 1) > 0

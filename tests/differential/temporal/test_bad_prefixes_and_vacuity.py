@@ -87,16 +87,16 @@ def is_bad(claim: Formula, labels: tuple[int, ...]) -> bool:
     )
 
 
-def small_formula(pen: Pen) -> Formula:
-    return next(f for _ in count() if len(separated(f := formula(pen))[1]) <= MAX_OCCURRENCES)
+def small_formula(rng: Pen) -> Formula:
+    return next(f for _ in count() if len(separated(f := formula(rng))[1]) <= MAX_OCCURRENCES)
 
 
 def test_a_prefix_refutes_a_formula_exactly_if_no_continuation_satisfies_it() -> None:
     answers: Counter[bool] = Counter()
     for number in range(examples(400, 20_000)):
-        pen = Pen(roll_of(1, number))
-        claim = small_formula(pen)
-        labels = tuple(pen.number(0, 7) for _ in range(pen.number(1, 4)))
+        rng = Pen(roll_of(1, number))
+        claim = small_formula(rng)
+        labels = tuple(rng.number(0, 7) for _ in range(rng.number(1, 4)))
         expected = is_bad(claim, labels)
         assert is_refuted(claim, labels) == expected, (claim, labels)
         assert has_bad_prefix(claim) or not expected
@@ -105,62 +105,62 @@ def test_a_prefix_refutes_a_formula_exactly_if_no_continuation_satisfies_it() ->
 
 
 def without_lassos(seed: int) -> Iterator[Question]:
-    """Yield questions that have no fair counterexample within the constraint."""
+    """Yield problems that have no fair counterexample within the constraint."""
     for number in count():
-        pen = Pen(roll_of(seed, number))
-        asked = replace(question(pen), formula=small_formula(pen))
-        if find_lasso(asked.formula, asked.kinds, asked.graph) is None:
-            yield asked
+        rng = Pen(roll_of(seed, number))
+        problem = replace(question(rng), formula=small_formula(rng))
+        if find_lasso(problem.formula, problem.kinds, problem.graph) is None:
+            yield problem
 
 
-def successors(asked: Question, state: int) -> Sequence[int]:
+def successors(problem: Question, state: int) -> Sequence[int]:
     """Return the successors in the spec of the graph, which has one state beyond the cut."""
-    graph, outside = asked.graph, len(asked.graph.steps)
+    graph, outside = problem.graph, len(problem.graph.steps)
     if state == outside:
         return ()
     within = graph.steps[state]
     leaves = any(
         graph.can[state] >> n & 1 and not any(graph.taken(state, to) >> n & 1 for to in within)
-        for n in range(len(asked.kinds))
+        for n in range(len(problem.kinds))
     )
     return (*within, outside) if leaves else within
 
 
-def is_bad_path(asked: Question, path: Sequence[int]) -> bool:
-    labels = (asked.graph.labels.get(step, (0, 0))[0] for step in pairwise((path[0], *path)))
-    return is_bad(asked.formula, tuple(labels))
+def is_bad_path(problem: Question, path: Sequence[int]) -> bool:
+    labels = (problem.graph.labels.get(step, (0, 0))[0] for step in pairwise((path[0], *path)))
+    return is_bad(problem.formula, tuple(labels))
 
 
-def shortest_bad_path(asked: Question) -> int | None:
-    paths = [(start,) for start in asked.graph.starts]
+def shortest_bad_path(problem: Question) -> int | None:
+    paths = [(start,) for start in problem.graph.starts]
     for steps in range(MAX_STEPS + 1):
-        if any(is_bad_path(asked, path) for path in paths):
+        if any(is_bad_path(problem, path) for path in paths):
             return steps
-        paths = [(*path, to) for path in paths for to in successors(asked, path[-1])]
+        paths = [(*path, to) for path in paths for to in successors(problem, path[-1])]
     return None
 
 
-def path_of(asked: Question, trace: Trace) -> list[int]:
+def path_of(problem: Question, trace: Trace) -> list[int]:
     """Return the states of a trace, having checked that it is a path of the graph."""
     path = [at for step in trace.steps for at in step.state or () if isinstance(at, int)]
-    assert path[0] in asked.graph.starts
-    assert all(to in successors(asked, state) for state, to in pairwise(path))
+    assert path[0] in problem.graph.starts
+    assert all(to in successors(problem, state) for state, to in pairwise(path))
     return path
 
 
 def results(path: Path, text: str, *, in_all_engines: bool) -> list[Result]:
-    """Return the results of the Python engine and, if asked, of `bmc`; the native one is equal."""
+    """Return the Python engine's result and optionally BMC's, asserting that native agrees."""
     path.write_text(text, encoding="utf-8")
     program = program_of(path, "Graph")
-    found = explore(program, OPTIONS)
+    result = explore(program, OPTIONS)
     if not in_all_engines:
-        return [found]
+        return [result]
     native = natively(program, OPTIONS, workers=1, cares=(OptLevel.QUICK,))
-    assert (native.properties, native.untested) == (found.properties, found.untested), text
+    assert (native.properties, native.untested) == (result.properties, result.untested), text
     request = CheckRequest(str(path), limits=Limits(depth=MAX_STEPS), properties=("claimed",))
     bounded = result_of(check_bounded(request))
     assert bounded is not None
-    return [found, bounded]
+    return [result, bounded]
 
 
 def is_due(seen: int) -> bool:
@@ -171,50 +171,50 @@ def is_due(seen: int) -> bool:
 def test_engines_report_the_shortest_bad_prefix_and_nothing_else(tmp_path: Path) -> None:
     answers: Counter[str] = Counter()
     refutable = (each for each in without_lassos(2) if has_bad_prefix(each.formula))
-    for asked in islice(refutable, examples(60, 1500)):
-        expected = shortest_bad_path(asked)
+    for problem in islice(refutable, examples(60, 1500)):
+        expected = shortest_bad_path(problem)
         kind = "none" if expected is None else "steps" if expected else "initial"
-        text = spec_of(asked)
-        for found in results(tmp_path / "graph.py", text, in_all_engines=is_due(answers[kind])):
-            (claim,) = found.properties
+        text = spec_of(problem)
+        for result in results(tmp_path / "graph.py", text, in_all_engines=is_due(answers[kind])):
+            (claim,) = result.properties
             steps = None
             if isinstance(claim.verdict, Violated):
                 assert claim.verdict.loop is None
-                assert is_bad_path(asked, path_of(asked, claim.verdict.trace)), text
+                assert is_bad_path(problem, path_of(problem, claim.verdict.trace)), text
                 steps = claim.verdict.trace.depth
             assert steps == expected or (expected is None and (steps or 0) > MAX_STEPS), text
         answers[kind] += 1
     assert len(answers) == 3
 
 
-def with_faults(asked: Question) -> tuple[str, Question]:
+def with_faults(problem: Question) -> tuple[str, Question]:
     """Return the spec with a fault for every step to a lower state, and no such step fair."""
-    graph, outside = asked.graph, len(asked.graph.steps)
-    faults = {(a, b) for a, ways in enumerate(graph.steps) for b in ways if b < a}
+    graph, outside = problem.graph, len(problem.graph.steps)
+    faults = {(a, b) for a, targets in enumerate(graph.steps) for b in targets if b < a}
     labels = {
         step: (truths, 0 if step in faults else sets)
         for step, (truths, sets) in graph.labels.items()
     }
-    can = list(graph.can)
-    for state, ways in enumerate(graph.steps):
-        for to in ways:
-            can[state] &= ~graph.taken(state, to)
-        for to in ways:
-            can[state] |= labels[state, to][1]
+    enabled = list(graph.can)
+    for state, targets in enumerate(graph.steps):
+        for to in targets:
+            enabled[state] &= ~graph.taken(state, to)
+        for to in targets:
+            enabled[state] |= labels[state, to][1]
     steps = {99, *(a * (outside + 1) + b for a, b in faults)}
     text = changed(
-        spec_of(asked), "self.at = to\n", "require(to > self.at)\n        self.at = to\n"
+        spec_of(problem), "self.at = to\n", "require(to > self.at)\n        self.at = to\n"
     )
     text += FAULT.format(outside=outside, many=outside + 1, steps=steps)
-    return text, replace(asked, graph=replace(graph, labels=labels, can=tuple(can)))
+    return text, replace(problem, graph=replace(graph, labels=labels, can=tuple(enabled)))
 
 
-def expected_vacuity(asked: Question, premise: Formula, without_faults: Question) -> type | None:
-    if find_lasso(FALSE, asked.kinds, asked.graph) is None:
+def expected_vacuity(problem: Question, premise: Formula, without_faults: Question) -> type | None:
+    if find_lasso(FALSE, problem.kinds, problem.graph) is None:
         return NoFairBehaviour
-    if find_lasso(Implies(premise, FALSE), asked.kinds, asked.graph) is None:
+    if find_lasso(Implies(premise, FALSE), problem.kinds, problem.graph) is None:
         return UnsatisfiedPremise
-    if find_lasso(asked.formula, asked.kinds, without_faults.graph) is not None:
+    if find_lasso(problem.formula, problem.kinds, without_faults.graph) is not None:
         return ForcedFault
     return None
 
@@ -230,25 +230,25 @@ def test_engines_report_vacuity_exactly_where_the_graph_has_it(
     answers: Counter[type | None] = Counter()
     wanted = examples(4, 60)
     for number in range(examples(1500, 20_000)):
-        asked = replace(question(Pen(roll_of(3, number))), formula=claim)
-        if find_lasso(claim, asked.kinds, asked.graph) is not None:
+        problem = replace(question(Pen(roll_of(3, number))), formula=claim)
+        if find_lasso(claim, problem.kinds, problem.graph) is not None:
             continue
-        text, without_faults = with_faults(asked)
-        expected = expected_vacuity(asked, premise, without_faults)
+        text, without_faults = with_faults(problem)
+        expected = expected_vacuity(problem, premise, without_faults)
         if answers[expected] >= wanted:
             continue
         is_thorough = answers[expected] < examples(int(premise == Proposition(0)), 20)
-        found, *bounded = results(tmp_path / "graph.py", text, in_all_engines=is_thorough)
-        notes = [each.why for each in found.untested if each.name == "claimed"]
-        if not all(each.is_vacuous_liveness for each in found.untested if each.name == "claimed"):
+        result, *bounded = results(tmp_path / "graph.py", text, in_all_engines=is_thorough)
+        notes = [each.why for each in result.untested if each.name == "claimed"]
+        if not all(each.is_vacuous_liveness for each in result.untested if each.name == "claimed"):
             assert expected is UnsatisfiedPremise  # reported as a condition that is never true
             continue
         assert [*map(type, notes)] == ([] if expected is None else [expected]), text
-        traces = [trace for each in found.untested if (trace := vacuity_trace(each)) is not None]
+        traces = [trace for each in result.untested if (trace := vacuity_trace(each)) is not None]
         assert traces or expected is not NoFairBehaviour
-        assert all(path_of(asked, each)[-1] == len(asked.graph.steps) for each in traces)
+        assert all(path_of(problem, each)[-1] == len(problem.graph.steps) for each in traces)
         for other in bounded:
-            is_exhaustive = other.properties == found.properties or other.complete
+            is_exhaustive = other.properties == result.properties or other.complete
             kinds = [type(each.why) for each in other.untested]
             assert kinds == ([*map(type, notes)] if is_exhaustive else []), text
         answers[expected] += 1

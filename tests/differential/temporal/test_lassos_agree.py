@@ -1,6 +1,6 @@
-"""On made-up graphs, the search finds a fair run that breaks a formula where there is one.
+"""On generated graphs, the search finds a fair counterexample exactly if there is one.
 
-`python tests/compare_lassos.py --seed K --cases N` compares as many as wanted.
+`python tests/compare_lassos.py --seed K --cases N` compares more cases.
 """
 
 from __future__ import annotations
@@ -14,11 +14,13 @@ from modelcheck.semantics.ltl.lasso import Lasso
 
 @settings(deadline=None, max_examples=200)
 @given(questions())
-def test_a_run_is_found_where_one_breaks_the_formula(question: Question) -> None:
+def test_a_lasso_is_found_exactly_if_one_violates_the_formula(question: Question) -> None:
     compare(question)
 
 
 @settings(deadline=None, max_examples=500)
 @given(only_runs())
-def test_the_only_run_is_found_if_it_breaks_the_formula(case: tuple[Question, Lasso]) -> None:
+def test_the_only_fair_behaviour_is_found_exactly_if_it_violates_the_formula(
+    case: tuple[Question, Lasso],
+) -> None:
     compare_only_run(*case)

@@ -1,6 +1,6 @@
-"""On graphs that are made up, both engines find the runs that the search on the graph itself finds.
+"""The engines and BMC find the same lassos as a direct search of a generated graph.
 
-Each graph becomes a spec: its states, the steps between them, and what is claimed of its runs.
+Each graph is rendered as a spec with one temporal claim.
 """
 
 from __future__ import annotations
@@ -28,24 +28,24 @@ from modelcheck.semantics.results.verdict import Limits, Result, Violated
 GRAPHS: Final = examples(20, 40)
 BOUNDED: Final = examples(12, 25)
 LONGEST: Final = 9
-"""Of how many steps runs are looked at where there is none to be found."""
+"""The BMC depth when there is no lasso."""
 
 
 def compare(question: Question, folder: Path) -> bool:
-    """Compare what is said of a graph; tell whether a run breaks its formula."""
+    """Compare both engines with the direct search; return whether the formula is violated."""
     text = spec_of(question)
     path = folder / "graph.py"
     path.write_text(text, encoding="utf-8")
     program = program_of(path, "Graph")
     options = Options(properties=frozenset({"claimed"}))
-    found, expected = (
+    actual, expected = (
         natively(program, options, workers=1, cares=(OptLevel.QUICK,)),
         explore(program, options),
     )
-    assert found.properties == expected.properties, f"{text}\n\n{found}\n\n{expected}"
-    run = find_lasso(question.formula, question.kinds, question.graph)
-    assert _has_lasso(found) == (run is not None), f"{text}\n\n{found}\n\n{run}"
-    return run is not None
+    assert actual.properties == expected.properties, f"{text}\n\n{actual}\n\n{expected}"
+    lasso = find_lasso(question.formula, question.kinds, question.graph)
+    assert _has_lasso(actual) == (lasso is not None), f"{text}\n\n{actual}\n\n{lasso}"
+    return lasso is not None
 
 
 def _has_lasso(result: Result) -> bool:
@@ -55,7 +55,7 @@ def _has_lasso(result: Result) -> bool:
 
 
 def compare_bounded(question: Question, folder: Path) -> bool:
-    """Compare what z3 gave up on a graph; tell whether a run breaks its formula."""
+    """Compare BMC with the Python engine; return whether the formula is violated."""
     path = folder / "bounded.py"
     path.write_text(spec_of(question), encoding="utf-8")
     options = Options(properties=frozenset({"claimed"}))
@@ -64,21 +64,21 @@ def compare_bounded(question: Question, folder: Path) -> bool:
     request = CheckRequest(str(path), limits=Limits(depth=depth), properties=("claimed",))
     bounded = result_of(check_bounded(request))
     assert bounded is not None
-    found = whole_runs(bounded)
-    assert found.keys() == expected.keys(), f"{path.read_text()}\n\n{found}\n\n{expected}"
-    return bool(found)
+    actual = whole_runs(bounded)
+    assert actual.keys() == expected.keys(), f"{path.read_text()}\n\n{actual}\n\n{expected}"
+    return bool(actual)
 
 
-def test_engines_find_the_runs_that_are_in_a_graph(tmp_path: Path) -> None:
+def test_both_engines_find_the_lassos_of_a_graph(tmp_path: Path) -> None:
     look_at(GRAPHS, lambda question: compare(question, tmp_path))
 
 
-def test_z3_finds_the_runs_that_are_in_a_graph(tmp_path: Path) -> None:
+def test_bmc_finds_the_lassos_of_a_graph(tmp_path: Path) -> None:
     look_at(BOUNDED, lambda question: compare_bounded(question, tmp_path))
 
 
-def look_at(graphs: int, is_broken: Callable[[Question], bool]) -> None:
-    """Look at so many graphs; some runs break their formulas, and some do not."""
+def look_at(graphs: int, is_violated: Callable[[Question], bool]) -> None:
+    """Run a comparison on random graphs, asserting that both verdicts occur often enough."""
     answers: Counter[bool] = Counter()
 
     @settings(
@@ -88,8 +88,8 @@ def look_at(graphs: int, is_broken: Callable[[Question], bool]) -> None:
         suppress_health_check=[HealthCheck.too_slow],
     )
     @given(questions())
-    def look(question: Question) -> None:
-        answers[is_broken(question)] += 1
+    def check_graph(question: Question) -> None:
+        answers[is_violated(question)] += 1
 
-    look()
+    check_graph()
     assert min(answers[True], answers[False]) >= graphs // 8

@@ -1,7 +1,7 @@
-"""Claims about whole runs where elements are interchangeable: the classical unsound case, and more.
+"""Liveness checking stays sound with symmetric sorts, in the classic problem case.
 
-Two clients are served in turn.  Through one state per orbit this looks like a single client that
-waits and is served for ever, or like one that always waits.
+Two clients are served in turn. In the quotient graph this looks like one client that is served
+forever, or one that always waits.
 """
 
 from __future__ import annotations
@@ -62,16 +62,16 @@ def verdicts(result: Result) -> dict[str, type]:
 @pytest.mark.parametrize(
     ("fair", "size", "expected"),
     [
-        # A run may stop at any client, and then serves the others no more.
+        # Without fairness, a behaviour may stutter at any client and starve the others.
         ("", 2, {"served_again": Violated, "left_again": Violated, "kept": Violated}),
-        # Of two, each is served in turn: it stays possible as long as the other one is.
+        # Two clients alternate: serving one stays enabled while the other is served.
         ('(fair="weak")', 2, {"served_again": Holds, "left_again": Holds, "kept": Violated}),
-        # Of three, two may take turns: to serve the third is possible all the time.
+        # Two of three clients could alternate, but serving the third is continuously enabled.
         ('(fair="weak")', 3, {"served_again": Holds, "left_again": Holds, "kept": Violated}),
         ('(fair="strong")', 3, {"served_again": Holds, "left_again": Holds, "kept": Violated}),
     ],
 )
-def test_elements_keep_their_names_along_a_run(
+def test_symmetric_elements_keep_their_identity_along_a_behaviour(
     tmp_path: Path, fair: str, size: int, expected: dict[str, type]
 ) -> None:
     path = tmp_path / "turns.py"

@@ -1,7 +1,7 @@
-"""What is said of a refinement is what a search says that knows nothing of the checker.
+"""Refinement checking agrees with an independent brute-force search.
 
-A walker on a grid is mapped to a token on a line, by many mappings; both are written twice: as
-specs, and below as functions on numbers.
+A walker on a grid is mapped to a token on a line by many mappings. Both systems are written twice:
+as specs, and as plain functions on integers.
 """
 
 from __future__ import annotations
@@ -124,7 +124,7 @@ MODELS = [
 
 @dataclass(frozen=True)
 class Found:
-    """After how many steps a step is none of the line, or is mapped beyond it; what was taken."""
+    """The depths of the first unmatched step and out-of-range image, and the actions matched."""
 
     unmatched: int | None
     unmapped: int | None
@@ -134,17 +134,17 @@ class Found:
 def by_hand(model: dict[str, int]) -> Found:
     seen = dict.fromkeys([(0, 0), (1, 0)], 0)
     places = {each: _placed(each, model) for each in seen}
-    begins = {0, model["START"]}
+    initial = {0, model["START"]}
     unmapped = [0 for n in places.values() if n > model["TOP"]]
-    unmatched = [0 for n in places.values() if n <= model["TOP"] and n not in begins]
+    unmatched = [0 for n in places.values() if n <= model["TOP"] and n not in initial]
     taken: set[str] = set()
-    waiting = list(seen)
-    for place in waiting:
+    queue = list(seen)
+    for place in queue:
         depth, before = seen[place] + 1, _placed(place, model)
         for after in _walks(place):
             if after not in seen:
                 seen[after] = depth
-                waiting.append(after)
+                queue.append(after)
             n = _placed(after, model)
             if n > model["TOP"]:
                 unmapped.append(depth if before <= model["TOP"] else seen[after])
@@ -211,9 +211,9 @@ ALL = Options(keep_going=True, properties=frozenset({"placed"}))
     MODELS if IS_FULL else MODELS[::5],
     ids=lambda model: "-".join(map(str, model.values())),
 )
-def test_the_class_says_what_is_found_by_hand(folder: Path, model: dict[str, int]) -> None:
-    given = {name: str(value) for name, value in model.items()}
-    result = explore(program_of(folder / "grid.py", "Grid", **given), ALL)
+def test_the_python_engine_agrees_with_brute_force(folder: Path, model: dict[str, int]) -> None:
+    parameters = {name: str(value) for name, value in model.items()}
+    result = explore(program_of(folder / "grid.py", "Grid", **parameters), ALL)
     assert result.complete
     assert told(result) == by_hand(model)
 
@@ -224,21 +224,21 @@ def test_the_class_says_what_is_found_by_hand(folder: Path, model: dict[str, int
     MODELS if IS_FULL else MODELS[::29],
     ids=lambda model: "-".join(map(str, model.values())),
 )
-def test_compiled_code_says_what_the_class_says(
+def test_the_native_engine_agrees_with_the_python_engine(
     folder: Path,
     model: dict[str, int],
     keep_going: bool,  # parametrised
 ) -> None:
-    given = {name: str(value) for name, value in model.items()}
-    program = program_of(folder / "grid.py", "Grid", **given)
+    parameters = {name: str(value) for name, value in model.items()}
+    program = program_of(folder / "grid.py", "Grid", **parameters)
     options = Options(keep_going=keep_going)
     assert natively(program, options, 1) == explore(program, options)
 
 
-def test_the_mappings_are_of_every_kind() -> None:
-    found = [by_hand(model) for model in MODELS]
-    assert any(each.unmatched is None and each.unmapped is None for each in found)
-    assert any(each.unmatched == 0 for each in found)
-    assert any(each.unmatched is not None and each.unmatched > 1 for each in found)
-    assert any(each.unmapped is not None for each in found)
-    assert {len(each.taken) for each in found} == {0, 1, 2}
+def test_the_mappings_cover_every_outcome() -> None:
+    summaries = [by_hand(model) for model in MODELS]
+    assert any(each.unmatched is None and each.unmapped is None for each in summaries)
+    assert any(each.unmatched == 0 for each in summaries)
+    assert any(each.unmatched is not None and each.unmatched > 1 for each in summaries)
+    assert any(each.unmapped is not None for each in summaries)
+    assert {len(each.taken) for each in summaries} == {0, 1, 2}

@@ -1,4 +1,4 @@
-"""Refinements, looked at by the interpreter of the typed form, which knows no class."""
+"""Refinement checking agrees with a search that uses only the IR interpreter."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from modelcheck.semantics.trace import State
 
 SPECS = Path(__file__).parents[3] / "specs"
 OTHERS = ("EchoesForgotten", "ThreeProcesses")
-"""Twins whose like the other spec has."""
+"""Variants that the other spec has an equivalent of."""
 
 
 def image(module: Typed, state: State) -> State:
-    """Give the abstract state that the mapping makes, by running its typed body."""
+    """Return the abstract state for `state`, by interpreting the refinement mapping."""
     (refinement,) = module.refinements
     env, _ = execute(refinement.function.body, claim_env(module, (), state))
     fields = refinement.abstract.fields
@@ -30,35 +30,39 @@ def image(module: Typed, state: State) -> State:
 
 
 def found_in(module: Typed) -> tuple[int | None, set[str]]:
-    """Give after how many steps a step is none of the abstract spec, and which actions were."""
+    """Return the depth of the first unmatched step, and the abstract actions that matched."""
     (refinement,) = module.refinements
     abstract = refinement.abstract
-    begins = {each.state for each in initial_states(abstract)}
-    waiting = deque(dict.fromkeys(each.state for each in initial_states(module)))
-    depths = dict.fromkeys(waiting, 0)
-    images = {state: image(module, state) for state in waiting if state is not None}
-    broken = [0 for each in images.values() if each not in begins]
+    initial = {each.state for each in initial_states(abstract)}
+    queue = deque(dict.fromkeys(each.state for each in initial_states(module)))
+    depths = dict.fromkeys(queue, 0)
+    images = {state: image(module, state) for state in queue if state is not None}
+    unmatched = [0 for each in images.values() if each not in initial]
     taken: set[str] = set()
-    known: dict[State, list[tuple[str | None, State | None]]] = {}
-    while waiting:
-        state = waiting.popleft()
+    abstract_steps: dict[State, list[tuple[str | None, State | None]]] = {}
+    while queue:
+        state = queue.popleft()
         assert state is not None
         before, depth = images[state], depths[state] + 1
-        if before not in known:
+        if before not in abstract_steps:
             steps = successors(abstract, before)
-            known[before] = [(each.action, each.state) for each in steps if each.error is None]
+            abstract_steps[before] = [
+                (each.action, each.state) for each in steps if each.error is None
+            ]
         for step in successors(module, state):
             assert step.state is not None
             if step.state not in depths:
                 depths[step.state] = depth
                 images[step.state] = image(module, step.state)
-                waiting.append(step.state)
+                queue.append(step.state)
             after = images[step.state]
-            names = {name for name, to in known[before] if to == after and name is not None}
+            names = {
+                name for name, to in abstract_steps[before] if to == after and name is not None
+            }
             if after != before:
                 taken |= names
-                broken += [] if names else [depth]
-    return min(broken, default=None), taken
+                unmatched += [] if names else [depth]
+    return min(unmatched, default=None), taken
 
 
 @pytest.mark.parametrize(
@@ -73,7 +77,7 @@ def found_in(module: Typed) -> tuple[int | None, set[str]]:
         *([("bracha_broadcast", name) for name in OTHERS] if IS_FULL else []),
     ],
 )
-def test_the_interpreter_finds_what_the_class_finds(stem: str, name: str) -> None:
+def test_the_interpreter_agrees_with_the_python_engine(stem: str, name: str) -> None:
     program = program_of(SPECS / f"{stem}.py", name)
     mapping = frozenset({"counted"})
     result = explore(program, Options(keep_going=True, properties=mapping))

@@ -115,32 +115,32 @@ def test_a_cycle_of_the_spec_that_is_longer_than_the_loop_does_not_close_it(tmp_
 def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_path: Path) -> None:
     random = Random(0)  # noqa: S311  # not for secrets
 
-    def check(made: MadeUp) -> None:
+    def check(generated: MadeUp) -> None:
         path = tmp_path / f"made{random.getrandbits(48)}.py"
-        path.write_text(made.text, encoding="utf-8")
-        spec = f"{path}::{made.name}"
+        path.write_text(generated.text, encoding="utf-8")
+        spec = f"{path}::{generated.name}"
         try:
-            ready = prepare_single_spec(spec, ())
+            prepared = prepare_single_spec(spec, ())
         except SpecError:
             return
-        steps, options = [], initial_states(ready.program)
+        steps, options = [], initial_states(prepared.program)
         while len(steps) < 4 and (options := [each for each in options if each.error is None]):
             steps.append(random.choice(options))
-            options = successors(ready.program, steps[-1].state)
+            options = successors(prepared.program, steps[-1].state)
         if not steps:
             return
         run = SelectedTrace(
-            spec, ready.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
+            spec, prepared.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
         )
         trace = json.loads(itf(run))
         found = replay_external_trace(spec, (), path, json.dumps(trace)).found
-        assert isinstance(found, Accepted), made.text
-        assert found.trace.steps[-1].state == steps[-1].state, made.text
+        assert isinstance(found, Accepted), generated.text
+        assert found.trace.steps[-1].state == steps[-1].state, generated.text
         hidden = random.choice(trace["vars"])
         for state in trace["states"][1:]:
             del state[hidden]
         assert isinstance(
             replay_external_trace(spec, (), path, json.dumps(trace)).found, Accepted
-        ), made.text
+        ), generated.text
 
     try_specs(check, 6, which=1)
