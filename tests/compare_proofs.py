@@ -74,7 +74,7 @@ def _of_everything(rng: Pen) -> specs.MadeUp:
     while True:
         generated = specs.written(rng)
         with TemporaryDirectory() as folder:
-            path = Path(folder) / "made_up.py"
+            path = Path(folder) / "generated.py"
             path.write_text(generated.text, encoding="utf-8")
             try:
                 fields = lower(load_spec_file(path, {}), generated.name).module.fields
@@ -176,7 +176,7 @@ def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -
 
     Raises: `AssertionError` if a proved claim is violated.
     """
-    family, path = suite.family(number), folder / "made_up.py"
+    family, path = suite.family(number), folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     spec = f"{path}::{generated.name}"
     size = () if family.for_all else family.sizes[number // len(suite.turns) % len(family.sizes)]

@@ -242,7 +242,7 @@ def partial_protocol(rng: Pen) -> MadeUp:
         if _branching(ast.parse(spec.text)) > _MAX_BRANCHING:
             continue
         with TemporaryDirectory() as folder:
-            path = Path(folder) / "made_up.py"
+            path = Path(folder) / "generated.py"
             path.write_text(spec.text, encoding="utf-8")
             try:
                 lower(load_spec_file(path, {}), spec.name)

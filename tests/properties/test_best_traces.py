@@ -146,7 +146,7 @@ def test_the_reported_trace_is_the_best_of_all_shortest_ones(seed: int, tmp_path
         if number >= ENOUGH and tally.total() > tally[ClaimKind.COVER]:
             break
         generated = made_up(seed, 16 * number + 1)
-        path = tmp_path / "made_up.py"
+        path = tmp_path / "generated.py"
         path.write_text(generated.text, encoding="utf-8")
         try:
             program = every_other_action_is_a_fault(program_of(path, generated.name))
@@ -295,7 +295,7 @@ def test_the_reported_lasso_of_a_generated_spec_is_the_best(tmp_path: Path) -> N
         if number >= ENOUGH and tally[True]:
             break
         generated = made_up(0, number, of_runs=True)
-        path = tmp_path / "made_up.py"
+        path = tmp_path / "generated.py"
         path.write_text(generated.text, encoding="utf-8")
         try:
             program = every_other_action_is_a_fault(program_of(path, generated.name))

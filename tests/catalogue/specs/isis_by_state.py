@@ -113,12 +113,12 @@ class Isis(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Delivered everywhere: a state with no next step is then no deadlock."""
+        """Everything is delivered everywhere, so having no successor is not a deadlock."""
         return all(len(self.delivered[r]) == len(Message) for r in Receiver)
 
     @cover
     def overtaken(self, m: Message, r: Receiver) -> bool:
-        """The run of interest happens: the agreed priority is above the receiver's own."""
+        """The agreed priority is above the receiver's own proposal."""
         return m in self.agreed and r in self.proposed[m] and self.agreed[m] > self.proposed[m][r]
 
 

@@ -46,7 +46,7 @@ class Tally:
 
 
 def loaded(generated: MadeUp, folder: Path) -> LoadedSpec:
-    path = folder / "made_up.py"
+    path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     return lower(load_spec_file(path, {}), generated.name)
 

@@ -66,7 +66,7 @@ def orbits(program: Program) -> int:
 
 def compare(generated: MadeUp, folder: Path, number: int) -> str:
     """Compare a spec with and without symmetry reduction, and return a label for the outcome."""
-    path = folder / "made_up.py"
+    path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     try:
         program = program_of(path, generated.name)

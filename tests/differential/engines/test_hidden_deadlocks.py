@@ -16,7 +16,7 @@ from modelcheck.semantics.results.vacuity import MaskedDeadlock
 from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.semantics.trace import State
 
-SPEC: Final = Path(__file__).parents[1] / "specs" / "resting.py"
+SPEC: Final = Path(__file__).parents[1] / "specs" / "hidden_deadlocks.py"
 
 
 @pytest.fixture(

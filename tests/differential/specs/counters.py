@@ -1,4 +1,4 @@
-"""Replicated counters that only grow; who has counted what is known to claims only."""
+"""Replicated grow-only counters, with a ghost history of the increments."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ class Counters(Spec):
 
     @init
     def start(self) -> None:
-        """Nothing is counted."""
+        """All counters are zero."""
         self.vector = {p: {q: 0 for q in Process} for p in Process}
         self.made = {p: 0 for p in Process}
         self.seen = {p: set() for p in Process}
 
     @action
     def increment(self, p: Process) -> None:
-        """A replica counts."""
+        """A replica increments its own entry."""
         require(self.made[p] < K)
         self.made[p] += 1
         self.vector[p][p] += 1
@@ -46,12 +46,12 @@ class Counters(Spec):
 
     @action
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another's state."""
         require(p != q)
         self.vector[p] = {r: max(self.vector[p][r], self.vector[q][r]) for r in Process}
         self.seen[p] |= self.seen[q]
 
     @invariant
     def same(self, p: Process, q: Process) -> bool:
-        """Replicas that have seen the same are the same."""
+        """Replicas that have seen the same increments have the same state."""
         return self.seen[p] != self.seen[q] or self.vector[p] == self.vector[q]

@@ -1,4 +1,4 @@
-"""What is looked up where nothing is: collections that are known to be empty."""
+"""Lookups in collections that are statically known to be empty."""
 
 from __future__ import annotations
 
@@ -14,27 +14,27 @@ class Node(Ordered, size=2):
 
 
 class Pair(NamedTuple):
-    """Two things."""
+    """A record with two fields."""
 
     number: int
     held: frozenset[Node]
 
 
 class Empties(Spec):
-    """Each step looks for something that is not there, in another way."""
+    """Each value of `way` selects a different lookup of a missing element."""
 
     way: Annotated[int, Interval(ge=0, le=11)]
     count: Annotated[int, Interval(ge=0, le=3)]
 
     @init
     def start(self) -> None:
-        """Any way."""
+        """Choose any lookup."""
         self.way = oneof(range(12))
         self.count = 0
 
     @action
     def go(self, n: Node) -> None:
-        """Look."""
+        """Perform the lookup."""
         flags: dict[Node, bool] = {}
         numbers: dict[Node, int] = {}
         pairs: dict[Node, Pair] = {}

@@ -1,4 +1,4 @@
-"""First-in first-out broadcast: logs are lists of records, and a constant tells senders apart."""
+"""FIFO broadcast: logs are lists of records, and a constant distinguishes the senders."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Sent(NamedTuple):
 
 
 class Copy(NamedTuple):
-    """A broadcast on its way to a process."""
+    """A broadcast in transit to a process."""
 
     sent: Sent
     target: Process
@@ -58,7 +58,7 @@ class Fifo(Spec):
 
     @action
     def receive(self, m: Copy) -> None:
-        """A copy arrives; what it was missing for is delivered."""
+        """A copy arrives, and the messages that waited for it are delivered."""
         require(m in self.network)
         self.network.remove(m)
         p = m.target

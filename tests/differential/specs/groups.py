@@ -1,4 +1,4 @@
-"""Messages to groups: a group is a parameter, and every set of processes is tried."""
+"""Multicast with set-valued parameters, which range over all subsets of the processes."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=2):
-    """Somebody who hears what is told to a group."""
+    """A group member."""
 
 
 class Topic(Enum):
-    """What is told."""
+    """The subject of a message."""
 
     WAR = "war"
     PEACE = "peace"
 
 
 class Groups(Spec):
-    """Who has heard of a topic tells no group of it that has."""
+    """Groups of processes are told about topics."""
 
     heard: dict[Topic, set[Process]]
     told: Annotated[int, Interval(ge=0, le=2)]
@@ -44,7 +44,7 @@ class Groups(Spec):
 
     @action
     def tell(self, group: frozenset[Process], topics: frozenset[Topic] | None) -> None:
-        """A group hears of some topics, or of war where none are said."""
+        """A group hears of some topics, or of war by default."""
         require(len(group) > 0 and topics != frozenset() and self.told < 2)
         for topic in Topic:
             if topic == Topic.WAR if topics is None else topic in topics:

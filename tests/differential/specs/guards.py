@@ -1,4 +1,4 @@
-"""A store is asked to write a value, or to forget: the guard of a case says that there is one."""
+"""A store with write and delete requests, where a `case` guard narrows an optional value."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from modelcheck.lang import Spec, Symmetric, action, init, require
 
 
 class Key(Symmetric, size=2):
-    """Where."""
+    """A key."""
 
 
 class Value(Symmetric, size=2):
-    """What."""
+    """A value."""
 
 
 class Request(NamedTuple):

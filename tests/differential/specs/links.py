@@ -1,4 +1,4 @@
-"""Messages over a link that loses them: every message is a process of its own."""
+"""Messages over a lossy link, each independent of the others."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ class Message(Symmetric, size=4):
 
 
 class Links(Spec):
-    """Every bit of the state speaks of one message."""
+    """Every bit of the state belongs to exactly one message."""
 
     sent: set[Message]
     network: set[Message]

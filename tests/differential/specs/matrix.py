@@ -1,4 +1,4 @@
-"""Tables under pairs, written in loops whose order does not show."""
+"""Dicts keyed by pairs, written in order-independent loops."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ Cost = Annotated[int, Interval(ge=0, le=1)]
 
 
 class Node(Symmetric, size=2):
-    """It is linked."""
+    """A graph node."""
 
 
 class Matrix(Spec):
-    """Links have a cost, there and back."""
+    """Links have a cost in each direction."""
 
     links: set[tuple[Node, Node]]
     cost: dict[tuple[Node, Node], Cost]
@@ -53,5 +53,5 @@ class Matrix(Spec):
 
     @invariant
     def costs_differ(self) -> bool:
-        """Wrong."""
+        """Violated."""
         return self.back != self.cost or len(self.links) < 2

@@ -1,4 +1,4 @@
-"""Values of unions: elements of two sorts, members of two enums, none equal to one of the other."""
+"""Unions of two sorts and of two enums, whose members never compare equal across types."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ class Message(Symmetric, size=2):
 
 
 class Mode(Enum):
-    """How it goes."""
+    """An enum."""
 
     SLOW = "slow"
     FAST = "fast"
 
 
 class Phase(Enum):
-    """How far it is."""
+    """A second enum."""
 
     BEFORE = "before"
     AFTER = "after"
 
 
 class Mixed(Spec):
-    """Something is kept for each message: a message or a process."""
+    """Each message maps to a message or a process."""
 
     kept: dict[Message, Process | Message]
     line: Annotated[list[Process | Message], MaxLen(2)]
@@ -41,32 +41,32 @@ class Mixed(Spec):
 
     @init
     def start(self) -> None:
-        """Each for itself."""
+        """Each message maps to itself."""
         self.kept = {m: m for m in Message}
         self.line = []
         self.now = Mode.SLOW
 
     @action
     def keep(self, m: Message, other: Process | Message) -> None:
-        """Keep another one, while it is the message itself that is kept."""
+        """Replace an entry that still maps to its own key."""
         require(self.kept[m] == m)
         self.kept[m] = other
 
     @action
     def wait(self, m: Message) -> None:
-        """Wait in line, where nobody does."""
+        """Join the queue if it is empty."""
         require(len(self.line) < 2 and self.kept[m] not in self.line)
         self.line.append(self.kept[m])
 
     @action
     def turn(self, now: Mode | Phase) -> None:
-        """Go on, to what is no first member."""
+        """Move to a member that is not the first of its enum."""
         require(now not in (self.now, Mode.SLOW, Phase.BEFORE))
         self.now = now
 
     @final
     def over(self) -> bool:
-        """At any time."""
+        """Every state is final."""
         return True
 
     @invariant

@@ -1,4 +1,4 @@
-"""Choices and loops that show the order of what they go through: of sets, of maps, of subsets."""
+"""Choices and loops that expose the iteration order of sets, maps and subsets."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ class Subsets(Spec):
 
     @action
     def keep_many(self) -> None:
-        """There are none of so many members, and no memory for so many either."""
+        """No subset is that large, and the size must not be used to allocate memory."""
         self.few = set(oneof(subsets(self.few, size=MANY)))
 
     @final
@@ -85,7 +85,7 @@ class Subsets(Spec):
 
 
 class Lists(Spec):
-    """Subsets of a list come in its order, but are chosen from in that of sets."""
+    """Subsets of a list are iterated in list order, but chosen from in set order."""
 
     log: Annotated[list[Small], MaxLen(4)]
     found: Annotated[list[frozenset[Small]], MaxLen(8)]
@@ -118,7 +118,7 @@ class Lists(Spec):
 
     @invariant
     def two_before_one(self) -> bool:
-        """What raises comes before what decides."""
+        """The item that raises comes before the one that short-circuits."""
         return len(self.log) > 2 or any(
             s == {1} or 1 // (min(s) - 2) > 9 for s in subsets([2, 1], min=1)
         )

@@ -1,4 +1,4 @@
-"""Tuples as values: in sets, as keys, compared, chosen, taken apart, and in constants."""
+"""Tuples as values: in sets, as keys, compared, chosen, unpacked, and in constants."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ Level = Annotated[int, Interval(ge=0, le=2)]
 
 
 class Node(Symmetric, size=2):
-    """It is linked."""
+    """A graph node."""
 
 
 class Rank(Ordered, size=3):
-    """It has a place."""
+    """An ordered sort."""
 
 
 class Offer(NamedTuple):
@@ -48,7 +48,7 @@ NEXT: Final = Map({LOW: (MIDDLE, 1), MIDDLE: (HIGH, 2), HIGH: (LOW, 0)})
 
 
 def turned(pair: tuple[A, B]) -> tuple[B, A]:
-    """Give the parts the other way round."""
+    """Swap the two items."""
     first, second = pair
     return second, first
 
@@ -113,7 +113,7 @@ class Pairs(Spec):
 
     @action
     def forget(self) -> None:
-        """Parts are taken apart in turn, and what nobody reads has no type of its own."""
+        """Nested unpacking, with an unread target that has no inferred type."""
         require(len(self.log) == 2)
         (first, (_, level)), (_, (late, _)) = self.log[0], self.log[1]
         for (_, up), weight in self.weight.items():
@@ -133,7 +133,7 @@ class Pairs(Spec):
 
     @invariant
     def best_is_low(self) -> bool:
-        """Wrong."""
+        """Violated."""
         return self.best is None or self.best < (2, LOW) or (self.best[1], 0) == (LOW, 1)
 
     @step_invariant

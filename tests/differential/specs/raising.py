@@ -1,4 +1,4 @@
-"""Steps and claims that raise, or are disabled, or not, depending on which element comes first."""
+"""Steps and claims that raise or are disabled depending on the iteration order of a sort."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Raising(Spec):
 
     @action
     def rest(self) -> None:
-        """Nothing."""
+        """Stutter."""
         require(self.done)
         self.done = True
 
@@ -53,7 +53,7 @@ class Chosen(Spec):
 
     @init
     def start(self) -> None:
-        """Nobody."""
+        """No process is chosen."""
         self.chosen = set()
         self.others = set()
         self.found = False
@@ -66,15 +66,15 @@ class Chosen(Spec):
 
     @final
     def over(self) -> bool:
-        """At any time."""
+        """Every state is final."""
         return True
 
 
 class Returning(Chosen):
-    """A helper returns before it comes to the process at which it would raise."""
+    """A helper may return before it reaches the process at which it would raise."""
 
     def is_chosen(self) -> bool:
-        """Look at one after the other."""
+        """Test each process in turn."""
         for p in Process:
             if p in self.chosen:
                 return True
@@ -90,10 +90,10 @@ class Returning(Chosen):
 
 
 class ReturningLast(Returning):
-    """The same, of the process that is not chosen."""
+    """The same, for the process that is not chosen."""
 
     def is_chosen(self) -> bool:
-        """Look at one after the other."""
+        """Test each process in turn."""
         for p in Process:
             if p not in self.chosen:
                 return True
@@ -115,7 +115,7 @@ class Listed(Chosen):
 
 
 class ListedLast(Chosen):
-    """The same, of the process that is not chosen."""
+    """The same, for the process that is not chosen."""
 
     @action
     def look(self) -> None:
@@ -127,13 +127,13 @@ class ListedLast(Chosen):
 
 
 class Disabled(Chosen):
-    """A choice without options is made before the one that raises, or after it."""
+    """An empty choice is evaluated before or after the one that raises."""
 
     picked: dict[Process, bool]
 
     @init
     def start(self) -> None:
-        """Nobody."""
+        """No process is chosen."""
         self.chosen = set()
         self.others = set()
         self.found = False
@@ -150,7 +150,7 @@ class Disabled(Chosen):
 
 
 class DisabledLast(Disabled):
-    """The same, of the process that is not chosen."""
+    """The same, for the process that is not chosen."""
 
     @action
     def look(self) -> None:
@@ -163,11 +163,11 @@ class DisabledLast(Disabled):
 
 
 class Stopping(Chosen):
-    """`any` stops before it comes to a choice without options, or does not."""
+    """`any` may short-circuit before it reaches an empty choice."""
 
     @action
     def look(self) -> None:
-        """Possible in one of the two states after the first step."""
+        """Enabled in one of the two states after the first step."""
         require(len(self.chosen) == 1 and not self.found)
         self.found = any(p in self.chosen or oneof(p == q for q in self.others) for p in Process)
 
@@ -178,11 +178,11 @@ class Stopping(Chosen):
 
 
 class StoppingLast(Stopping):
-    """The same, of the process that is not chosen, and with `in`."""
+    """The same, for the process that is not chosen, and with `in`."""
 
     @action
     def look(self) -> None:
-        """Possible in one of the two states after the first step."""
+        """Enabled in one of the two states after the first step."""
         require(len(self.chosen) == 1 and not self.found)
         self.found = True in (
             p not in self.chosen or oneof(p == q for q in self.others) for p in Process

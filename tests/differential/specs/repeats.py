@@ -1,4 +1,4 @@
-"""Requests wait in a queue, some of them twice; which of them is taken next is a parameter."""
+"""A queue with duplicate requests, where a parameter selects the request to take."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from modelcheck.lang import Ordered, Spec, action, final, init, invariant, requi
 
 
 class Client(Ordered, size=2):
-    """Who asks."""
+    """A client."""
 
 
 class Request(NamedTuple):
-    """What a client asks for."""
+    """A client's request."""
 
     client: Client
     amount: Annotated[int, Interval(ge=1, le=2)]
 
 
 class Queue(Spec):
-    """A request that waits twice is one value of a parameter, as it is one member."""
+    """A request that is queued twice is still one value of the parameter."""
 
     waiting: Annotated[list[Request], MaxLen(3)]
     first: dict[Client, Request]
@@ -43,7 +43,7 @@ class Queue(Spec):
 
     @action
     def repeat(self, request: Request) -> None:
-        """What some client asked for first waits again."""
+        """A client's first request is queued again."""
         require(request in self.first.values() and len(self.waiting) == 0 and self.taken < 5)
         self.waiting.append(request)
 
@@ -53,5 +53,5 @@ class Queue(Spec):
 
     @invariant
     def some_are_left(self) -> bool:
-        """False in the end: the shortest run says which request is taken."""
+        """Violated: the shortest trace shows which request is taken."""
         return len(self.waiting) > 1 or self.taken < 2

@@ -1,4 +1,4 @@
-"""Replicated sets from which a removed element is gone for good: two sorts at once."""
+"""Replicated two-phase sets, with two symmetric sorts."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ class Process(Symmetric, size=3):
 
 
 class Element(Symmetric, size=2):
-    """What the sets hold."""
+    """A set element."""
 
 
 class Sets(Spec):
-    """Sets of one sort, by the elements of another."""
+    """Sets of one sort, indexed by another."""
 
     added: dict[Process, set[Element]]
     removed: dict[Process, set[Element]]
@@ -39,7 +39,7 @@ class Sets(Spec):
 
     @action
     def merge(self, p: Process, q: Process) -> None:
-        """A replica takes in what another one knows."""
+        """A replica merges another's state."""
         require(p != q)
         self.added[p] |= self.added[q]
         self.removed[p] |= self.removed[q]

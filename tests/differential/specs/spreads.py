@@ -1,4 +1,4 @@
-"""Displays that spread collections, and members of enums by their identity."""
+"""Collection literals with `*` unpacking, and enum members compared by identity."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from modelcheck.lang import Ordered, Spec, action, init, invariant, require
 
 
 class Line(Ordered, size=2):
-    """What is written."""
+    """A log line."""
 
 
 class Mode(Enum):

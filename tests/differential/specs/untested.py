@@ -1,4 +1,4 @@
-"""Claims of every form, some of which nothing puts to the test: orders are taken, none is sent."""
+"""Claims of every form, some of them vacuous: orders are taken, but none is sent."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from modelcheck.lang import Spec, Symmetric, action, final, init, invariant, old
 
 
 class Order(Symmetric, size=2):
-    """What somebody bought."""
+    """A customer's order."""
 
 
 class Outbox(Spec):

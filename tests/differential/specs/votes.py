@@ -27,7 +27,7 @@ class Ballot(NamedTuple):
 
 
 class Votes(Spec):
-    """Sets of records, by elements, and a set of records."""
+    """A dict of sets of records, and a set of records."""
 
     boxes: dict[Replica, set[Ballot]]
     cast: set[Ballot]
@@ -47,7 +47,7 @@ class Votes(Spec):
 
     @action
     def merge(self, p: Replica, q: Replica) -> None:
-        """A replica takes in what another one has."""
+        """A replica merges another's ballots."""
         require(p != q)
         self.boxes[p] |= self.boxes[q]
 

@@ -83,7 +83,7 @@ def test_the_encoding_of_a_variant_has_its_changed_steps(path: Path) -> None:
 
 def made_of(generated: MadeUp, folder: Path, number: int) -> TransitionSystem:
     """Encode a generated spec in one of three ways, depending on `number`."""
-    path = folder / "made_up.py"
+    path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     normal = normalise(lower(load_spec_file(path, {}), generated.name).module)
     if number % EACH == 0:

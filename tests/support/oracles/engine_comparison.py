@@ -49,7 +49,7 @@ def compare(
 
     Raises: `AssertionError`, with the spec's source, if the results differ.
     """
-    path = folder / "made_up.py"
+    path = folder / "generated.py"
     path.write_text(spec.text, encoding="utf-8")
     try:
         program = program_of(path, spec.name)

@@ -126,7 +126,7 @@ def compare(spec: str, states: int) -> Counter[str]:
 def compare_made_up(generated: MadeUp, folder: Path, number: int) -> Counter[str]:
     """Compare the methods on a generated spec, unless its state is too wide."""
     del number  # every spec gets the same options
-    path = folder / "made_up.py"
+    path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     try:
         spec = lower(load_spec_file(path, {}), generated.name)

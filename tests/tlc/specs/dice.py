@@ -1,4 +1,4 @@
-"""A die is shaken and thrown, again and again."""
+"""A die is shaken and thrown repeatedly."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from modelcheck.lang import (
 
 
 class FairDie(Spec):
-    """There is a six in the end."""
+    """A six eventually comes up."""
 
     face: Annotated[int, Interval(ge=1, le=6)]
     shaken: bool
@@ -49,18 +49,18 @@ class FairDie(Spec):
 
     @fair("strong")
     def sixes(self) -> bool:
-        """Some of the throws: no action of its own."""
+        """Fairness on a subset of one action's steps."""
         return happened(self.throw) and self.face == 6
 
     @temporal
     def six(self) -> Formula:
-        """The die shows a six again and again."""
+        """The die shows a six infinitely often."""
         return always(eventually(lambda: self.face == 6))
 
 
 @variant(breaks="six")
 class FairToThrows(FairDie):
-    """The die is thrown for ever, and need not show a six."""
+    """The die is thrown forever, and need not show a six."""
 
     @fair("strong")
     def sixes(self) -> bool:
@@ -70,7 +70,7 @@ class FairToThrows(FairDie):
 
 @variant(breaks="six")
 class WeaklyFairDie(FairDie):
-    """A six is impossible again and again: while the die lies there."""
+    """Throwing a six is not continuously enabled, so weak fairness does not force it."""
 
     @action(fair="weak")
     def throw(self) -> None:

@@ -21,7 +21,7 @@ from modelcheck.lang import (
 
 
 class Place(Enum):
-    """Where somebody can be."""
+    """A location."""
 
     HALL = "hall"
     YARD = "yard"
@@ -29,7 +29,7 @@ class Place(Enum):
 
 
 class FairToTheStreet(Spec):
-    """Who could get to the street again and again does."""
+    """A step to the street that is enabled infinitely often is eventually taken."""
 
     at: Place
 
@@ -74,7 +74,7 @@ class FairToTheStreet(Spec):
 
 @variant(breaks="outside")
 class FairToTheFrontDoor(FairToTheStreet):
-    """A step to the yard is one of the front door, whichever door it was."""
+    """A step to the yard counts as a front-door step, whichever action took it."""
 
     @fair("strong")
     def goes_out(self) -> bool:

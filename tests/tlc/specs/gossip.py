@@ -25,11 +25,11 @@ from modelcheck.lang import (
 
 
 class Node(Ordered, size=3):
-    """Somebody who knows a number."""
+    """A node that knows a number."""
 
 
 class FairGossip(Spec):
-    """All agree in the end."""
+    """All nodes eventually agree."""
 
     known: dict[Node, Annotated[int, Interval(ge=0, le=2)]]
 
@@ -56,13 +56,13 @@ class FairGossip(Spec):
 
     @temporal
     def agree(self) -> Formula:
-        """From some moment on they do."""
+        """Eventually they always agree."""
         return eventually(always(self.is_same))
 
 
 @variant(breaks="agree")
 class OneIsSilent(FairGossip):
-    """The first node may know more than the others for ever."""
+    """The first node may know more than the others forever."""
 
     @fair("weak")
     def tells(self, n: Node, m: Node) -> bool:

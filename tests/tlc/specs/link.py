@@ -1,4 +1,4 @@
-"""A bit is sent over a link that may lose it, until it arrives; then comes the other bit."""
+"""Alternating bits over a lossy link: each is retransmitted until it arrives."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Bit: TypeAlias = Annotated[int, Interval(ge=0, le=1)]
 
 
 class FairLink(Spec):
-    """What is sent again and again arrives."""
+    """A bit that is sent infinitely often arrives."""
 
     sent: Bit
     link: Bit | None
@@ -64,7 +64,7 @@ class FairLink(Spec):
 
     @temporal
     def arrives(self) -> Formula:
-        """Both bits arrive again and again."""
+        """Both bits arrive infinitely often."""
         return all_of(
             always(eventually(lambda: self.received == 0)),
             always(eventually(lambda: self.received == 1)),

@@ -1,4 +1,4 @@
-"""A lock that clients ask for, take, and give back."""
+"""A lock that clients request, acquire and release."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from modelcheck.lang import (
 
 
 class Client(Symmetric, size=3):
-    """Somebody who wants the lock now and then."""
+    """A client of the lock."""
 
 
 class FairLock(Spec):
@@ -54,13 +54,13 @@ class FairLock(Spec):
 
     @temporal
     def served(self, c: Client) -> Formula:
-        """Who waits gets the lock."""
+        """A waiting client eventually gets the lock."""
         return leads_to(lambda: c in self.waiting, lambda: self.holder == c)
 
 
 @variant(breaks="served")
 class Overtaken(FairLock):
-    """Others may take the lock again and again."""
+    """Other clients may overtake a waiting one forever."""
 
     @action(fair="weak")
     def take(self, c: Client) -> None:
@@ -80,7 +80,7 @@ class Kept(FairLock):
 
 @variant(breaks="served")
 class FairToSomebody(FairLock):
-    """Somebody gets the lock again and again, but always the same one."""
+    """Some client gets the lock infinitely often, but possibly always the same one."""
 
     @action
     def take(self, c: Client) -> None:
@@ -89,5 +89,5 @@ class FairToSomebody(FairLock):
 
     @fair("strong")
     def somebody(self) -> bool:
-        """Whoever takes it."""
+        """Any client acquires the lock."""
         return happened(self.take)

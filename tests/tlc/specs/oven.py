@@ -31,7 +31,7 @@ class OpenedOven(Spec):
 
     @action(fair="weak")
     def warm(self) -> None:
-        """The oven heats up; when it is hot this changes nothing, and is not a step."""
+        """The oven heats up; once it is hot, this is a stuttering step."""
         self.heat = min(self.heat + 1, 2)
 
     @action(fair="weak")
@@ -42,13 +42,13 @@ class OpenedOven(Spec):
 
     @temporal
     def cools(self) -> Formula:
-        """The oven is not hot, again and again."""
+        """The oven is infinitely often not hot."""
         return always(eventually(lambda: self.heat < 2))
 
 
 @variant(breaks="cools")
 class ClosedOven(OpenedOven):
-    """The run ends when the oven is hot: what changes nothing cannot keep it going."""
+    """A behaviour may end with a hot oven: stuttering steps do not satisfy fairness."""
 
     @action(fair="strong")
     def warm(self) -> None:

@@ -21,11 +21,11 @@ from modelcheck.lang import (
 
 
 class Process(Ordered, size=2):
-    """A process that wants to be alone."""
+    """A process that competes for the critical section."""
 
 
 class Place(Enum):
-    """Where a process is in its program."""
+    """The program counter."""
 
     OUTSIDE = "outside"
     ASKING = "asking"
@@ -39,7 +39,7 @@ def other(p: Process) -> Process:
 
 
 class PoliteProcesses(Spec):
-    """Who waits lets the other one go first."""
+    """A waiting process yields the turn."""
 
     place: dict[Process, Place]
     turn: Process
@@ -52,38 +52,38 @@ class PoliteProcesses(Spec):
 
     @action
     def ask(self, p: Process) -> None:
-        """A process wants to get in."""
+        """A process requests the critical section."""
         require(self.place[p] == Place.OUTSIDE)
         self.place[p] = Place.ASKING
 
     @action
     def wait(self, p: Process) -> None:
-        """It says whose turn it is, and waits."""
+        """It sets the turn, and waits."""
         require(self.place[p] == Place.ASKING)
         self.place[p] = Place.WAITING
         self.turn = other(p)
 
     @action
     def enter(self, p: Process) -> None:
-        """It gets in if the other one is outside, or lets it."""
+        """It enters if the other process is outside or has yielded."""
         require(self.place[p] == Place.WAITING)
         require(self.place[other(p)] == Place.OUTSIDE or self.turn == p)
         self.place[p] = Place.INSIDE
 
     @action
     def leave(self, p: Process) -> None:
-        """It is outside again."""
+        """It leaves the critical section."""
         require(self.place[p] == Place.INSIDE)
         self.place[p] = Place.OUTSIDE
 
     @fair("weak")
     def goes_on(self, p: Process) -> bool:
-        """A process that has asked goes on while it can."""
+        """The steps of a process after its request."""
         return happened(self.wait, p) or happened(self.enter, p) or happened(self.leave, p)
 
     @temporal
     def gets_in(self, p: Process) -> Formula:
-        """Who waits gets in."""
+        """A waiting process eventually enters."""
         return leads_to(
             lambda: self.place[p] == Place.WAITING, lambda: self.place[p] == Place.INSIDE
         )
@@ -91,11 +91,11 @@ class PoliteProcesses(Spec):
 
 @variant(breaks="gets_in")
 class RudeProcesses(PoliteProcesses):
-    """Who waits goes first, and may do so again and again."""
+    """A waiting process takes the turn, and may overtake forever."""
 
     @action
     def wait(self, p: Process) -> None:
-        """It says that it is its own turn, and waits."""
+        """It takes the turn, and waits."""
         require(self.place[p] == Place.ASKING)
         self.place[p] = Place.WAITING
         self.turn = p
@@ -103,9 +103,9 @@ class RudeProcesses(PoliteProcesses):
 
 @variant(breaks=())
 class RudeButLucky(RudeProcesses):
-    """Who could get in again and again does."""
+    """Entering is strongly fair."""
 
     @action(fair="strong")
     def enter(self, p: Process) -> None:
-        """It gets in."""
+        """It enters the critical section."""
         super().enter(p)

@@ -1,4 +1,4 @@
-"""What Python makes of numbers and lists, where TLA+ has other operators for them."""
+"""Integer division and list slicing, where Python's semantics differ from TLA+'s."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ DIVISOR: Final[int] = 3
 
 
 class Rank(Ordered, size=3):
-    """What stands in a list."""
+    """A list element."""
 
 
 class Quotient(NamedTuple):
-    """A whole number, and what is left."""
+    """A quotient and a remainder."""
 
     whole: Annotated[int, Interval(ge=-5, le=5)]
     rest: Annotated[int, Interval(ge=-2, le=2)]
 
 
 class Division(Spec):
-    """The rest has the sign of the divisor."""
+    """The remainder has the sign of the divisor."""
 
     n: Annotated[int, Interval(ge=-DIVIDEND, le=DIVIDEND)]
     by: Annotated[int, Interval(ge=-DIVISOR, le=DIVISOR)]
@@ -50,12 +50,12 @@ class Division(Spec):
 
     @invariant
     def is_whole(self) -> bool:
-        """Nothing is lost."""
+        """Quotient and remainder reconstruct the dividend."""
         return self.result is None or self.result.whole * self.by + self.result.rest == self.n
 
     @invariant
     def sign_of_the_divisor(self) -> bool:
-        """The rest lies between 0 and the divisor."""
+        """The remainder lies between 0 and the divisor."""
         return (
             self.result is None
             or 0 <= self.result.rest < self.by
@@ -64,7 +64,7 @@ class Division(Spec):
 
 
 class Cuts(Spec):
-    """What is cut from a list is what Python cuts."""
+    """Slices follow Python's rules."""
 
     line: Annotated[list[Rank], MaxLen(3)]
     cut: Annotated[list[Rank], MaxLen(3)]
@@ -79,18 +79,18 @@ class Cuts(Spec):
 
     @action
     def cut_at(self, n: Annotated[int, Interval(ge=-4, le=4)]) -> None:
-        """Take the first elements; of a negative number, all but the last ones."""
+        """Take the first `n` elements, or all but the last `-n` if it is negative."""
         self.cut = self.line[:n]
         self.at = n
 
     @invariant
     def as_long_as_python_says(self) -> bool:
-        """There are as many as there are, and none below zero."""
+        """The slice's length is clamped to the list."""
         return len(self.cut) == (min(self.at, 3) if self.at >= 0 else max(3 + self.at, 0))
 
     @invariant
     def from_the_start(self, n: Annotated[int, Interval(ge=0, le=2)]) -> bool:
-        """They are those at the start of the line."""
+        """The slice is a prefix of the list."""
         return n >= len(self.cut) or (
             self.cut[n] == self.line[n] and self.cut.index(self.line[n]) == n
         )

@@ -22,14 +22,14 @@ from modelcheck.lang import (
 
 
 class FairTimer(Spec):
-    """In the end no time is left."""
+    """The timer eventually expires."""
 
     left: Annotated[int, Interval(ge=0, le=3)]
     locked: bool
 
     @init
     def start(self) -> None:
-        """All time is left."""
+        """The timer is full."""
         self.left = 3
         self.locked = False
 
@@ -41,24 +41,24 @@ class FairTimer(Spec):
 
     @action
     def set_again(self) -> None:
-        """All time is left again; that changes nothing if none has gone by."""
+        """Reset the timer; this stutters if it is already full."""
         require(not self.locked)
         self.left = 3
 
     @action(fair="weak")
     def lock(self) -> None:
-        """The timer cannot be set any more; to lock it twice changes nothing."""
+        """Forbid further resets; locking twice stutters."""
         self.locked = True
 
     @temporal
     def runs_down(self) -> Formula:
-        """From some moment on no time is left."""
+        """Eventually the timer stays at zero."""
         return eventually(always(lambda: self.left == 0))
 
 
 @variant(breaks="runs_down")
 class NeverLocked(FairTimer):
-    """The timer is set for ever."""
+    """The timer is reset forever."""
 
     @action
     def lock(self) -> None:
@@ -68,7 +68,7 @@ class NeverLocked(FairTimer):
 
 @variant(breaks="runs_down")
 class Unfair(FairTimer):
-    """The run just stops."""
+    """Without fairness, a behaviour may stutter forever."""
 
     @action
     def tick(self) -> None:
@@ -83,7 +83,7 @@ class Unfair(FairTimer):
 
 @variant(breaks="runs_down")
 class GoesOn(Unfair):
-    """The run does not stop, but may set the timer for ever."""
+    """A behaviour may not stutter forever, but may reset the timer forever."""
 
     @fair("weak")
     def goes_on(self) -> bool:

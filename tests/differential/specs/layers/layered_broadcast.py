@@ -1,4 +1,4 @@
-"""Lazy reliable broadcast over a best-effort one, with crashes and a detector: layers, and flat."""
+"""Lazy reliable broadcast over best-effort broadcast and a failure detector: layered and flat."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class BestEffortBroadcast(Component, Generic[P, M]):
         self.links.lose_some(source)
 
     def is_idle(self, target: P) -> bool:
-        """Tell whether nothing is on its way to a process."""
+        """Return whether no message is in transit to a process."""
         return self.links.is_idle(target)
 
 
@@ -110,7 +110,7 @@ class Layered(Spec):
 
     @invariant
     def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """Those that are up agree."""
+        """Correct processes agree."""
         up = self.faults.is_up(p) and self.faults.is_up(q)
         return not up or not self.quiet() or (p in self.delivered) == (q in self.delivered)
 
@@ -121,7 +121,7 @@ class Layered(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way to those that are up, and they know who is down."""
+        """No message is in transit to a correct process, and all crashes are detected."""
         return all(
             self.beb.is_idle(p)
             and all(self.detector.suspects(p, q) for q in Process if not self.faults.is_up(q))
@@ -188,7 +188,7 @@ class Flat(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way to those that are up, and they know who is down."""
+        """No message is in transit to a correct process, and all crashes are detected."""
         return all(
             all(len(self.net[q][p]) == 0 for q in Process) and self.crashed <= self.suspected[p]
             for p in Process

@@ -39,7 +39,7 @@ class Message(Symmetric, size=2):
 
 
 class RetransmittingLinks(Component, Generic[P, M]):
-    """Sends again what it has sent, and delivers the first of equal messages only."""
+    """Retransmits every message, and drops duplicates on delivery."""
 
     processes: Elements[P]
     deliver: Callable[[P, P, M], None]
@@ -55,19 +55,19 @@ class RetransmittingLinks(Component, Generic[P, M]):
         self.lower = FairLossLinks(processes, deliver=self.arrived)
 
     def send(self, source: P, target: P, message: M) -> None:
-        """Send, and remember to send again."""
+        """Send a message, and keep it for retransmission."""
         self.sent[source][target].add(message)
         self.lower.send(source, target, message)
 
     def arrived(self, target: P, source: P, message: M) -> None:
-        """Deliver what is new."""
+        """Deliver a message unless it is a duplicate."""
         if message not in self.seen[target][source]:
             self.seen[target][source].add(message)
             self.deliver(target, source, message)
 
     @action(fair="weak")
     def send_again(self, source: P, target: P, message: M) -> None:
-        """Send what may have been lost."""
+        """Retransmit a message."""
         require(message in self.sent[source][target])
         require(not self.lower.carries(source, target, message))
         self.lower.send(source, target, message)
@@ -112,12 +112,12 @@ class Layered(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing has to happen any more."""
+        """The system is quiescent."""
         return True
 
 
 class Forgetful(RetransmittingLinks[P, M]):
-    """Delivers what arrives."""
+    """Does not drop duplicates."""
 
     def arrived(self, target: P, source: P, message: M) -> None:
         """Deliver, new or not."""
@@ -159,13 +159,13 @@ class Flat(Spec):
 
     @action
     def send_again(self, p: Process, q: Process, m: Message) -> None:
-        """Send what may have been lost."""
+        """Retransmit a message."""
         require(m in self.sent[p][q] and m not in self.net[p][q])
         self.net[p][q].add(m)
 
     @action
     def receive(self, p: Process, q: Process, m: Message) -> None:
-        """A message arrives; what is new is delivered."""
+        """A message arrives, and is delivered unless it is a duplicate."""
         require(m in self.net[q][p])
         self.net[q][p].remove(m)
         if m not in self.seen[p][q]:
@@ -190,5 +190,5 @@ class Flat(Spec):
 
     @final
     def quiet(self) -> bool:
-        """Nothing has to happen any more."""
+        """The system is quiescent."""
         return True

@@ -1,4 +1,4 @@
-"""Messages in their order and on time, over queues and a clock; in layers and flat."""
+"""Ordered and timely delivery over FIFO queues and a clock: layered and flat."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ class Message(Ordered, size=2):
 
 
 class Queues(FifoLinks[Process, Message]):
-    """At most all messages are on their way."""
+    """Queues with capacity for all messages."""
 
     queues: dict[Process, dict[Process, Annotated[list[Message], MaxLen(len(Message))]]]
 
 
 class Hours(Clock):
-    """A short day."""
+    """A clock with few ticks."""
 
     now: Annotated[int, Interval(ge=0, le=LAST)]
 
@@ -66,15 +66,15 @@ class Layered(Spec):
         self.sent[p].add(m)
 
     def got(self, p: Process, q: Process, m: Message) -> None:
-        """Keep what arrives."""
+        """Record the message."""
         self.log[p][q].append(m)
 
     def is_idle(self, now: int) -> bool:
-        """Time goes on where nothing is on its way."""
+        """Time advances only when no message is in transit."""
         return now >= 0 and all(self.links.is_idle(p) for p in Process)
 
     def rung(self, now: int) -> None:
-        """Nothing happens at the hour."""
+        """Ignore the tick."""
         require(now > 0)
 
     @invariant
@@ -86,12 +86,12 @@ class Layered(Spec):
 
     @cover
     def evening(self) -> bool:
-        """The day ends."""
+        """The clock reaches its last tick."""
         return self.clock.now == LAST
 
     @final
     def quiet(self) -> bool:
-        """The day is over."""
+        """The clock has run out."""
         return True
 
 
@@ -149,12 +149,12 @@ class Flat(Spec):
 
     @action
     def advance(self) -> None:
-        """Time goes on where nothing is on its way."""
+        """Time advances only when no message is in transit."""
         require(self.now < LAST)
         require(all(len(self.queues[p][q]) == 0 for p in Process for q in Process))
         self.now += 1
 
     @final
     def quiet(self) -> bool:
-        """The day is over."""
+        """The clock has run out."""
         return True

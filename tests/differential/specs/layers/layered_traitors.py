@@ -1,4 +1,4 @@
-"""Traitors say one thing to one process and another to the next; in layers and flat."""
+"""Byzantine processes that equivocate: layered and flat."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ class Process(Symmetric, size=2):
 
 
 class Value(Symmetric, size=2):
-    """What is said."""
+    """A message value."""
 
 
 class Layered(Spec):
-    """Those who are loyal say one thing."""
+    """Loyal processes do not equivocate."""
 
     said: dict[Process, Value | None]
     heard: dict[Process, dict[Process, set[Value]]]
@@ -47,41 +47,41 @@ class Layered(Spec):
 
     @action
     def say(self, p: Process, v: Value) -> None:
-        """Tell everybody the same."""
+        """Broadcast one value."""
         require(self.faults.is_loyal(p) and self.said[p] is None)
         self.said[p] = v
         self.links.send_to_all(p, v)
 
     def tell(self, p: Process, q: Process, v: Value) -> None:
-        """A lie goes out."""
+        """A traitor sends any value."""
         self.links.send(p, q, v)
 
     def hear(self, p: Process, q: Process, v: Value) -> None:
-        """Keep what is heard."""
+        """Record the value."""
         self.heard[p][q].add(v)
 
     @invariant
     def the_loyal_are_consistent(self, p: Process, q: Process) -> bool:
-        """One thing is heard of who is loyal."""
+        """At most one value is received from a loyal process."""
         return not self.faults.is_loyal(q) or len(self.heard[p][q]) <= 1
 
     @cover
     def lied(self, p: Process, q: Process) -> bool:
-        """Two things are heard of somebody."""
+        """Two values are received from one process."""
         return len(self.heard[p][q]) == 2
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way."""
+        """No message is in transit."""
         return all(self.links.is_idle(p) for p in Process)
 
 
 @variant(breaks="the_loyal_are_consistent")
 class Misheard(Layered):
-    """Whatever is heard is taken for the others' words."""
+    """Attributes each message to the other processes."""
 
     def hear(self, p: Process, q: Process, v: Value) -> None:
-        """Mistake who spoke."""
+        """Record the value under the wrong sender."""
         for other in Process:
             if other != q:
                 self.heard[p][other].add(v)
@@ -104,25 +104,25 @@ class Flat(Spec):
 
     @action
     def say(self, p: Process, v: Value) -> None:
-        """Tell everybody the same."""
+        """Broadcast one value."""
         require(p not in self.traitors and self.said[p] is None)
         self.said[p] = v
         self.net[p] = {q: self.net[p][q] | {v} for q in Process}
 
     @action
     def lie(self, p: Process, q: Process, v: Value) -> None:
-        """Tell somebody something."""
+        """A traitor sends any value."""
         require(p in self.traitors)
         self.net[p][q].add(v)
 
     @action
     def receive(self, p: Process, q: Process, v: Value) -> None:
-        """Keep what is heard."""
+        """Record the value."""
         require(v in self.net[q][p])
         self.net[q][p].remove(v)
         self.heard[p][q].add(v)
 
     @final
     def quiet(self) -> bool:
-        """Nothing is on its way."""
+        """No message is in transit."""
         return all(len(self.net[p][q]) == 0 for p in Process for q in Process)

@@ -1,4 +1,4 @@
-"""Sets of messages of which there could be very many, and few are there at a time."""
+"""Sparse sets: the message type is huge, but few messages exist at a time."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Number: TypeAlias = Annotated[int, Interval(ge=0, le=99)]
 
 
 class Node(Ordered, size=2):
-    """Whoever sends."""
+    """A sender."""
 
 
 class Ask(NamedTuple):
@@ -101,7 +101,7 @@ class Exchange(Spec):
 
 @variant(breaks="few")
 class Chattering(Exchange):
-    """Ask more than compiled code has room for at first."""
+    """Exceeds the initial capacity of a sparse set."""
 
     @action
     def ask(self, n: Node) -> None:
@@ -110,7 +110,7 @@ class Chattering(Exchange):
 
 
 class Delivery(Spec):
-    """Questions arrive in the end, if they are not lost for ever."""
+    """Questions eventually arrive, unless they are lost forever."""
 
     sent: set[Ask]
     heard: set[Ask]

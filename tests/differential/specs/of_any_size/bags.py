@@ -1,4 +1,4 @@
-"""Sets of all kinds: what is in them, how many that is, and what is made of two."""
+"""Sets of every element type: membership, cardinality and binary operations."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ from modelcheck.lang import (
 
 
 class Process(Symmetric, size=2):
-    """Somebody."""
+    """A process."""
 
 
 class Thing(Symmetric, size=2):
-    """Something."""
+    """An item."""
 
 
 class Colour(Enum):
@@ -44,7 +44,7 @@ class Fruit(Enum):
 
 
 class Holds(NamedTuple):
-    """Who has what."""
+    """A process and an item that it holds."""
 
     who: Process
     what: Thing | None
@@ -54,7 +54,7 @@ LEADER: Final = one(Process)
 
 
 class Bags(Spec):
-    """Processes put things, numbers and words into sets."""
+    """Processes add items, integers and enum members to sets."""
 
     here: set[Process]
     there: set[Process]
@@ -162,7 +162,7 @@ class Bags(Spec):
         return all((p, p) in self.pairs for p in Process)
 
     @invariant
-    def pairs_taken_apart(self) -> bool:
+    def unpacked_pairs(self) -> bool:
         return all(a == b for a, b in self.pairs)
 
     @invariant

@@ -1,4 +1,4 @@
-"""Elements in an order: the first and last of some, and who is before whom."""
+"""An ordered sort: minimum, maximum and comparisons."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from modelcheck.lang import (
 
 
 class Round(Ordered, size=2):
-    """A moment."""
+    """A round."""
 
 
 class Process(Symmetric, size=2):
-    """Somebody."""
+    """A process."""
 
 
 LEADER: Final = one(Process)

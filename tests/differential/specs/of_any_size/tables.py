@@ -1,4 +1,4 @@
-"""Dicts of all kinds: with keys that are missing, computed, of several kinds, in other dicts."""
+"""Dicts of every shape: missing keys, computed keys, union keys and nesting."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from modelcheck.lang import Map, Spec, Symmetric, action, init, invariant, oneof
 
 
 class Process(Symmetric, size=2):
-    """Somebody."""
+    """A process."""
 
 
 class Thing(Symmetric, size=2):
-    """Something."""
+    """An item."""
 
 
 class Colour(Enum):
@@ -33,7 +33,7 @@ class Fruit(Enum):
 
 
 class Ballot(NamedTuple):
-    """What somebody voted for, and how often."""
+    """A vote and its count."""
 
     thing: Thing | None
     times: Annotated[int, Interval(ge=0, le=2)]

@@ -1,4 +1,4 @@
-"""Items with their places, and the first of the best: pairs that only a round takes apart."""
+"""Enumerated items and the first best one: pairs that only a loop target unpacks."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Day = Annotated[int, Interval(ge=0, le=2)]
 
 
 class Shop(Ordered, size=2):
-    """It makes offers."""
+    """A shop."""
 
 
 class Offer(NamedTuple):

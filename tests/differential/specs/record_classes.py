@@ -1,4 +1,4 @@
-"""Messages with the same fields, which are told apart by their classes."""
+"""Dataclass messages with equal fields, which only their classes distinguish."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from modelcheck.lang import Ordered, Spec, Symmetric, action, cover, init, invar
 
 
 class Node(Symmetric, size=2):
-    """It asks and answers."""
+    """A node that asks and answers."""
 
 
 class Rank(Ordered, size=2):
-    """What is asked for."""
+    """The rank of a bid."""
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,7 @@ class Question:
 
 @dataclass(frozen=True)
 class Answer:
-    """It answers."""
+    """A node answers another."""
 
     source: Node
     target: Node
@@ -37,21 +37,21 @@ class Answer:
 
 @dataclass(frozen=True, order=True)
 class Bid:
-    """An offer that has an order."""
+    """An ordered record."""
 
     rank: Rank
     more: Annotated[int, Interval(ge=0, le=1)] = 0
 
 
 class Note(NamedTuple):
-    """A record that has one inside."""
+    """A record with a nested record."""
 
     of: Question | Answer
     bid: Bid
 
 
 class Talk(Spec):
-    """Questions and answers of the same two nodes are in one set."""
+    """Questions and answers between the same two nodes share one set."""
 
     network: set[Question | Answer]
     best: Bid | None
@@ -104,7 +104,7 @@ class Talk(Spec):
 
     @invariant
     def answers_come_late(self) -> bool:
-        """Wrong."""
+        """Violated."""
         best = max((each.bid for each in self.notes), default=Bid(min(Rank)))
         return all(Answer(n, n, at=best.more) not in self.network for n in Node)
 

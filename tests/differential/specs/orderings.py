@@ -1,4 +1,4 @@
-"""Claims about the orders in which elements may stand."""
+"""Claims that quantify over permutations and combinations of elements."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from modelcheck.lang import Ordered, Spec, Symmetric, action, cover, init, invar
 
 
 class Call(Symmetric, size=3):
-    """It begins, and returns."""
+    """A call that begins and returns."""
 
 
 class Rank(Ordered, size=3):
-    """It has a place."""
+    """An ordered sort."""
 
 
 class InAnyOrder(Spec):
@@ -40,7 +40,7 @@ class InAnyOrder(Spec):
 
     @invariant
     def some_order_explains_all(self) -> bool:
-        """Wrong: two calls may each come before the other."""
+        """Violated: two calls may each precede the other."""
         return any(self.explains(order) for order in permutations(Call))
 
     def explains(self, order: tuple[Call, Call, Call]) -> bool:

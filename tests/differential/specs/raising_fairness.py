@@ -1,4 +1,4 @@
-"""What runs are fair to raises, for some steps: whether a run is fair is then not known."""
+"""A fairness predicate that raises on some steps, so that fairness is undetermined."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Unsure(Spec):
 
 
 class OnlyHere(Unsure):
-    """No claim needs to know what raises."""
+    """No claim depends on the predicate that raises."""
 
     @temporal
     def gets_there(self, side: Side) -> Formula:

@@ -1,4 +1,4 @@
-"""A lock, and claims that ask what can happen: here, before the step, and by a helper."""
+"""A lock, with claims that use `possible` in the current state, the old one and helpers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from modelcheck.lang import (
 
 
 class Client(Symmetric, size=2):
-    """Who wants the lock."""
+    """A client of the lock."""
 
 
 class Asked(Spec):
@@ -55,7 +55,7 @@ class Asked(Spec):
 
     @step_invariant
     def takes_what_cannot(self, c: Client) -> bool:
-        """Wrong: the lock was free before."""
+        """Violated: the lock was free before the step."""
         return not happened(self.take, c) or not old(self).can(c)
 
     @step_invariant

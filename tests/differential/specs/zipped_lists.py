@@ -1,4 +1,4 @@
-"""Lists side by side, and dicts from keys."""
+"""Zipped lists, and dicts built from keys."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ Small = Annotated[int, Interval(ge=0, le=1)]
 
 
 class Rank(Ordered, size=2):
-    """Who is served."""
+    """An ordered sort."""
 
 
 WEIGHTS: Final = (1, 2)
 
 
 class SideBySide(Spec):
-    """Two lists grow, and what stands at one place of them is looked at together."""
+    """Two lists grow, and are compared position by position."""
 
     left: Annotated[list[Small], MaxLen(2)]
     right: Annotated[list[Rank], MaxLen(2)]
@@ -80,7 +80,7 @@ class SideBySide(Spec):
 
     @invariant
     def totals_are_small(self) -> bool:
-        """Wrong."""
+        """Violated."""
         return all(total < 3 for total in self.total.values())
 
     @invariant

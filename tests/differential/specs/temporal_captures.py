@@ -1,4 +1,4 @@
-"""Claims about whole runs whose conditions read values of every width, and steps."""
+"""Temporal claims whose propositions capture values of every width, and read steps."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ Large = Annotated[int, Interval(ge=0, le=4_000_000_000)]
 
 
 class Cup(Symmetric, size=2):
-    """What is filled."""
+    """A cup."""
 
 
 class Marks(NamedTuple):
-    """More than a word."""
+    """A record wider than one machine word."""
 
     low: Large
     middle: Large
@@ -75,7 +75,7 @@ class Cups(Spec):
 
     @temporal
     def each_gets_some(self) -> Formula:
-        """The conditions are the same, of other cups and amounts."""
+        """The same proposition, over different cups and amounts."""
         return all_of(*(self.gets(c, n) for c in Cup for n in range(3)))
 
     @temporal
@@ -84,7 +84,7 @@ class Cups(Spec):
 
     @temporal
     def passes_the_first_mark(self, c: Cup) -> Formula:
-        """Wrong: no cup holds so much."""
+        """Violated: no cup holds that much."""
         return self.passes(c, FIRST)
 
     @temporal
@@ -93,22 +93,22 @@ class Cups(Spec):
 
     @temporal
     def is_low_again_and_again(self, c: Cup) -> Formula:
-        """Wrong: nobody has to drink."""
+        """Violated: drinking is not fair."""
         return self.is_among(c, frozenset({0, 1}))
 
     @temporal
     def is_filled_after_a_drink(self, c: Cup, d: Cup) -> Formula:
-        """Some conditions look back, and some do not."""
+        """Mixes step predicates and state predicates."""
         return leads_to(lambda: happened(self.drink, c), lambda: self.level[d] > 0)
 
     @temporal
     def rises_at_first(self, c: Cup) -> Formula:
-        """Wrong: another cup may be filled first."""
+        """Violated: another cup may be filled first."""
         return implies(lambda: self.level[c] == 0, always(lambda: old(self).level[c] < 1))
 
 
 class Colour(Enum):
-    """More of them than there are places."""
+    """An enum with more members than `Place`."""
 
     RED = 0
     BLUE = 1
@@ -123,7 +123,7 @@ class Place(Enum):
 
 
 class Lamp(Spec):
-    """A green lamp, of which a condition names a place as its claim names a colour."""
+    """A green lamp, whose proposition binds a place under the name of the claim's colour."""
 
     colour: Colour
     places: set[Place]

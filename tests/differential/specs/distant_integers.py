@@ -1,4 +1,4 @@
-"""Numbers that lie far apart: choices among them, and collections that are written out."""
+"""Widely spaced integers: choices among them, and collection literals of them."""
 
 from __future__ import annotations
 

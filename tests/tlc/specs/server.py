@@ -1,4 +1,4 @@
-"""Questions come to a desk, are answered there, or are forgotten."""
+"""A server receives questions, and answers or forgets them."""
 
 from __future__ import annotations
 
@@ -18,53 +18,53 @@ from modelcheck.lang import (
 )
 
 
-class Desk(Enum):
-    """What is on the desk."""
+class Status(Enum):
+    """The server's state."""
 
     EMPTY = "empty"
     ASKED = "asked"
     ANSWERED = "answered"
 
 
-class FairDesk(Spec):
-    """Who asks again and again gets answers."""
+class FairServer(Spec):
+    """Infinitely many questions get infinitely many answers."""
 
-    desk: Desk
+    status: Status
 
     @init
     def start(self) -> None:
         """Nobody has asked."""
-        self.desk = Desk.EMPTY
+        self.status = Status.EMPTY
 
     @action
     def ask(self) -> None:
         """A question comes."""
-        require(self.desk != Desk.ASKED)
-        self.desk = Desk.ASKED
+        require(self.status != Status.ASKED)
+        self.status = Status.ASKED
 
     @action(fair="strong")
     def answer(self) -> None:
         """It is answered."""
-        require(self.desk == Desk.ASKED)
-        self.desk = Desk.ANSWERED
+        require(self.status == Status.ASKED)
+        self.status = Status.ANSWERED
 
     @action
     def forget(self) -> None:
         """It is forgotten."""
-        require(self.desk == Desk.ASKED)
-        self.desk = Desk.EMPTY
+        require(self.status == Status.ASKED)
+        self.status = Status.EMPTY
 
     @temporal
     def answers(self) -> Formula:
-        """If there are questions for ever, there are answers for ever."""
+        """If questions arrive infinitely often, so do answers."""
         return implies(
-            always(eventually(lambda: self.desk == Desk.ASKED)),
-            always(eventually(lambda: self.desk == Desk.ANSWERED)),
+            always(eventually(lambda: self.status == Status.ASKED)),
+            always(eventually(lambda: self.status == Status.ANSWERED)),
         )
 
 
 @variant(breaks="answers")
-class ForgetfulDesk(FairDesk):
+class ForgetfulServer(FairServer):
     """Every question may be forgotten."""
 
     @action(fair="weak")

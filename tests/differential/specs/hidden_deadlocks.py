@@ -1,4 +1,4 @@
-"""Deadlocks that a step hides, each beside the spec without that step; and specs that hide none."""
+"""Hidden deadlocks, each also without its masking action, and specs that have none."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from modelcheck.lang import Ordered, Spec, Symmetric, action, final, init, requi
 
 
 class Clerk(Symmetric, size=2):
-    """Somebody who opens the safe once."""
+    """A clerk who opens the safe once."""
 
 
 class Key(Symmetric, size=2):
-    """One of two."""
+    """One of the two keys."""
 
 
 class Philosopher(Ordered, size=2):
@@ -75,7 +75,7 @@ class PatientSafe(Safe):
 
 
 class Poll(Spec):
-    """Who waits for a flag looks at it again and again, which changes nothing."""
+    """A process polls a flag, which leaves the state unchanged."""
 
     raised: bool
     crashed: bool
@@ -115,7 +115,7 @@ class PollWithoutLooking(Poll):
 
 
 class Table(Spec):
-    """Philosophers eat for ever, or until each has one fork."""
+    """Philosophers eat forever, or until each has one fork."""
 
     held: dict[Philosopher, Philosopher | None]
     tick: bool
@@ -157,7 +157,7 @@ class PoliteTable(Table):
 
 
 class Deadline(Spec):
-    """Time passes whatever happens, and only later is there an answer, or none is waited for."""
+    """Time always advances; an answer or a timeout comes only later."""
 
     now: Annotated[int, Interval(ge=0, le=4)]
     answered: bool
@@ -190,7 +190,7 @@ class Deadline(Spec):
 
 
 class Gossip(Spec):
-    """All come to know it, and go on telling each other; nothing says that this is the end."""
+    """Everyone learns the rumour and keeps spreading it; no state is declared final."""
 
     know: set[Clerk]
 
@@ -210,7 +210,7 @@ class Gossip(Spec):
 
 
 class Leader(Spec):
-    """One is elected, and its heart beats for ever."""
+    """A leader is elected, and sends heartbeats forever."""
 
     leader: Philosopher | None
     beat: bool
@@ -245,7 +245,7 @@ class Lamp(Spec):
 
 
 class Shelf(Spec):
-    """It says where it may end, but for states that it never has."""
+    """Its `@final` predicate raises."""
 
     books: dict[Philosopher, bool]
     lit: bool
