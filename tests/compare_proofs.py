@@ -86,19 +86,19 @@ def _of_everything(rng: Pen) -> specs.MadeUp:
 
 FAMILIES: Final = (
     Family(
-        "protocols of single processes",
+        "process protocols",
         protocols.protocol,
         tuple((("Proc", size),) for size in ("2", "1", "3")),
     ),
     Family(
-        "protocols that count, proved for every N and F",
+        "threshold protocols, for all N and F",
         threshold_protocols.counted,
         tuple((("N", str(n)), ("F", str(f))) for n in range(1, 4) for f in range(n + 1)),
         ("N", "F"),
     ),
-    Family("anything that the language has", _of_everything, ((),)),
+    Family("whole language", _of_everything, ((),)),
     Family(
-        "protocols of processes and ranks, proved for every number of them",
+        "ranked protocols, for all sizes",
         ranked_protocols.ranked,
         tuple(
             (("Proc", str(processes)), ("Rank", str(count)), ("QUORUM", str(quorum)))
@@ -110,7 +110,7 @@ FAMILIES: Final = (
         finds_for_all=False,
     ),
     Family(
-        "protocols with partial operations, proved for every number of processes",
+        "partial operations, for all sizes",
         partial_operations.partial_protocol,
         tuple((("Proc", str(size)),) for size in range(1, 4)),
         ("Proc",),
@@ -144,22 +144,22 @@ class Suite:
 MIXED: Final = Suite(
     (1, 0, 2, 3, 0),
     "proof_fuzzing.md",
-    "Proofs of made-up specs, and what the explorer says of them",
+    "Fuzzing `mc prove` against explicit search",
     "",
     f"""\
-- Of one spec in {FOUND} lemmas are searched for, as `mc prove --find` does, and pasted into the
-  class. Every claim is then proved again from the text.
+- For one spec in {FOUND}, lemmas are inferred as by `mc prove --find` and pasted into the
+  class. Every claim is then proved again from the source.
 
-In made-up protocols a step mostly asks for what another one has done, so that many claims are true
-only because of what was so before. Their fields are sets, dicts, records, lists, counters and
-options; some steps choose, and some raise or leave a bound. `tests/made_up` makes them.
+In the generated protocols an action usually requires the effect of an earlier one, so many claims
+are true but not inductive. Fields are sets, dicts, records, lists, counters and optionals. Some
+actions are nondeterministic, and some raise or exceed a bound. The generators are in `tests/fuzz`.
 """,
     finds_lemmas=True,
 )
 FOR_ALL: Final = Suite(
     (*[4] * 47, 1, 1, 3),
     "for_all_proofs.md",
-    "`mc prove --for-all` against the explorer, on generated specs",
+    "Fuzzing `mc prove --for-all` against explicit search",
     " --for-all",
     """\
 - An internal error, such as a failed cross-check, counts as a refuted proof.
@@ -189,9 +189,9 @@ def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -
             path.write_text(
                 "\n\n".join([generated.text.rstrip("\n"), *lemmas, ""]), encoding="utf-8"
             )
-            tally["lemmas found"] += len(lemmas)
+            tally["lemmas inferred"] += len(lemmas)
             proved_with_lemmas = _holding(outcome) if symbolic == family.for_all else frozenset()
-            tally["claims proved from lemmas that were found"] += sum(
+            tally["claims proved from inferred lemmas"] += sum(
                 bool(each.found)
                 for each in outcome.result.proofs
                 if each.name in proved_with_lemmas
@@ -210,18 +210,18 @@ def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -
     except ConfigError as error:
         if [each.code for each in error.diagnostics] != ["MC356"]:
             raise
-        return tally + Counter(["specs without formulas"])
+        return tally + Counter(["specs not encodable"])
     violated = {name: size for size, result in results.items() for name in _broken(result)}
     for name in proved & violated.keys():
         message = f"{name} is proved, but violated with {violated[name]}"
         raise AssertionError(message)
     tally["claims"] = len(names)
     tally["claims proved"] = len(proved)
-    tally["claims proved of steps"] = sum(
+    tally["step invariants proved"] = sum(
         each.name in proved for each in claims if each.kind is ClaimKind.STEP_INVARIANT
     )
-    tally["claims broken by a run"] = len(violated.keys() & names)
-    tally["claims neither proved nor broken"] = len(names - proved - violated.keys())
+    tally["claims violated"] = len(violated.keys() & names)
+    tally["claims neither proved nor violated"] = len(names - proved - violated.keys())
     return tally
 
 
@@ -282,19 +282,19 @@ def record(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
     )
 
 
-WRONG: Final = "proofs that the explorer refutes"
+WRONG: Final = "proofs refuted"
 _TOLD: Final = (
     "specs",
-    "specs without formulas",
+    "specs not encodable",
     "sizes explored",
     "states",
     "claims",
     "claims proved",
-    "claims proved of steps",
-    "claims broken by a run",
-    "claims neither proved nor broken",
-    "lemmas found",
-    "claims proved from lemmas that were found",
+    "step invariants proved",
+    "claims violated",
+    "claims neither proved nor violated",
+    "lemmas inferred",
+    "claims proved from inferred lemmas",
     WRONG,
 )
 _RECORD: Final = """\
@@ -304,15 +304,15 @@ _RECORD: Final = """\
 $ python tests/compare_proofs.py --seed {seed} --specs {count}{suite.option} --write
 ```
 
-**{specs} made-up specs, {proved} claims proved: of these the explorer refutes {refuted}.**
+**{specs} generated specs, {proved} claims proved; explicit search refutes {refuted}.**
 
 {table}
 
-- Claims are proved by induction over one step, with the lemmas of the spec. False claims are
-  asked about as well, and the explorer has no say in a proof.
-- The explorer runs the class in CPython, and looks at up to {states} states of a size. What is
-  proved for every N and F is looked at for N up to 3, with every F; what is proved for every
-  number of processes and ranks, for up to 3 of each, with every quorum.
+- Claims are proved by 1-induction with the spec's lemmas. False claims are attempted too, and
+  explicit search plays no part in a proof.
+- The Python engine explores up to {states} states per size. Proofs for all N and F are checked
+  for N up to 3, with every F. Proofs for all numbers of processes and ranks are checked for up to
+  3 of each, with every quorum size.
 {suite.notes}"""
 
 

@@ -22,9 +22,9 @@ TABLES: Final = {
 """The files that declare functions and methods, and the prefix of their names."""
 NODES: Final = {each.__name__: each for each in get_args(Expr)}
 ENGINES: Final = {
-    "meaning": ("semantics/interpreter/expressions.py", "evaluate"),
-    "machine code": ("explicit/codegen/lowering/expressions.py", "_dispatch"),
-    "formula": ("symbolic/encoding/expressions.py", "evaluate"),
+    "interpreter": ("semantics/interpreter/expressions.py", "evaluate"),
+    "code generator": ("explicit/codegen/lowering/expressions.py", "_dispatch"),
+    "SMT encoder": ("symbolic/encoding/expressions.py", "evaluate"),
 }
 """Each engine's expression dispatcher."""
 
@@ -134,15 +134,15 @@ def _nodes(tree: ast.AST) -> tuple[str, ...]:
 _TOP: Final = """\
 # Operations
 
-What each function and method of the language stands for, and what each engine makes of that.
-`pytest tests/docs/test_operations.py --update-golden` reads this page from the source, and
-[recipes.md](recipes.md) says how to add to it.
+The IR nodes that each function and method lowers to, and where each engine handles them.
+`pytest tests/docs/test_operations.py --update-golden` generates this page from the source, and
+[recipes.md](recipes.md) explains how to add an operation.
 
 ## Functions and methods
 
-Each is declared once, with the arguments that it takes and their types.
+Each is declared once, with its parameters and their types.
 
-| Python | stands for | in `modelcheck/frontend/lowering/` |
+| Python | IR nodes | in `modelcheck/frontend/lowering/` |
 |---|---|---|
 """
 _MIDDLE: Final = """
@@ -152,10 +152,10 @@ The interpreter (`semantics/interpreter/expressions.py`), the code generator
 (`explicit/codegen/lowering/expressions.py`) and the SMT encoder
 (`symbolic/encoding/expressions.py`) each have a case for every expression. The table names the
 function that the case calls.
- Where there is none, the engine says that it cannot, or goes through the elements without
-making a value of them. What all must give is what CPython gives.
+`none` means that the engine rejects the expression, or iterates over it without building a value.
+Every engine must give the same result as CPython.
 
-| expression | what it is | type | meaning | machine code | formula |
+| expression | description | type | interpreter | code generator | SMT encoder |
 |---|---|---|---|---|---|
 """
 

@@ -8,9 +8,9 @@ from typing import Final
 from support.oracles.tlc_comparison import Row
 
 _HEAD: Final = """\
-# What TLC says of each spec
+# Comparison with TLC
 
-Each spec and each broken twin is exported as a TLA+ module, and checked by TLC, without symmetry:
+Each spec and variant below is exported as a TLA+ module and checked by TLC, without symmetry:
 
 ```console
 $ python tests/compare_with_tlc.py
@@ -23,19 +23,19 @@ $ python tests/compare_with_tlc.py
 """
 
 _FOOT: Final = """
-Of every row, both have the same distinct states and the same depth, and judge every claim alike,
-those about whole runs included.  The shortest run that breaks a claim about states or steps has the
-same length in both.  The last two columns are seconds of the processor: of `mc`, to compile the
-spec and visit every state; of TLC, all of its runs for the row.
+In every row, both checkers report the same number of distinct states, the same depth, and the same
+verdict on every claim, including the temporal ones. Shortest counterexamples to invariants and step
+invariants have the same length. The last two columns are CPU seconds: for `mc`, compilation and an
+exhaustive search; for TLC, all of its runs for the row.
 
-Of `causal_broadcast::DependingOnOwnDeliveries` and `virtual_synchrony::SkipCrashed`, which set
-larger parameters themselves, the claims about whole runs are left out.
+Temporal claims are skipped for `causal_broadcast::DependingOnOwnDeliveries` and
+`virtual_synchrony::SkipCrashed`, which set larger parameters of their own.
 
-A step is counted once for each action, its arguments and its choices.  TLC counts otherwise, and
-finds the same states, where there is a mark:
+`mc` counts one step per action, arguments and choices. In the marked rows, TLC finds the same
+states but counts steps differently:
 
-- ¹ more: a guard with `\\/` or `\\E` is a step for each way in which it is true.
-- ² fewer: choices that come to the same value are one.
+- ¹ more: a guard with `\\/` or `\\E` counts once per true disjunct or witness.
+- ² fewer: choices with the same value count once.
 """
 
 _MARKS: Final = {"": "", "more": " ¹", "fewer": " ²"}
@@ -61,8 +61,8 @@ def page(lines: Iterable[str]) -> str:
     rows = sorted(set(lines), key=_order)
     states = sum(int(_cells(each)[2].replace(",", "")) for each in rows)
     claims = sum(int(_cells(each)[5]) for each in rows)
-    all_ = f"{len(rows)} specs and twins with {states:,} states and {claims:,} claims"
-    total = f"**{all_}: TLC says the same.**"
+    all_ = f"{len(rows)} specs and variants with {states:,} states and {claims:,} claims"
+    total = f"**{all_}: TLC agrees.**"
     return _HEAD.format(total=total) + "\n".join(rows) + "\n" + _FOOT
 
 

@@ -71,7 +71,7 @@ def compare(generated: MadeUp, folder: Path, number: int) -> str:
     try:
         program = program_of(path, generated.name)
     except SpecError:
-        return "refused"
+        return "rejected"
     if symmetry_group(program.module).order == 1:
         return "without symmetry"
     options = Options(LIMITS, keep_going=True)
@@ -79,7 +79,7 @@ def compare(generated: MadeUp, folder: Path, number: int) -> str:
     try:
         off = explore(program, options, means(is_symmetric=False, care=opt_level))
     except Unsupported:
-        return "left"
+        return "unsupported"
     if off.stopped is Reason.STATES:
         return "large"
     on = explore(program, options, means(care=opt_level))
@@ -91,7 +91,7 @@ def compare(generated: MadeUp, folder: Path, number: int) -> str:
     if off.figures.distinct <= TINY and not has_constraint:
         assert on.figures.distinct == orbits(program), generated.text
         return "counted"
-    return "alike"
+    return "equal"
 
 
 def test_generated_specs_have_the_same_results_with_and_without_symmetry(
@@ -106,6 +106,6 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
     for outcome, count in outcomes.items():
         record_property(outcome, count)
     assert outcomes["counted"] > 0
-    assert outcomes["counted"] + outcomes["alike"] + outcomes["raising"] >= COMPARED * made_up(
+    assert outcomes["counted"] + outcomes["equal"] + outcomes["raising"] >= COMPARED * made_up(
         SPECS
     )

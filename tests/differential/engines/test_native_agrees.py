@@ -133,17 +133,17 @@ def test_switching_to_the_optimised_kernel_mid_search_changes_nothing() -> None:
 def test_the_engines_agree_on_generated_specs() -> None:
     tally = compare_all(seed=0, specs=SPECS)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["left"] <= LEFT * SPECS
-    assert tally["alike"] >= ALIKE * SPECS
-    for answers in ("runs to a violation", "runs to a cover", "cut by --max-states"):
+    assert tally["unsupported"] <= LEFT * SPECS
+    assert tally["equal"] >= ALIKE * SPECS
+    for answers in ("counterexamples", "cover witnesses", "cut by --max-states"):
         assert tally[answers] >= SPECS // 20, answers
 
 
 def test_the_engines_agree_on_generated_temporal_claims() -> None:
     tally = compare_all(seed=0, specs=OF_RUNS, compare=compare_runs, of_runs=True)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["alike"] >= ALIKE * OF_RUNS
-    assert tally["runs to a violation"] >= OF_RUNS // 2
+    assert tally["equal"] >= ALIKE * OF_RUNS
+    assert tally["counterexamples"] >= OF_RUNS // 2
 
 
 RAISERS: Final = '''

@@ -41,7 +41,7 @@ def test_temporal_claims_may_read_sparse_sets() -> None:
 def test_the_engines_agree_on_generated_specs_with_sparse_sets() -> None:
     tally = compare_all(seed=0, specs=SPECS, compare=compare_sparse)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["alike"] >= SPECS // 5  # the rest nest sets or choose among all subsets
+    assert tally["equal"] >= SPECS // 5  # the rest nest sets or choose among all subsets
 
 
 def test_a_spec_without_large_sets_is_unchanged() -> None:

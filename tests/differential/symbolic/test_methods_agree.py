@@ -37,10 +37,13 @@ MADE_UP: Final = 16
 def test_the_methods_agree(path: Path, name: str) -> None:
     with limited_z3():
         tally = compare(f"{path}::{name}", STATES)
-    assert not tally["left open by z3"]
+    assert not tally["unknown to z3"]
     assert not tally["too large"]
-    assert tally["runs of one length"] + tally["without a run in both"] + tally["hold in both"] > 0
-    assert tally["proved and not broken"] + tally["broken in both"] > 0
+    assert (
+        tally["traces of equal length"] + tally["without a trace in both"] + tally["hold in both"]
+        > 0
+    )
+    assert tally["proved and not violated"] + tally["violated in both"] > 0
 
 
 def test_the_methods_agree_on_generated_specs() -> None:
@@ -48,11 +51,11 @@ def test_the_methods_agree_on_generated_specs() -> None:
         tally = compare_all(seed=0, specs=MADE_UP, compare=compare_made_up)
     assert tally["different"] == 0  # failing specs are printed
     assert tally["compared"] >= MADE_UP // 3
-    for answers in ("runs of one length", "broken in both", "proved and not broken"):
+    for answers in ("traces of equal length", "violated in both", "proved and not violated"):
         assert tally[answers] >= MADE_UP // 4, answers
 
 
 def test_z3_gives_up_at_its_resource_limit() -> None:
     with limited_z3(effort=1):
         tally = compare(f"{ROOT / PATHS[0]}::{names(ROOT / PATHS[0])[0]}", STATES)
-    assert tally["left open by z3"] > 0
+    assert tally["unknown to z3"] > 0

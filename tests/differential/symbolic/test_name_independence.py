@@ -56,7 +56,7 @@ class P1(Ordered, size=1):
 
 FIELD_AS_THE_CHOSEN_STEP: Final = '''
 class Made(Spec):
-    """A field was taken for the number of the step that is taken."""
+    """A field is named like the action selector."""
 
     action: Annotated[int, Interval(ge=0, le=3)]
 
@@ -81,7 +81,7 @@ class Made(Spec):
 
 ACTION_AS_THE_START: Final = '''
 class Made(Spec):
-    """The choice of the action was taken for that of the initial state."""
+    """An action with a choice is named like the initial step."""
 
     first: bool
     last: bool
@@ -102,7 +102,7 @@ class Made(Spec):
 
 MEMBERS_OF_TWO_ENUMS: Final = '''
 class Made(Spec):
-    """Members of two enums that are called alike were taken for one."""
+    """Members of two enums have the same name."""
 
     seen: set[Phase | Mode]
 
@@ -122,7 +122,7 @@ class Made(Spec):
 
 ELEMENTS_OF_TWO_SORTS: Final = '''
 class Made(Spec):
-    """Elements of two sorts that are called alike were taken for one."""
+    """Elements of two sorts have the same name."""
 
     members: set[P | P1]
 
@@ -190,7 +190,7 @@ def test_induction_reports_the_violation(name: str, tmp_path: Path) -> None:
 
 FIELD_AS_AN_UNKNOWN: Final = '''
 class Made(Spec):
-    """The field was taken for the constant."""
+    """A field is named like a symbolic parameter."""
 
     N: Annotated[int, Interval(ge=0, le=N)]
 

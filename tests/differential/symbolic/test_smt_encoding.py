@@ -100,12 +100,12 @@ def test_the_encoding_of_a_generated_spec_has_its_states_and_steps(tmp_path: Pat
         try:
             formulas = Formulas(made_of(generated, tmp_path, tried["all"]))
         except SpecError:
-            tried["refused"] += 1
+            tried["rejected"] += 1
             return
         except EncodingError as why:
             if not any(each in why.why for each in WHY_BEYOND):
                 raise
-            tried["beyond"] += 1
+            tried["not encodable"] += 1
             return
         try:
             formulas.agree(visited(formulas.module, STATES_EACH))
@@ -120,5 +120,5 @@ def test_the_encoding_of_a_generated_spec_has_its_states_and_steps(tmp_path: Pat
             raise DisagreementError(message) from None
 
     try_specs(check_spec, MADE_UP, which=1)
-    assert tried["beyond"] <= BEYOND * tried["all"]
+    assert tried["not encodable"] <= BEYOND * tried["all"]
     assert runs.count(DEPTH + 1) > 0

@@ -48,10 +48,10 @@ def compare(problem: Question) -> Counter[str]:
     run = find_lasso(formula, kinds, graph)
     if run is not None:
         judge(problem, run)
-        return Counter({"broken by a run that ends" if run.has_ended else "broken by a loop": 1})
-    assert not is_broken(problem, everything), "a run that breaks the formula was not found"
+        return Counter({"violated by stuttering" if run.has_ended else "violated by a cycle": 1})
+    assert not is_broken(problem, everything), "the search missed a counterexample"
     needs_fairness = is_broken(problem, frozenset())
-    return Counter({"true of every fair run" if needs_fairness else "true of every run": 1})
+    return Counter({"holds under fairness" if needs_fairness else "holds without fairness": 1})
 
 
 def compare_only_run(problem: Question, lasso: Lasso) -> Counter[str]:
@@ -60,7 +60,7 @@ def compare_only_run(problem: Question, lasso: Lasso) -> Counter[str]:
     assert (run is None) == satisfies(problem.formula, lasso), run
     if run is not None:
         judge(problem, run)
-    return Counter({"only runs": 1})
+    return Counter({"single behaviours": 1})
 
 
 def judge(problem: Question, run: StateLasso) -> None:
@@ -71,7 +71,7 @@ def judge(problem: Question, run: StateLasso) -> None:
     assert run.has_ended or run.states[run.loop] in graph.ways(run.states[-1])
     positions = positions_of(run, graph)
     assert is_fair(problem.kinds, positions), f"{run} is not fair"
-    assert not satisfies(problem.formula, positions), f"{run} does not break the formula"
+    assert not satisfies(problem.formula, positions), f"{run} does not violate the formula"
 
 
 def is_broken(problem: Question, sets: frozenset[int]) -> bool:

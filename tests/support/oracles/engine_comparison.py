@@ -54,7 +54,7 @@ def compare(
     try:
         program = program_of(path, spec.name)
     except SpecError:
-        return Counter(["refused"])
+        return Counter(["rejected"])
     options = options or options_of(number)
     opt_level = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # twice as fast
     threshold = JIT_THRESHOLD if number % 4 else 0  # 0 forces `@init` to be compiled
@@ -62,10 +62,12 @@ def compare(
         with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", threshold):
             actual = natively(program, options, workers=1 + number % 5 % 2, cares=(opt_level,))
     except Unsupported as unsupported:
-        return Counter(["without a start" if unsupported.why == BAD_START else "left"])
+        return Counter(
+            ["without an initial state" if unsupported.why == BAD_START else "unsupported"]
+        )
     expected = explore(program, options)
-    assert actual == expected, f"{spec.text}\n\ncompiled: {actual}\n\nclass: {expected}"
-    return Counter(["alike"]) + answers(expected)
+    assert actual == expected, f"{spec.text}\n\nnative: {actual}\n\npython: {expected}"
+    return Counter(["equal"]) + answers(expected)
 
 
 def compare_sparse(spec: MadeUp, folder: Path, number: int) -> Counter[str]:
@@ -97,8 +99,8 @@ def answers(result: Result) -> Counter[str]:
             "states": result.figures.distinct,
             "steps": result.figures.generated,
             "verdicts": sum(not isinstance(each, Inconclusive) for each in verdicts),
-            "runs to a violation": sum(isinstance(each, Violated) for each in verdicts),
-            "runs to a cover": sum(each.witness is not None for each in result.covers),
+            "counterexamples": sum(isinstance(each, Violated) for each in verdicts),
+            "cover witnesses": sum(each.witness is not None for each in result.covers),
             "cut by --max-states": int(result.stopped is Reason.STATES),
         }
     )

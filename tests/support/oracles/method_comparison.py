@@ -131,9 +131,9 @@ def compare_made_up(generated: MadeUp, folder: Path, number: int) -> Counter[str
     try:
         spec = lower(load_spec_file(path, {}), generated.name)
     except SpecError:
-        return Counter(["refused"])
+        return Counter(["rejected"])
     if sum(bit_width(each.type) for each in spec.module.fields) > SMALL:
-        return Counter(["not small"])
+        return Counter(["too wide"])
     return Counter(["compared"]) + compare(f"{path}::{generated.name}", STATES)
 
 
@@ -146,9 +146,9 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     request = CheckRequest(spec, limits=Limits(depth=DEPTH), keep_going=True)
     bounded = result_of(check_bounded(request))
     if bounded is None:
-        return Counter(["without formulas"])
+        return Counter(["not encodable"])
     if bounded.stopped is Reason.UNKNOWN:
-        return Counter(["left open by z3"])
+        return Counter(["unknown to z3"])
     depth = bounded.figures.depth
     if not _is_known(explored, depth):
         return Counter(["too large"])
@@ -166,7 +166,7 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     }
     assert within_depth <= bmc_lassos.keys(), f"bounded: {bmc_lassos}, explored: {search_lassos}"
     assert not explored.complete or bmc_lassos.keys() <= search_lassos.keys()
-    tally = Counter({"runs of one length": len(shown), "whole runs in both": len(bmc_lassos)})
+    tally = Counter({"traces of equal length": len(shown), "lassos in both": len(bmc_lassos)})
     if bounded.complete:
         assert explored.complete
         holding = [each for each in bounded.properties if isinstance(each.verdict, Holds)]
@@ -175,7 +175,7 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     else:
         assert not any(isinstance(each.verdict, Holds) for each in bounded.properties)
         checked = {each.name for each in bounded.properties} - not_encodable
-        tally["without a run in both"] = len(checked - {*shown})
+        tally["without a trace in both"] = len(checked - {*shown})
     return tally
 
 
@@ -189,20 +189,20 @@ def _proved(spec: str, explored: Result) -> Counter[str]:
         length = violated.get(each.name)
         match each.verdict:
             case Holds():
-                assert length is None, f"{each.name} is proved, and broken in {length} steps"
-                tally["proved and not broken"] += 1
+                assert length is None, f"{each.name} is proved, but violated in {length} steps"
+                tally["proved and not violated"] += 1
             case Violated(trace=trace):
                 assert not isinstance(verdicts.get(each.name), Holds), f"{each.name} holds"
                 if _is_known(explored, trace.depth):
-                    assert length is not None, f"{each.name} is broken by induction only"
+                    assert length is not None, f"{each.name} is violated by induction only"
                     assert length <= trace.depth
-                    tally["broken in both"] += 1
+                    tally["violated in both"] += 1
             case Inconclusive(reason=Reason.EVALUATION):
                 assert "evaluation" in violated, f"{each.name} raises in induction only"
                 tally["raises in both"] += 1
             case Inconclusive(reason=reason) if reason is not Reason.UNKNOWN:
-                assert length is None or length >= K, f"{each.name} is broken in {length} steps"
-                tally["not broken in few steps"] += 1
+                assert length is None or length >= K, f"{each.name} is violated in {length} steps"
+                tally["not violated within k steps"] += 1
             case _:
-                tally["left open by z3"] += 1
+                tally["unknown to z3"] += 1
     return tally

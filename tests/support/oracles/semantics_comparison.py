@@ -213,13 +213,13 @@ def _same_steps(
     for expected_step, actual_step in zip(expected, steps, strict=False):
         if _said(expected_step) != _said(actual_step):
             message = (
-                f"out of\n{where()}\nCPython: "
+                f"from state\n{where()}\nCPython: "
                 f"{_shown(expected_step)}\n{semantics}: {_shown(actual_step)}"
             )
             raise DisagreementError(message)
     longer, whose = (expected, "CPython") if len(expected) > len(steps) else (steps, semantics)
     extra = _shown(longer[min(len(steps), len(expected))])
-    message = f"out of\n{where()}\nonly {whose} has: {extra}"
+    message = f"from state\n{where()}\nonly {whose} has: {extra}"
     raise DisagreementError(message)
 
 

@@ -83,7 +83,7 @@ class Formulas:
         actual = self._found(self.system.transitions, ground)
         taken, raising = _told(steps)
         _same_ones("the steps", actual.taken, taken, where)
-        _same_ones("what raises", actual.raising, raising, where)
+        _same_ones("the failing steps", actual.raising, raising, where)
         for each in self.system.claims:
             if not each.claim.over_steps and each.claim.kind is not ClaimKind.ASSUME:
                 self._agree_on(each, ground, state, None)
@@ -102,7 +102,7 @@ class Formulas:
         actual = self._found((self.system.start,), _Ground(()))
         taken, raising = _told(steps)
         _same_ones("the initial states", actual.taken, taken, "@init")
-        _same("what raises", bool(actual.raising), bool(raising), "@init")
+        _same("the failing steps", bool(actual.raising), bool(raising), "@init")
         for each in self.system.of_kind(ClaimKind.ASSUME):
             self._agree_on(each, _Ground(()), (), None)
 
@@ -221,7 +221,7 @@ class Formulas:
             holds, raises = map(_decided, answers[2 * index : 2 * index + 2])
             actual = RAISES if raises else holds
             expected = _answer(self.module, claim, binding, state, old)
-            _same(f"what {_named(binding)} says", actual, expected, where)
+            _same(f"the value for {_named(binding)}", actual, expected, where)
 
 
 def visited(module: Module, limit: int) -> list[Visited]:
@@ -344,14 +344,14 @@ def _same_ones(
     if actual == expected:
         return
     more, less = sorted(map(str, actual - expected)), sorted(map(str, expected - actual))
-    message = f"{what} differ out of\n{where}\nonly as formulas:\n" + "\n".join(more)
-    raise DisagreementError(message + "\nonly of the interpreter:\n" + "\n".join(less))
+    message = f"{what} differ from\n{where}\nonly in the encoding:\n" + "\n".join(more)
+    raise DisagreementError(message + "\nonly in the interpreter:\n" + "\n".join(less))
 
 
 def _same(what: str, actual: object, expected: object, where: str) -> None:
     if actual == expected:
         return
-    message = f"{what}: {actual} as formulas, {expected} for the interpreter, in {where}"
+    message = f"{what}: {actual} in the encoding, {expected} in the interpreter, in {where}"
     raise DisagreementError(message)
 
 
