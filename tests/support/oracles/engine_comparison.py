@@ -60,7 +60,7 @@ def compare(
     threshold = JIT_THRESHOLD if number % 4 else 0  # 0 forces `@init` to be compiled
     try:
         with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", threshold):
-            actual = natively(program, options, workers=1 + number % 5 % 2, cares=(opt_level,))
+            actual = natively(program, options, 1 + number % 5 % 2, (opt_level,))
     except Unsupported as unsupported:
         return Counter(
             ["without an initial state" if unsupported.why == BAD_START else "unsupported"]
