@@ -29,6 +29,6 @@ def test_best_effort_broadcast_has_agreement_only_without_crashes(
 ) -> None:
     code = run([*ASKED, "-p", crashes, "-p", f"Process={processes}"])
     report = json.loads(capsys.readouterr().out)
-    found = {each["name"]: each["depth"] for each in report["properties"]}
-    assert found["agreement_when_quiet"] == steps
+    depths = {each["name"]: each["depth"] for each in report["properties"]}
+    assert depths["agreement_when_quiet"] == steps
     assert code == (0 if steps is None else 12)

@@ -36,9 +36,9 @@ def test_traitors_win_where_there_are_too_few_generals_or_rounds(
 ) -> None:
     given = (("N", str(generals)), ("F", str(traitors)), ("M", str(rounds)))
     request = CheckRequest(SPEC, given, properties=CLAIMS, keep_going=True, regardless=True)
-    (found,) = check_bounded(request)
-    assert isinstance(found, Outcome)
-    assert found.result.complete
-    verdicts = {each.name: each.verdict for each in found.result.properties}
+    (outcome,) = check_bounded(request)
+    assert isinstance(outcome, Outcome)
+    assert outcome.result.complete
+    verdicts = {each.name: each.verdict for each in outcome.result.properties}
     assert {name for name in CLAIMS if isinstance(verdicts[name], Violated)} == lost
     assert {name for name in CLAIMS if isinstance(verdicts[name], Holds)} == {*CLAIMS} - lost

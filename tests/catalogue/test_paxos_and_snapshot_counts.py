@@ -47,18 +47,18 @@ def test_paxos_with_three_acceptors_has_the_reference_counts(name: str, expected
 
 
 def test_paxos_with_four_acceptors_has_the_reference_counts() -> None:
-    found = numbers_by("specs/paxos.py", "Acceptor=4", EVERY_STATE)
-    assert found == Numbers(115704, 347624, 21, {}, paxos(14, 16, 14))
+    counts = numbers_by("specs/paxos.py", "Acceptor=4", EVERY_STATE)
+    assert counts == Numbers(115704, 347624, 21, {}, paxos(14, 16, 14))
 
 
 def broken(conservation: int, cut: int | None, recorded: int, end: int | None) -> dict[str, int]:
-    found = {
+    depths = {
         "conservation": conservation,
         "consistent_cut": cut,
         "recorded_is_reachable": recorded,
         "end_is_reachable": end,
     }
-    return {name: steps for name, steps in found.items() if steps is not None}
+    return {name: steps for name, steps in depths.items() if steps is not None}
 
 
 def snapshot(
@@ -108,5 +108,5 @@ def test_snapshots_of_three_processes_have_the_reference_counts(
 
 
 def test_snapshots_of_three_tokens_have_the_reference_counts() -> None:
-    found = numbers_by("specs/chandy_lamport.py", "Process=2 Token=3 SENDS=5", EVERY_STATE)
-    assert found == Numbers(31326, 74066, 14, {}, snapshot(5, 4))
+    counts = numbers_by("specs/chandy_lamport.py", "Process=2 Token=3 SENDS=5", EVERY_STATE)
+    assert counts == Numbers(31326, 74066, 14, {}, snapshot(5, 4))

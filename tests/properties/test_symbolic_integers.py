@@ -64,9 +64,9 @@ class Free:
 
     def is_true(self, formula: Formula) -> bool:
         """Evaluate a formula, asserting that it simplifies to a constant."""
-        found = self.of(as_term(formula))
-        assert z3.is_true(found) or z3.is_false(found)
-        return bool(z3.is_true(found))
+        simplified = self.of(as_term(formula))
+        assert z3.is_true(simplified) or z3.is_false(simplified)
+        return bool(z3.is_true(simplified))
 
     def is_value(self, number: SymbolicInt, value: int) -> bool:
         """Return whether `number` evaluates to `value`, asserting that its bounds allow it."""
@@ -129,9 +129,9 @@ def test_sums_and_counts_match_python(
     numbers: IntEncoding, each: list[tuple[int, int, int]], truths: list[bool]
 ) -> None:
     assignment = Free(numbers)
-    found = [assignment.number(f"n{index}", *bounds) for index, bounds in enumerate(each)]
+    terms = [assignment.number(f"n{index}", *bounds) for index, bounds in enumerate(each)]
     tests = [assignment.truth(f"t{index}", value=truth) for index, truth in enumerate(truths)]
-    assert assignment.is_value(total(numbers, found), sum(value for _, value, _ in each))
+    assert assignment.is_value(total(numbers, terms), sum(value for _, value, _ in each))
     assert assignment.is_value(count(numbers, tests), sum(truths))
 
 
@@ -142,5 +142,5 @@ def test_reading_a_constant_inverts_encoding_it(
 ) -> None:
     low, value, high = bounds
     assignment = Free(numbers)
-    found = assignment.of(numbers.constant(assignment.number("n", low, value, high), low, high))
-    assert (numbers.read(found, low) if low < high else low) == value
+    term = assignment.of(numbers.constant(assignment.number("n", low, value, high), low, high))
+    assert (numbers.read(term, low) if low < high else low) == value

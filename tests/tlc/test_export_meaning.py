@@ -24,11 +24,11 @@ def run_tlc(spec: str, module: str, folder: Path) -> Answer:
 @pytest.mark.parametrize(("file", "name"), [("verdicts", "Blink"), ("constructs", "Constructs")])
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
     path = SPECS / f"{file}.py"
-    found = explore(program_of(path, name))
-    assert all(isinstance(each.verdict, Holds) for each in found.properties)
+    result = explore(program_of(path, name))
+    assert all(isinstance(each.verdict, Holds) for each in result.properties)
     answer = run_tlc(f"{path}::{name}", name, tmp_path)
     assert answer.verdict is Holds
-    assert (answer.distinct, answer.depth) == (found.figures.distinct, found.figures.depth)
+    assert (answer.distinct, answer.depth) == (result.figures.distinct, result.figures.depth)
 
 
 @needs_tlc
@@ -45,8 +45,8 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
     file: str, name: str, module: str, message: str, tmp_path: Path, capsys
 ) -> None:
     path = SPECS / f"{file}.py"
-    found = explore(program_of(path, name))
-    assert sum(isinstance(each.verdict, Violated) for each in found.properties) == 1
+    result = explore(program_of(path, name))
+    assert sum(isinstance(each.verdict, Violated) for each in result.properties) == 1
     assert run_tlc(f"{path}::{name}", module, tmp_path).verdict is Violated
     output = tmp_path / f"{module}.cfg.out"
     assert message in output.read_text(encoding="utf-8")

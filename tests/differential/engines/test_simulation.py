@@ -32,6 +32,6 @@ def test_a_seed_gives_the_same_result_in_both_engines(path: str, name: str) -> N
     program = loader.program_of(spec_of(ROOT / path, name))
     runs = SimulationOptions(runs=12, max_length=30, seed=5)
     compiled = partial(NativeStepper, names=None, native=means())
-    found = simulate(program, runs, make_stepper=compiled)
-    assert found.engine == "native"
-    assert replace(found, engine="python") == simulate(program, runs)
+    result = simulate(program, runs, make_stepper=compiled)
+    assert result.engine == "native"
+    assert replace(result, engine="python") == simulate(program, runs)

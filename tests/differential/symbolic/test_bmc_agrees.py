@@ -57,8 +57,10 @@ WITHOUT_TWINS = {*SMALL} - {"consensus_vote"}
 def opened_spec(path: Path, name: str) -> PreparedSpec:
     parameters = SMALL.get(path.stem, ())
     file = opened(path, *parameters)
-    found = file.named(name)
-    return prepare_spec(Target(path, name), applicable_parameters(parameters, found), file, found)
+    spec_class = file.named(name)
+    return prepare_spec(
+        Target(path, name), applicable_parameters(parameters, spec_class), file, spec_class
+    )
 
 
 def lengths(result: Result, max_length: int) -> dict[str, int]:
@@ -117,6 +119,6 @@ def test_bmc_and_explicit_search_find_traces_of_equal_length(path: Path, name: s
 def test_bmc_is_inconclusive_on_a_refinement() -> None:
     spec = opened_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
     result = run_bmc(spec, Options(keep_going=True))
-    (found,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)
+    (refinement,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)
     assert result.complete
-    assert found.verdict == Inconclusive(Reason.BEYOND)
+    assert refinement.verdict == Inconclusive(Reason.BEYOND)

@@ -132,8 +132,8 @@ def written(folder: Path, text: str) -> Path:
 
 def opened_spec(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
-    file, (found,) = load_target(target, ())
-    return prepare_spec(target, applicable_parameters((), found), file, found)
+    file, (spec_class,) = load_target(target, ())
+    return prepare_spec(target, applicable_parameters((), spec_class), file, spec_class)
 
 
 def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
@@ -148,9 +148,9 @@ def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
 
 
 def proofs(path: Path) -> dict[str, Verdict]:
-    (found,) = prove_all(ProveRequest(str(path), k=4))
-    assert isinstance(found, Outcome)
-    return {each.name: each.verdict for each in found.result.properties}
+    (outcome,) = prove_all(ProveRequest(str(path), k=4))
+    assert isinstance(outcome, Outcome)
+    return {each.name: each.verdict for each in outcome.result.properties}
 
 
 @pytest.mark.parametrize("name", EVERY)
@@ -164,10 +164,10 @@ def test_bmc_reports_the_same_exceptions_as_the_python_engine(name: str, tmp_pat
 @pytest.mark.parametrize("name", RAISING)
 def test_induction_finds_claims_that_raise(name: str, tmp_path: Path) -> None:
     path = written(tmp_path, RAISING[name])
-    found = proofs(path)["evaluation"]
-    assert isinstance(found, Violated)
+    verdict = proofs(path)["evaluation"]
+    assert isinstance(verdict, Violated)
     explored = told(explore(opened_spec(path).program, Options(keep_going=True)))
-    assert found.trace.depth == explored["evaluation"][1]
+    assert verdict.trace.depth == explored["evaluation"][1]
 
 
 @pytest.mark.parametrize("name", QUIET)
@@ -214,9 +214,9 @@ def test_evaluation_is_proved_for_all_sizes_only_if_a_step_claim_never_raises(
 ) -> None:
     path = tmp_path / "made.py"
     path.write_text(OF_EVERY_SIZE.format(least=least), encoding="utf-8")
-    (found,) = prove_all(ProveRequest(str(path), for_all=("N",), certified=True))
-    assert isinstance(found, Outcome)
-    certificate = found.result.certificate
+    (outcome,) = prove_all(ProveRequest(str(path), for_all=("N",), certified=True))
+    assert isinstance(outcome, Outcome)
+    certificate = outcome.result.certificate
     assert certificate is not None
     assert ("evaluation" in certificate.claims) == (least == 0)
     proof = tmp_path / "proof.json"

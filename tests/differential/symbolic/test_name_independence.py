@@ -156,31 +156,33 @@ def written(folder: Path, text: str) -> Path:
 
 def opened_spec(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
-    file, (found,) = load_target(target, ())
-    return prepare_spec(target, applicable_parameters((), found), file, found)
+    file, (spec_class,) = load_target(target, ())
+    return prepare_spec(target, applicable_parameters((), spec_class), file, spec_class)
 
 
 def lengths(result: Result) -> dict[str, int]:
     """Return the counterexample length of each violated claim."""
     verdicts = {each.name: each.verdict for each in result.properties}
     return {
-        name: found.trace.depth for name, found in verdicts.items() if isinstance(found, Violated)
+        name: verdict.trace.depth
+        for name, verdict in verdicts.items()
+        if isinstance(verdict, Violated)
     }
 
 
 def verdicts(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
     """Return, for each claim, whether the prover finds it violated."""
-    (found,) = prove_all(ProveRequest(str(path), for_all=for_all))
-    assert isinstance(found, Outcome)
-    return {each.name: isinstance(each.verdict, Violated) for each in found.result.properties}
+    (outcome,) = prove_all(ProveRequest(str(path), for_all=for_all))
+    assert isinstance(outcome, Outcome)
+    return {each.name: isinstance(each.verdict, Violated) for each in outcome.result.properties}
 
 
 @pytest.mark.parametrize("name", SPECS)
 def test_bmc_finds_the_counterexamples_of_the_python_engine(name: str, tmp_path: Path) -> None:
     spec = opened_spec(written(tmp_path, SPECS[name]))
-    found = lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
-    assert found == lengths(explore(spec.program, Options(keep_going=True)))
-    assert found
+    actual = lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
+    assert actual == lengths(explore(spec.program, Options(keep_going=True)))
+    assert actual
 
 
 @pytest.mark.parametrize("name", SPECS)

@@ -77,8 +77,8 @@ def test_symmetric_elements_keep_their_identity_along_a_behaviour(
     path = tmp_path / "turns.py"
     path.write_text(TURNS.format(fair=fair, size=size), encoding="utf-8")
     program = program_of(path, "Turns")
-    found = explore(program, Options(), means())
-    assert found.symmetry.group_order > 1
-    assert found.states_for_runs == size + 1
-    assert verdicts(found) == expected
+    result = explore(program, Options(), means())
+    assert result.symmetry.group_order > 1
+    assert result.states_for_runs == size + 1
+    assert verdicts(result) == expected
     assert verdicts(explore_class(program, Options())) == expected

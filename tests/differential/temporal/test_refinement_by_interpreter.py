@@ -81,7 +81,7 @@ def test_the_interpreter_agrees_with_the_python_engine(stem: str, name: str) -> 
     program = program_of(SPECS / f"{stem}.py", name)
     mapping = frozenset({"counted"})
     result = explore(program, Options(keep_going=True, properties=mapping))
-    (found,) = result.properties
-    depth = found.verdict.trace.depth if isinstance(found.verdict, Violated) else None
+    (refinement,) = result.properties
+    depth = refinement.verdict.trace.depth if isinstance(refinement.verdict, Violated) else None
     (matched,) = result.matched
     assert (depth, set(matched.taken)) == found_in(program.module)

@@ -94,14 +94,14 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
                 if random.random() < 0.15:
                     each["y"] = random.randrange(3)
             loop = random.choice([None, *range(len(word))])
-            found = infer_actions(program, word, loop)
-            rejected_at = found.number if isinstance(found, NoMatchingStep) else None
+            verdict = infer_actions(program, word, loop)
+            rejected_at = verdict.number if isinstance(verdict, NoMatchingStep) else None
             assert rejected_at == brute_force(edges, word, loop), (edges, word, loop)
             verdicts[loop is None, rejected_at is None] += 1
             if rejected_at is None:
-                steps = found.trace.steps
-                assert isinstance(replay(spec_model(program), found.trace), Accepted)
-                assert loop is None or steps[found.loop].state == steps[-1].state
+                steps = verdict.trace.steps
+                assert isinstance(replay(spec_model(program), verdict.trace), Accepted)
+                assert loop is None or steps[verdict.loop].state == steps[-1].state
     assert len(verdicts) == 4
 
 
@@ -133,9 +133,9 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
             spec, prepared.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
         )
         trace = json.loads(itf(run))
-        found = replay_external_trace(spec, (), path, json.dumps(trace)).found
-        assert isinstance(found, Accepted), generated.text
-        assert found.trace.steps[-1].state == steps[-1].state, generated.text
+        verdict = replay_external_trace(spec, (), path, json.dumps(trace)).found
+        assert isinstance(verdict, Accepted), generated.text
+        assert verdict.trace.steps[-1].state == steps[-1].state, generated.text
         hidden = random.choice(trace["vars"])
         for state in trace["states"][1:]:
             del state[hidden]

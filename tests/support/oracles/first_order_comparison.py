@@ -207,12 +207,12 @@ class Small:
         claim = self.spec.claim(normal.name)
         state = () if claim.kind is ClaimKind.ASSUME else state
         old = old if claim.over_steps else None
-        ways = product(*(enumerate_type(each.type) for each in claim.function.parameters))
+        bindings = product(*(enumerate_type(each.type) for each in claim.function.parameters))
         names = [each.name for each in claim.function.parameters]
         try:
             values = [
                 claim_holds(self.module, claim, tuple(zip(names, each, strict=True)), state, old)
-                for each in ways
+                for each in bindings
             ]
         except (EvaluationError, ActionDisabled):
             return None
