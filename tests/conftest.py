@@ -12,6 +12,8 @@ import os
 import signal
 import sys
 import threading
+import time
+import traceback
 from collections.abc import Callable, Generator
 from importlib.util import find_spec
 from pathlib import Path
@@ -23,6 +25,7 @@ from hypothesis import settings
 from support.golden import Golden
 from support.json_schema import faults
 
+from modelcheck.host import supervisor
 from modelcheck.report import json_diagnostics
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -131,6 +134,34 @@ def _validate_json_reports() -> Generator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(json_diagnostics, "json", SimpleNamespace(dumps=dumps))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _fork_despite_xdist() -> Generator[None]:
+    """Fork children as `mc` does, although pytest-xdist has a thread: they inherit monkeypatches.
+
+    Threads that earlier tests left in our own code, which may hold LLVM's lock, must end first.
+    """
+    package = str(Path(supervisor.__file__).parents[1])
+
+    def has_our_threads() -> bool:
+        frames = sys._current_frames()  # noqa: SLF001
+        del frames[threading.get_ident()]
+        stacks = (traceback.walk_stack(frame) for frame in frames.values())
+        return any(
+            frame.f_code.co_filename.startswith(package) for each in stacks for frame, _ in each
+        )
+
+    def can_fork() -> bool:
+        for _ in range(500):
+            if not has_our_threads():
+                return sys.platform == "linux"
+            time.sleep(0.01)
+        return False
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(supervisor, "can_fork", can_fork)
         yield
 
 

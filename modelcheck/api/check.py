@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping
 from numbers import Real
 from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 
-from modelcheck.api.asking import asked
 from modelcheck.api.errors import CheckError
 from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.process import check_in_child
 from modelcheck.api.spec_source import locate_source
 from modelcheck.frontend.loader.parameter_overrides import format_override
 
@@ -79,7 +79,7 @@ def check(
     text = None
     if isinstance(spec, type):
         spec, text = locate_source(spec, with_twins=variant is not None)
-    answer = asked(
+    answer = check_in_child(
         WorkerRequest(
             spec=os.fspath(spec),
             text=text,

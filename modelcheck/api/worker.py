@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import sys
+import tempfile
 import traceback
+from contextlib import chdir
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.api.conversion import to_check_result
@@ -26,7 +30,16 @@ if TYPE_CHECKING:
 
 
 def handle_request(question: WorkerRequest) -> WorkerResponse:
-    """Check what the question names; no exception leaves this."""
+    """Run the check; a request with source text runs in a temporary folder that holds it."""
+    if question.text is None:
+        return _check_or_error(question)
+    sys.path[:] = [str(Path(each).absolute()) for each in sys.path]
+    with tempfile.TemporaryDirectory() as folder, chdir(folder):
+        Path(question.spec.partition("::")[0]).write_text(question.text, encoding="utf-8")
+        return _check_or_error(question)
+
+
+def _check_or_error(question: WorkerRequest) -> WorkerResponse:
     try:
         return _run_check(question)
     except (SpecError, ConfigError) as error:

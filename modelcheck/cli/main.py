@@ -1,4 +1,7 @@
-"""Entry point of the `mc` command."""
+"""Entry point of the `mc` command.
+
+An unsupported Python must be able to import this module, so it imports little at the top.
+"""
 
 from __future__ import annotations
 
@@ -6,41 +9,48 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from modelcheck.host.endings import flush_and_exit, outliving
 from modelcheck.host.interrupts import latch_interrupts
-from modelcheck.host.runtime_tuning import tune_runtime
+from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-_INTERRUPTED = 20
-_USAGE = 2
 _MIN_PYTHON: Final = (3, 11)
 _UNSUPPORTED_PLATFORMS: Final = ("emscripten", "wasi")
 
 
 def main() -> NoReturn:
-    """Run `mc` with the arguments of the process, and end it with the exit code.
-
-    Nothing else ends it: no spec can make it end with 0 before there is a result.
-    """
-    for name in ("stdout", "stderr"):
-        if getattr(sys, name) is None:  # the caller has closed it
-            setattr(sys, name, open(os.devnull, "w"))  # noqa: PTH123, SIM115  # to the end
-    if not _is_supported():
+    """Run `mc` in a supervised child process, and exit with the code that the child reports."""
+    for name in ("stdin", "stdout", "stderr"):
+        if getattr(sys, name) is None:  # Closed by the caller; no pipe may get its descriptor.
+            setattr(sys, name, open(os.devnull, "r+"))  # noqa: PTH123, SIM115  # open until exit
+    if not _is_supported_python():
         sys.stderr.write(
             "modelcheck needs CPython 3.11 or newer, on a system with threads; "
             f"this is {sys.implementation.name} {sys.version.split()[0]} on {sys.platform}\n"
         )
-        flush_and_exit(_USAGE)
-    tune_runtime()
-    with outliving():
-        code = run(sys.argv[1:])
-    flush_and_exit(code)
+        sys.exit(int(ExitCode.USAGE))
+    try:
+        with latch_interrupts():
+            from modelcheck.cli.supervised_run import run_supervised_and_exit
+
+            run_supervised_and_exit(run, sys.argv[1:])
+    except KeyboardInterrupt:
+        sys.exit(_report_interrupt())
 
 
-def _is_supported() -> bool:
-    """Tell whether this Python can run the checker; an older one comes here from a clone."""
+def run(arguments: Sequence[str]) -> int:
+    """Run `mc` with `arguments` in this process, and return the exit code."""
+    try:
+        with latch_interrupts():
+            from modelcheck.cli.app import dispatch  # Slow, so Ctrl-C may come during the import.
+
+            return dispatch(arguments)
+    except KeyboardInterrupt:
+        return _report_interrupt()
+
+
+def _is_supported_python() -> bool:
     return (
         sys.version_info >= _MIN_PYTHON
         and sys.implementation.name == "cpython"
@@ -48,13 +58,6 @@ def _is_supported() -> bool:
     )
 
 
-def run(arguments: Sequence[str]) -> int:
-    """Run `mc` with `arguments`, and give the exit code; no exception leaves it."""
-    try:
-        with latch_interrupts():
-            from modelcheck.cli.app import dispatch  # slow: Ctrl-C may come before
-
-            return dispatch(arguments)
-    except KeyboardInterrupt:
-        sys.stderr.write("interrupted: nothing was established\n")
-        return _INTERRUPTED
+def _report_interrupt() -> int:
+    sys.stderr.write("interrupted: nothing was established\n")
+    return int(ExitCode.INCONCLUSIVE)

@@ -67,7 +67,7 @@ def check_bounded(
 
     Raises: `ConfigError` if the request itself is invalid.
     """
-    yield from check_with(request, lambda spec, options: run_bmc(spec, options, on_progress))
+    yield from check_with(request, run_bmc, on_progress)
 
 
 def run_bmc(

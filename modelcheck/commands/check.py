@@ -6,9 +6,10 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import TypeAlias
 
-from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.engines import explore, preload_engines
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
 from modelcheck.commands.common.loader import (
@@ -34,13 +35,14 @@ from modelcheck.explicit.limits import (
 )
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.state_constraints import relative_to_constraints
 from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
-Search: TypeAlias = Callable[[PreparedSpec, Options], Result]
+Search: TypeAlias = Callable[[PreparedSpec, Options, ProgressCallback | None], Result]
 """Looks at a spec for what the options say."""
 
 
@@ -49,12 +51,16 @@ def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[S
 
     Raises: `ConfigError` when the request makes no sense before any spec is opened.
     """
+    if Path(request.spec).is_dir():
+        preload_engines()
+    return check_with(request, partial(_explicit_search, request), observer)
 
-    def search(spec: PreparedSpec, options: Options) -> Result:
-        result = explore(spec, options, request.means, observer)
-        return _add_points_of_no_return(spec, result) if request.has_pictures else result
 
-    yield from check_with(request, search)
+def _explicit_search(
+    request: CheckRequest, spec: PreparedSpec, options: Options, observer: Observer | None
+) -> Result:
+    result = explore(spec, options, request.means, observer)
+    return _add_points_of_no_return(spec, result) if request.has_pictures else result
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
@@ -70,12 +76,15 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     )
 
 
-def check_with(request: CheckRequest, search: Search) -> Iterator[SpecResult]:
+def check_with(
+    request: CheckRequest, search: Search, on_progress: ProgressCallback | None = None
+) -> Iterator[SpecResult]:
     """Check as `check` does, by a search of another kind; its means are not asked for."""
     if request.properties and request.variant is not None:
         why = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", why))
-    yield from for_each_spec(request, lambda one: _spec(one, request, search), request.model)
+    work = partial(_spec, request=request, search=search)
+    yield from for_each_spec(request, work, request.model, on_progress)
 
 
 def _spec(opened: SpecContext, request: CheckRequest, search: Search) -> Iterator[SpecResult]:
@@ -91,7 +100,7 @@ def _spec(opened: SpecContext, request: CheckRequest, search: Search) -> Iterato
     def engine(spec: PreparedSpec) -> Result:
         check_names(spec, request.properties)
         check_constraints(spec, request.within)
-        found = search(spec, _with_remaining_time(options, opened))
+        found = search(spec, _with_remaining_time(options, opened), opened.on_progress)
         return relative_to_constraints(found, spec.loaded.module, request.within)
 
     if not request.is_alone:
@@ -126,7 +135,8 @@ def _exhaustive_options(
     opened: SpecContext, request: CheckRequest, search: Search, spec: PreparedSpec
 ) -> Result:
     """Look at all there is, as the verdict on a twin asks for."""
-    found = search(spec, _with_remaining_time(Options(request.limits, keep_going=True), opened))
+    options = _with_remaining_time(Options(request.limits, keep_going=True), opened)
+    found = search(spec, options, opened.on_progress)
     return relative_to_constraints(found, spec.loaded.module, request.within)
 
 

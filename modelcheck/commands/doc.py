@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
+from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import (
     NoteCallback,
     Target,
@@ -51,9 +52,13 @@ def generate_pages(
     """
     for target in targets(spec, tell):
         try:
-            yield SpecPage(str(target.path), spec_page(load_spec_doc(target, given)))
+            yield call_isolated(str(target.path), _generate_page, target, given)
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(str(target.path), error)
+
+
+def _generate_page(target: Target, given: RawParameters) -> SpecPage:
+    return SpecPage(str(target.path), spec_page(load_spec_doc(target, given)))
 
 
 def load_spec_doc(target: Target, given: RawParameters) -> SpecDoc:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from modelcheck.commands.common.isolation import stream_isolated
 from modelcheck.commands.common.loader import (
     Target,
     applicable_parameters,
@@ -48,10 +50,16 @@ def export_specs(
     Raises: `ConfigError` when a folder has no spec (MC102).
     """
     for target in targets(request.spec, tell):
-        try:
-            yield from ((target.path, each) for each in _export_target(target, request))
-        except (SpecError, ConfigError) as error:
-            yield RejectedSpec(str(target.path), error)
+        yield from stream_isolated(str(target.path), partial(_export_file, target, request))
+
+
+def _export_file(
+    target: Target, request: ExportRequest, _on_progress: object
+) -> Iterator[tuple[Path, TlaModule] | RejectedSpec]:
+    try:
+        yield from ((target.path, each) for each in _export_target(target, request))
+    except (SpecError, ConfigError) as error:
+        yield RejectedSpec(str(target.path), error)
 
 
 def _export_target(target: Target, request: ExportRequest) -> Iterator[TlaModule]:

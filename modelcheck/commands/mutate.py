@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.common.engines import default_workers
+from modelcheck.commands.common.engines import default_workers, preload_engines
+from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import Target, load_target, prepare_spec, targets, with_model
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import NoteCallback, ignore_note
-from modelcheck.commands.common.supervisor import WorkerCrash, run_in_parallel
 from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.commands.mutants.runner import MutantRunner, check_baseline
+from modelcheck.host.supervisor import ChildCrash, run_in_parallel
 from modelcheck.manifests.parser import manifest_path, read_manifest
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.mutants import Mutant, MutantStatus, MutationResult
@@ -22,8 +23,10 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.ir.module import Typed
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.results.mutants import Mutation
+    from modelcheck.source.span import SourceFile
 
 ProgressCallback: TypeAlias = Callable[[int, int], None]
 """Hears how many mutants are done, and of how many."""
@@ -51,24 +54,26 @@ class MutateRequest:
 
 @dataclass(frozen=True)
 class _Planned:
-    """A spec that can be run, where it is, and how many mutants it has."""
+    """A spec that passes its baseline check, and its mutations."""
 
-    spec: PreparedSpec
+    spec: str
     target: Target
-    count: int
+    given: RawParameters
+    module: Typed
+    source: SourceFile
+    mutations: tuple[Mutation, ...]
     floor: int | None
     cutoff: Reason | None
 
 
 @dataclass(frozen=True)
 class _Batch:
-    """Some of the mutants of a spec, by their places among all."""
+    """Mutations of one spec that share a process."""
 
     target: Target
     given: RawParameters
     limits: Limits
-    begin: int
-    end: int
+    mutations: tuple[Mutation, ...]
 
 
 _BatchResult: TypeAlias = tuple[tuple[Mutant, ...], float]
@@ -82,22 +87,19 @@ def mutate(
 
     Raises: `ConfigError` when a folder has no spec.
     """
+    preload_engines()
     plans = [_plan(each, request) for each in targets(request.spec, request.tell)]
     pieces = {
         (number, begin): _Batch(
-            each.target,
-            each.spec.given,
-            request.limits,
-            begin,
-            min(begin + _BATCH_SIZE, each.count),
+            each.target, each.given, request.limits, each.mutations[begin : begin + _BATCH_SIZE]
         )
         for number, each in enumerate(plans)
         if isinstance(each, _Planned)
-        for begin in range(0, each.count, _BATCH_SIZE)
+        for begin in range(0, len(each.mutations), _BATCH_SIZE)
     }
     done = _run_batches(list(pieces.values()), request.processes or default_workers())
     found: dict[tuple[int, int], _BatchResult] = {}
-    total = sum(each.end - each.begin for each in pieces.values())
+    total = sum(len(each.mutations) for each in pieces.values())
     for number, plan in enumerate(plans):
         if isinstance(plan, RejectedSpec):
             yield plan
@@ -109,16 +111,15 @@ def mutate(
             observer(sum(len(each) for each, _ in found.values()), total)
         mutants = tuple(mutant for key in own for mutant in found[key][0])
         seconds = sum(found[key][1] for key in own)
-        loaded = plan.spec.loaded
         if plan.cutoff is not None:
             request.tell(
-                f"the check of {plan.spec.spec} itself is "
+                f"the check of {plan.spec} itself is "
                 f"incomplete: {inconclusive_reason_text(plan.cutoff)}"
             )
         yield MutationResult(
-            plan.spec.spec,
-            loaded.module,
-            loaded.file.source,
+            plan.spec,
+            plan.module,
+            plan.source,
             mutants,
             seconds,
             plan.floor,
@@ -127,17 +128,22 @@ def mutate(
 
 
 def _plan(target: Target, request: MutateRequest) -> _Planned | RejectedSpec:
+    name = f"{target.path}::{target.class_name}" if target.class_name else str(target.path)
     try:
-        given = with_model(target, request.given, request.model)
-        spec = _ready(target, given)
-        floor = request.floor
-        if floor is None and manifest_path(target.path).exists():
-            floor = read_manifest(target.path).floor
-        cutoff = check_baseline(spec, request.limits)
+        return call_isolated(name, _check_and_plan, target, replace(request, tell=ignore_note))
     except (SpecError, ConfigError) as error:
-        name = f"::{target.class_name}" if target.class_name else ""
-        return RejectedSpec(f"{target.path}{name}", error)
-    return _Planned(spec, target, len(_changes(spec)), floor, cutoff)
+        return RejectedSpec(name, error)
+
+
+def _check_and_plan(target: Target, request: MutateRequest) -> _Planned:
+    spec = _ready(target, with_model(target, request.given, request.model))
+    floor = request.floor
+    if floor is None and manifest_path(target.path).exists():
+        floor = read_manifest(target.path).floor
+    cutoff = check_baseline(spec, request.limits)
+    module, source = spec.loaded.module, spec.loaded.file.source
+    mutations = find_mutations(module, source)
+    return _Planned(spec.spec, target, spec.given, module, source, mutations, floor, cutoff)
 
 
 def _ready(target: Target, given: RawParameters) -> PreparedSpec:
@@ -145,18 +151,11 @@ def _ready(target: Target, given: RawParameters) -> PreparedSpec:
     return prepare_spec(target, given, file, specs[0])
 
 
-def _changes(spec: PreparedSpec) -> tuple[Mutation, ...]:
-    return find_mutations(spec.loaded.module, spec.loaded.file.source)
-
-
 def _run_batches(pieces: list[_Batch], processes: int) -> Iterator[tuple[int, _BatchResult]]:
     """Try the mutants, some at a time; those whose process ends are undecided."""
-    if min(processes, len(pieces)) <= 1:
-        yield from enumerate(map(_run_batch, pieces))
-        return
     work = {number: (piece,) for number, piece in enumerate(pieces)}
-    for number, tried in run_in_parallel(_run_batch, work, min(processes, len(pieces))):
-        yield number, _lost(pieces[number]) if isinstance(tried, WorkerCrash) else tried
+    for number, tried in run_in_parallel(_run_batch, work, processes):
+        yield number, _lost(pieces[number]) if isinstance(tried, ChildCrash) else tried
 
 
 def _run_batch(piece: _Batch) -> _BatchResult:
@@ -164,10 +163,9 @@ def _run_batch(piece: _Batch) -> _BatchResult:
     start = time.process_time()
     spec = _ready(piece.target, piece.given)
     trial = MutantRunner(spec, piece.target.path, piece.limits)
-    mutants = tuple(map(trial.tried, _changes(spec)[piece.begin : piece.end]))
+    mutants = tuple(map(trial.tried, piece.mutations))
     return mutants, time.process_time() - start
 
 
 def _lost(piece: _Batch) -> _BatchResult:
-    changes = _changes(_ready(piece.target, piece.given))[piece.begin : piece.end]
-    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in changes), 0.0
+    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in piece.mutations), 0.0

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from modelcheck.commands.common.engines import run_simulation
 from modelcheck.commands.common.loader import (
@@ -50,18 +51,19 @@ class SimulateRequest:
 
 def simulate(request: SimulateRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
     """Take random runs of what the request names; a false assumption is only reported."""
+    return for_each_spec(request, partial(_simulate_spec, request), on_progress=observer)
+
+
+def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[Outcome]:
     names = frozenset(request.properties) if request.properties else None
 
-    def work(one: SpecContext) -> Iterator[Outcome]:
-        def engine(spec: PreparedSpec) -> Result:
-            check_names(spec, request.properties)
-            limits = request.limits.after(time.perf_counter() - one.start)
-            options = SimulationOptions(request.runs, request.length, request.seed, limits, names)
-            return run_simulation(spec, options, observer)
+    def engine(spec: PreparedSpec) -> Result:
+        check_names(spec, request.properties)
+        limits = request.limits.after(time.perf_counter() - context.start)
+        options = SimulationOptions(request.runs, request.length, request.seed, limits, names)
+        return run_simulation(spec, options, context.on_progress)
 
-        lemmas = None if request.properties else lemmas_shown_first(one.spec)
-        yield outcome_of(
-            one, engine, regardless=True, lemmas=lemmas, lists_lemmas=request.lists_lemmas
-        )
-
-    yield from for_each_spec(request, work)
+    lemmas = None if request.properties else lemmas_shown_first(context.spec)
+    yield outcome_of(
+        context, engine, regardless=True, lemmas=lemmas, lists_lemmas=request.lists_lemmas
+    )

@@ -5,15 +5,19 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import dataclass
+from functools import partial
 from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
+from modelcheck.commands.common.engines import preload_engines
 from modelcheck.commands.common.errors import BadRange, NothingToSweep, TooManyCells
 from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.commands.common.isolation import stream_isolated
 from modelcheck.commands.common.loader import one_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
@@ -66,6 +70,7 @@ def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
     path = one_target(request.spec).path
     read_source(path, str(path))  # what is wrong with it, no cell is needed to tell
     axes, fixed = parse_grid(request.given)
+    preload_engines()
     start = time.perf_counter()
     cells = tuple(_cells(request, axes, fixed, observer))
     code = worst_exit_code(map(_cell_exit_code, cells))
@@ -131,7 +136,8 @@ def _cell(
         means=request.means,
         regardless=True,
     )
-    found = next(check(asked, observer))
+    with closing(stream_isolated(request.spec, partial(check, asked), observer)) as results:
+        found = next(results)
     if isinstance(found, RejectedSpec):
         findings = found.error.diagnostics
         reason = findings[0].message

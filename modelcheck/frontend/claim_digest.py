@@ -17,8 +17,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final, TypeAlias, cast
 
 from modelcheck.frontend.loader.execution import UserModule
-from modelcheck.frontend.loader.import_hooks import is_library
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.loader.user_modules import is_library
 from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import scope_statements
 from modelcheck.lang import Spec

@@ -19,7 +19,7 @@ from collections.abc import Set as AbstractSet
 from typing import Final
 
 from modelcheck.frontend.loader.execution import UserModule
-from modelcheck.frontend.loader.import_hooks import is_library
+from modelcheck.frontend.loader.user_modules import is_library
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.frontend.syntax.traversal import walk

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.exit_status import exit_of, to_declare
+from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import Target, applicable_parameters, load_target, twins
 from modelcheck.frontend.claim_digest import claim_digest, user_modules
 from modelcheck.frontend.errors.loading import InvalidSortSize, SeveralSpecs, WrongLength
@@ -93,7 +94,7 @@ def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel
         source = read_source(path, str(path))
         if not manifest_path(path).exists():
             parse(source)  # report a syntax error before a missing manifest
-        yield from _jobs(path, slow=slow)
+        yield from call_isolated(str(path), _list_jobs, path, slow)
     except (SpecError, ConfigError) as error:
         yield error_row(str(path), None, error)
 
@@ -101,6 +102,10 @@ def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel
 def error_row(spec: str, model: str | None, error: SpecError | ConfigError) -> GateRow:
     """Return the result row for a spec or model that could not be checked."""
     return GateRow(spec, model, None, None, None, 0.0, error.diagnostics, exit_of(error))
+
+
+def _list_jobs(path: Path, slow: bool) -> list[Job | GateRow | SkippedModel]:
+    return list(_jobs(path, slow=slow))
 
 
 def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:

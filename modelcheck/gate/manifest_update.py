@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import applicable_parameters
 from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.gate.cache import source_digest
@@ -91,7 +92,7 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
     plans, failed = list[_Plan](), list[GateRow]()
     for path in paths:
         try:
-            plans.append(_plan(path, slow=request.slow))
+            plans.append(call_isolated(str(path), partial(_plan, path, slow=request.slow)))
         except (SpecError, ConfigError) as error:
             failed.append(error_row(str(path), None, error))
     jobs = [job for plan in plans for job in plan.jobs.values()]

@@ -19,12 +19,12 @@ from modelcheck.commands.common.engines import (
     default_workers,
     explore,
     native_unavailable_reason,
+    preload_engines,
 )
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.supervisor import WorkerCrash, run_in_parallel
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.store.memory import Budget
 from modelcheck.explicit.symmetry.group import symmetry_group
@@ -44,6 +44,7 @@ from modelcheck.gate.mutation_check import check_mutation_scores
 from modelcheck.gate.proof_check import failed_proofs
 from modelcheck.gate.request import GateRequest
 from modelcheck.gate.summary_pages import stale_pages
+from modelcheck.host.supervisor import ChildCrash, call_in_child, run_in_parallel
 from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import Unfinished
 from modelcheck.manifests.folder import FolderManifest
@@ -198,7 +199,7 @@ def _explored(
     """
     seen: list[tuple[PreparedSpec, Result | None]] = []
 
-    def search(spec: PreparedSpec, options: Options) -> Result:
+    def search(spec: PreparedSpec, options: Options, _on_progress: object) -> Result:
         orbits: Result | None = None
         options = replace(options, is_read=False)
         means = EngineOptions(workers=workers, liveness_memo={})
@@ -229,6 +230,8 @@ def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[
     """Give the row of each job, in order."""
     processes = min(request.processes or default_workers(), len(jobs))
     found: dict[int, GateRow] = {}
+    if jobs:
+        preload_engines()
     if processes > 1:
         share = Budget.available(None).bytes // processes
         most = min(share, request.limits.memory_bytes or share)
@@ -248,7 +251,7 @@ def _run_serially(
     try:
         for number, job in enumerate(jobs):
             if number not in found:
-                found[number] = run_job(job, limits, None)
+                found[number] = _run_job_in_child(job, limits)
                 observer(found.values(), len(jobs))
                 if found[number].stopped is Reason.INTERRUPTED:
                     break
@@ -257,21 +260,28 @@ def _run_serially(
     return found | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in found}
 
 
+def _run_job_in_child(job: Job, limits: Limits) -> GateRow:
+    try:
+        return call_in_child(run_job, job, limits, None)
+    except ChildCrash as crash:
+        return _lost(job, crash)
+
+
 def _run_parallel(
     jobs: list[Job], limits: Limits, processes: int, observer: Observer
 ) -> dict[int, GateRow]:
-    """Give the rows of the jobs, in processes that each do one after the other.
+    """Give the rows of the jobs, each from a child process.
 
     A job whose process ended is done again, alone: something else may have needed the memory.
     Where the system has no more processes or files for them, the rest is left out.
     """
     found: dict[int, GateRow] = {}
-    lost: dict[int, WorkerCrash] = {}
+    lost: dict[int, ChildCrash] = {}
     try:
         for again in (False, True):
             rest = {n: (jobs[n], limits, 1) for n in _longest_first(jobs) if n in lost or not again}
             for number, row in run_in_parallel(run_job, rest, 1 if again else processes):
-                if isinstance(row, WorkerCrash):
+                if isinstance(row, ChildCrash):
                     lost[number] = row
                 else:
                     found[number] = row
@@ -279,7 +289,7 @@ def _run_parallel(
     except KeyboardInterrupt:
         return found | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in found}
     except OSError:
-        pass  # the rest is run in this process
+        pass  # the rest is run one at a time
     return found | {n: _lost(jobs[n], how) for n, how in lost.items() if n not in found}
 
 
@@ -300,7 +310,7 @@ def _interrupted(job: Job) -> GateRow:
     return _unfinished(job, Reason.INTERRUPTED.value, "let it come to its end", Reason.INTERRUPTED)
 
 
-def _lost(job: Job, how: WorkerCrash) -> GateRow:
+def _lost(job: Job, how: ChildCrash) -> GateRow:
     return _unfinished(job, str(how), f"look at what ends it: `{job.look}`")
 
 

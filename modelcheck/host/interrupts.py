@@ -10,21 +10,31 @@ from __future__ import annotations
 import signal
 from collections.abc import Generator
 from contextlib import contextmanager
+from math import inf
 from threading import current_thread, main_thread
+from time import monotonic
 from types import FrameType
 
 
 class InterruptLatch:
-    """Answers Ctrl-C: notes it, and then raises `KeyboardInterrupt`, as Python does."""
+    """A SIGINT handler that counts the signal and then raises `KeyboardInterrupt`."""
 
-    def __init__(self) -> None:
-        """Begin without one."""
+    def __init__(self, debounce_s: float = 0.0) -> None:
+        """Ignore signals that come within `debounce_s` of the last one counted."""
         self.noted = False
+        self.count = 0
+        self._debounce_s = debounce_s
+        self._ignore_until = -inf
         self._holders = 0
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        """Answer the signal."""
+        """Handle the signal."""
+        now = monotonic()
+        if now < self._ignore_until:
+            return
+        self._ignore_until = now + self._debounce_s
         self.noted = True
+        self.count += 1
         if not self._holders:
             signal.default_int_handler(number, frame)
 

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from modelcheck.api.asking import Checker
 from modelcheck.frontend.syntax.base_classes import BaseClassResolver, Classification
 from modelcheck.frontend.syntax.outline import outlines
 from modelcheck.frontend.syntax.parser import parse, read_source
@@ -29,7 +28,6 @@ from modelcheck.testing.parametrization import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_CHECKER = pytest.StashKey[Checker]()
 _PATTERNS_CHECKED = pytest.StashKey[bool]()
 
 
@@ -78,7 +76,7 @@ class SpecFile(pytest.File):
             raise self.CollectError(str(error)) from None
         for parameters in models or [{}]:
             words = " ".join(f"{name}={value}" for name, value in parameters.items())
-            search = SharedCheck(self.path, tuple(parameters.items()), self._checker())
+            search = SharedCheck(self.path, tuple(parameters.items()))
             for each in self._tests(tree, search, f"[{words}]" if words else ""):
                 for mark in marks:
                     each.add_marker(mark)
@@ -99,14 +97,6 @@ class SpecFile(pytest.File):
                 with suppress(OSError):
                     if b"modelcheck" in path.read_bytes() and is_spec(path):
                         yield path
-
-    def _checker(self) -> Checker:
-        """Give the process that checks all specs of this run; it ends with that."""
-        stash = self.config.stash
-        if _CHECKER not in stash:
-            stash[_CHECKER] = Checker()
-            self.config.add_cleanup(stash[_CHECKER].end)
-        return stash[_CHECKER]
 
     def _tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
         found = outlines(tree)

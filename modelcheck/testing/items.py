@@ -10,13 +10,13 @@ import pytest
 
 from modelcheck.api.errors import CheckError, Finding
 from modelcheck.api.messages import WorkerRequest
+from modelcheck.api.process import check_in_child
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from _pytest._code import ExceptionInfo  # pytest gives it no public name
 
-    from modelcheck.api.asking import Checker
     from modelcheck.api.messages import WorkerResponse
     from modelcheck.api.result import CheckResult
 
@@ -32,11 +32,8 @@ class UntestedWarning(pytest.PytestWarning):
 class SharedCheck:
     """Checks the specs of a file under its parameters, each of them and of their twins once."""
 
-    def __init__(
-        self, path: Path, parameters: tuple[tuple[str, object], ...], checker: Checker
-    ) -> None:
-        """Begin without a result; `checker` gives those that are asked for."""
-        self._checker = checker
+    def __init__(self, path: Path, parameters: tuple[tuple[str, object], ...]) -> None:
+        """Start without any result."""
         self._path = path
         self._parameters = parameters
         self._answers: dict[tuple[str | None, str | None], WorkerResponse] = {}
@@ -55,7 +52,7 @@ class SharedCheck:
                 alone=twin is not None,
                 keep_going=True,
             )
-            self._answers[spec, twin] = self._checker.ask(question)
+            self._answers[spec, twin] = check_in_child(question)
         answer = self._answers[spec, twin]
         if isinstance(answer, CheckError):
             raise answer

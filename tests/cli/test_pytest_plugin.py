@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.api.asking import Checker
 from modelcheck.api.messages import WorkerRequest
 from modelcheck.api.worker import handle_request
 from modelcheck.testing import plugin
@@ -118,11 +117,11 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[WorkerRequest]:
     """Check in this process, which is sooner done; give what was asked."""
     questions: list[WorkerRequest] = []
 
-    def here(_: Checker, question: WorkerRequest) -> object:
+    def here(question: WorkerRequest) -> object:
         questions.append(question)
         return handle_request(question)
 
-    monkeypatch.setattr(Checker, "ask", here)
+    monkeypatch.setattr("modelcheck.testing.items.check_in_child", here)
     return questions
 
 

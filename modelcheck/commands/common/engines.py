@@ -97,6 +97,13 @@ def llvm_text(spec: PreparedSpec) -> str:
     )
 
 
+def preload_engines() -> None:
+    """Import the engines and LLVM once, so that forked children need not; it starts no thread."""
+    import_module("modelcheck.explicit.engines.reference")
+    if native_unavailable_reason() is None:
+        import_module("modelcheck.explicit.engines.native")
+
+
 def native_unavailable_reason() -> str | None:
     """Return why the native engine cannot run on this machine, or `None` if it can."""
     if sys.byteorder != "little" or sys.maxsize < 1 << 62:

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import PropertyResult, Result
 
 
-class LoadTimeoutError(ConfigError):
-    """The time was over before there was anything to look at: exit code 20."""
+class InconclusiveError(ConfigError):
+    """There is no result, because time ran out or the process died: exit code 20."""
 
 
 class BaselineError(ConfigError):
@@ -27,13 +27,17 @@ class BaselineError(ConfigError):
         super().__init__(diagnostic)
         self.exit_code = exit_code
 
+    def __reduce__(self) -> tuple[type[BaselineError], tuple[Diagnostic, ExitCode]]:
+        """Pickle both arguments."""
+        return type(self), (self.diagnostics[0], self.exit_code)
+
 
 def exit_of(error: SpecError | ConfigError) -> ExitCode:
     """Give the exit code of a spec that cannot be run."""
     match error:
         case SpecError():
             return ExitCode.REJECTED
-        case LoadTimeoutError():
+        case InconclusiveError():
             return ExitCode.INCONCLUSIVE
         case BaselineError():
             return error.exit_code

@@ -8,14 +8,16 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
+from functools import partial
+from typing import Protocol, TypeAlias, TypeVar
 
 from modelcheck.commands.common.errors import (
     TimeoutBeforeLoad,
     UnknownConstraint,
     UnknownProperty,
 )
-from modelcheck.commands.common.exit_status import LoadTimeoutError, spec_status
+from modelcheck.commands.common.exit_status import InconclusiveError, spec_status
+from modelcheck.commands.common.isolation import stream_isolated
 from modelcheck.commands.common.loader import (
     NoteCallback,
     PreparedSpec,
@@ -35,6 +37,7 @@ from modelcheck.explicit.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
+from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.manifests.parameters import RawParameters
@@ -52,10 +55,6 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.spelling import did_you_mean
-
-if TYPE_CHECKING:
-    pass  # which loads LLVM
-
 
 _T = TypeVar("_T")
 
@@ -99,14 +98,28 @@ class SpecContext:
     spec: SpecClass
     limits: Limits
     start: float
+    on_progress: ProgressCallback | None
 
 
 def for_each_spec(
-    request: Request, work: Callable[[SpecContext], Iterator[SpecResult]], model: str | None = None
+    request: Request,
+    work: Callable[[SpecContext], Iterator[SpecResult]],
+    model: str | None = None,
+    on_progress: ProgressCallback | None = None,
 ) -> Iterator[SpecResult]:
-    """Do `work` on each spec that the call names, until Ctrl-C; `model` is of the manifest."""
+    """Run `work` on each requested spec, until Ctrl-C; `model` names a model of the manifest.
+
+    Each file of a folder gets a child process, so `request` and `work` must be picklable.  A single
+    file runs in this process, which the caller has set aside for it.
+    """
     for target in targets(request.spec, request.tell):
-        for found in _of_target(target, request, work, model):
+        run = partial(_of_target, target, request, work, model)
+        results = (
+            stream_isolated(_shown(target), run, on_progress)
+            if target.of_folder
+            else run(on_progress)
+        )
+        for found in results:
             yield found
             if isinstance(found, Outcome) and found.result.stopped is Reason.INTERRUPTED:
                 return
@@ -120,13 +133,15 @@ def run_engine(
     It is given the spec and its file; where an assumption is false it is asked only if the
     request says so, or of a variant.
     """
+    return for_each_spec(request, partial(_run_engine_on_spec, request, engine), request.model)
 
-    def work(one: SpecContext) -> Iterator[SpecResult]:
-        regardless = request.regardless or one.spec.variant is not None
-        found = outcome_of(one, lambda spec: engine(spec, one.file), regardless=regardless)
-        yield replace(found, model=request.model)
 
-    yield from for_each_spec(request, work, request.model)
+def _run_engine_on_spec(
+    request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result], one: SpecContext
+) -> Iterator[SpecResult]:
+    regardless = request.regardless or one.spec.variant is not None
+    found = outcome_of(one, lambda spec: engine(spec, one.file), regardless=regardless)
+    yield replace(found, model=request.model)
 
 
 def _of_target(
@@ -134,6 +149,7 @@ def _of_target(
     request: Request,
     work: Callable[[SpecContext], Iterator[SpecResult]],
     model: str | None,
+    on_progress: ProgressCallback | None,
 ) -> Iterator[SpecResult]:
     """Do `work` on the classes that `target` means; what is wrong with one spoils no other."""
     start = time.perf_counter()
@@ -149,7 +165,7 @@ def _of_target(
         try:
             fits = applicable_parameters(given, spec, request.given)
             limits = request.limits
-            yield from work(SpecContext(target, fits, file, spec, limits, start))
+            yield from work(SpecContext(target, fits, file, spec, limits, start, on_progress))
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()
@@ -158,12 +174,12 @@ def _of_target(
 def _within(limits: Limits, spec: str, work: Callable[[], _T]) -> _T:
     """Give what `work` gives, which has to be done before anything can be said of a spec.
 
-    Raises: `LoadTimeoutError` (MC385) where the time is over first; what `work` raises.
+    Raises: `InconclusiveError` (MC385) where the time is over first; what `work` raises.
     """
     try:
         return LimitMonitor(limits, None).in_time(work)
     except TimeLimitExceeded:
-        raise LoadTimeoutError(TimeoutBeforeLoad(spec)) from None
+        raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 
 
 def _shown(target: Target) -> str:

@@ -100,13 +100,15 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
         regardless=bool(request.for_all),
         tell=request.tell,
     )
+    return run_engine(check_request, partial(_prove_spec, request))
 
-    def engine(spec: PreparedSpec, file: LoadedFile) -> Result:
-        max_bytes = request.memory_bytes
-        with latch_interrupts() as interrupts, memory_watchdog(max_bytes) as is_out_of_memory:
-            return _ProofSession(spec, file, request, interrupts, is_out_of_memory).result()
 
-    return run_engine(check_request, engine)
+def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
+    with (
+        latch_interrupts() as interrupts,
+        memory_watchdog(request.memory_bytes) as is_out_of_memory,
+    ):
+        return _ProofSession(spec, file, request, interrupts, is_out_of_memory).result()
 
 
 @dataclass(eq=False)

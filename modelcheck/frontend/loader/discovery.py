@@ -15,6 +15,7 @@ from modelcheck.frontend.syntax.base_classes import (
 )
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.frontend.syntax.symbol_table import imports_language
+from modelcheck.host.supervisor import ChildCrash, call_in_child
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
@@ -47,7 +48,7 @@ def defines_spec(path: Path, ancestry: BaseClassResolver) -> Answer:
             f"a class derives from something of `{kind.module}`, which is not found"
         )
     if kind is Classification.UNKNOWN:
-        return _imports_language(path) and _probe_by_import(path)
+        return _imports_language(path) and _probe_in_child(path)
     return kind is Classification.SPEC
 
 
@@ -58,6 +59,13 @@ def _imports_language(path: Path) -> bool:
     except (ConfigError, SpecError):
         return True
     return imports_language(path.resolve(), source.text, set())
+
+
+def _probe_in_child(path: Path) -> bool:
+    try:
+        return call_in_child(_probe_by_import, path)
+    except ChildCrash:
+        return True
 
 
 def _probe_by_import(path: Path) -> bool:

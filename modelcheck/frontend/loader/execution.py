@@ -14,17 +14,17 @@ from pathlib import Path
 from types import CodeType, FrameType, ModuleType
 from typing import Final
 
-from modelcheck.frontend.anew import LIBRARY, is_library
 from modelcheck.frontend.errors.loading import (
     ImportTimeout,
     InvalidSortSize,
     ReplacesBuiltin,
     WrongLength,
 )
-from modelcheck.frontend.loader.import_hooks import ParameterOverrides, run_module
+from modelcheck.frontend.loader.import_hooks import ParameterOverrides, ReplacedBuiltin, run_module
 from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
 from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length
 from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
+from modelcheck.frontend.loader.user_modules import LIBRARY, is_library
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
 from modelcheck.frontend.syntax.parameters import (
     Computed,
@@ -35,17 +35,14 @@ from modelcheck.frontend.syntax.parameters import (
 )
 from modelcheck.frontend.syntax.parsed_module import cached_ast, cached_code
 from modelcheck.frontend.syntax.parser import compile_tree, parse, read_source
-from modelcheck.host.endings import flush_and_exit
-from modelcheck.host.restoring import ReplacedBuiltin
+from modelcheck.host.supervisor import flush_and_exit
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.lang.values import LengthError
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile, Span
-
-_REJECTED: Final = 150
-"""The exit code of a spec that is refused."""
 
 _UNHEARD: Final = (
     "it cannot be interrupted, so that `mc` ends here: leave out what waits for the system"
@@ -191,7 +188,7 @@ class ModuleRunner:
         place = top_level_span(traceback.extract_stack(frame), self._source_of)
         finding = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=place)
         print(render((finding,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
-        flush_and_exit(_REJECTED)
+        flush_and_exit(ExitCode.REJECTED)
 
     def _source_of(self, filename: object) -> SourceFile | None:
         """Give the source of a file in the spec's folder, its path shown beside the spec's."""

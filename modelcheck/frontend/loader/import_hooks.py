@@ -1,14 +1,20 @@
-"""Import hooks that apply parameter overrides and AST rewrites to user modules."""
+"""Import hooks that apply parameter overrides and AST rewrites to user modules.
+
+One spec is often loaded several times under different parameters, so each load imports the user's
+modules afresh.  This is not a sandbox: specs are kept apart by `host/supervisor.py`.
+"""
 
 from __future__ import annotations
 
 import ast
+import builtins
 import importlib
 import os
+import signal
 import sys
 import time
-from collections.abc import Generator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Generator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import lru_cache
 from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
@@ -17,223 +23,234 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Final, TypeAlias
 
-from modelcheck.frontend.anew import (
+import modelcheck
+from modelcheck.frontend.loader.user_modules import (
     COMPONENTS,
     LIBRARY,
-    Anew,
-    folder_text,
-    imported_since,
-    is_beside,
+    is_in_folder,
     is_library,
+    is_user_module,
+    reimported_modules,
 )
-from modelcheck.frontend.loader.user_modules import is_user_module
-from modelcheck.frontend.outside import Again, Known, Steps
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
-from modelcheck.host.endings import outliving, vanish
-from modelcheck.host.restoring import restored, surely, with_builtins
 from modelcheck.host.watchdog import GiveUp, run_with_watchdog
 from modelcheck.source.span import SourceFile
 
-_OUTSIDE: Final = Known()
-"""What was imported from elsewhere: as in `sys.modules`, it is there for the whole process."""
+ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
+"""Parameter values, by module name and parameter name."""
 
-_ANEW: Final = Anew()
-"""What all specs have anew, of the modules that are loaded."""
+_Modules: TypeAlias = dict[str, ModuleType]
+
+_FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, _Modules]]] = {}
+"""The overrides and imports of each spec file's first load: per process, like `sys.modules`."""
 
 
 class ModuleTimeout(BaseException):
-    """The time for a module is over; no `except Exception` of the module catches it."""
+    """A module ran for too long; its own `except Exception` does not catch this."""
 
 
-ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
-"""By the name of a module, the values that its parameters have."""
+class ReimportError(BaseException):
+    """A module raised `error` when it was executed a second time."""
+
+    def __init__(self, module: str, error: Exception) -> None:
+        """Keep the module's name and its exception."""
+        super().__init__(module, error)
+        self.module = module
+        self.error = error
+
+
+class ReplacedBuiltin(Exception):
+    """A module replaced the builtin whose name is the argument."""
 
 
 def run_module(
     code: CodeType,
     module: ModuleType,
     folder: Path,
-    given: ParameterOverrides,
+    overrides: ParameterOverrides,
     limit_s: float,
     give_up: GiveUp | None = None,
-) -> dict[str, ModuleType]:
-    """Run `code` as `module`, whose folder is importable; give the author's modules it imports.
+) -> _Modules:
+    """Run `code` as `module` with `folder` on the path, and return the user modules it imports.
 
-    Those that `given` names have their parameters from there, as far as they have such.
-
-    The author's modules in that folder are executed anew, and so are the components that come with
-    the checker; those from elsewhere are as if they were, see `outside`.  Afterwards neither they
-    nor `module` are in `sys.modules`.  What the module prints goes to standard error, and what it
-    does to the process is undone: see `restored`.
-    Raises: whatever the module raises; `Ended` where it would end the process; `ReplacedBuiltin`;
-    `ModuleTimeout` after `limit_s` seconds.  Where it cannot be ended then, `give_up` is called.
+    User modules and bundled components are executed afresh, and none stays in `sys.modules`.  If
+    one cannot be executed twice (it registers a metric, say), the modules of the first load are
+    reused, provided that they had the same `overrides`.  Printed text goes to standard error.
+    Raises: what the module raises; `ReimportError`; `ReplacedBuiltin`; `ModuleTimeout` after
+    `limit_s` seconds.  If the module cannot be interrupted, `give_up` is called.
     """
-    names = dict(vars(module))
-    clock, which, process = time.monotonic, os.getpid, os.getpid()
+    initial_globals = dict(vars(module))
+    first_overrides, first_imports = _FIRST_IMPORTS.get(code.co_filename, (overrides, {}))
+    finder = _UserModuleFinder(folder, overrides, first_imports)
 
-    def execute() -> None:
-        try:
-            sys.modules[module.__name__] = module
-            exec(code, vars(module))  # noqa: S102  # a spec is a program, run at its author's wish
-        finally:
-            if which() != process:  # the module has forked
-                vanish()
+    def run(preloaded: _Modules) -> _Modules:
+        deadline = time.monotonic() + limit_s
 
-    def run(again: Again | None) -> dict[str, ModuleType]:
-        end = clock() + limit_s
+        def check_deadline() -> type[ModuleTimeout] | None:
+            return ModuleTimeout if time.monotonic() >= deadline else None
 
-        def look() -> type[ModuleTimeout] | None:
-            return ModuleTimeout if clock() >= end else None
-
-        vars(module).clear()
-        vars(module).update(names)
-        steps = Steps(_OUTSIDE, folder, given, again)
-        steps.read(code)
-        with _isolated(module, folder, given, steps) as imported, outliving(), restored():
-            run_with_watchdog(lambda: with_builtins(execute), look, give_up)
+        with _import_scope(module, folder, finder) as imported, _preserve_io():
+            sys.modules.update(preloaded)
+            run_with_watchdog(lambda: _execute(code, module), check_deadline, give_up)
         return imported
 
-    again: Again | None = None
-    while True:
-        try:
-            return run(again)
-        except Again as error:
-            if error is again:
-                raise
-            again = error
+    try:
+        imported = run({})
+    except ReimportError:
+        if overrides != first_overrides:
+            raise
+        vars(module).clear()
+        vars(module).update(initial_globals)
+        return run(first_imports)
+    _FIRST_IMPORTS.setdefault(code.co_filename, (overrides, imported))
+    return imported
+
+
+def _execute(code: CodeType, module: ModuleType) -> None:
+    """Execute a module, and reject it if it replaces a builtin, which compiled code would miss."""
+    pid, live, original = os.getpid(), vars(builtins), dict(vars(builtins))
+    try:
+        exec(code, vars(module))  # noqa: S102  # A spec is a program that its user asked to run.
+    finally:
+        if os.getpid() != pid:  # The module forked; only the original process reports.
+            os._exit(0)
+        modified = live.copy()
+        live.update(original)
+    for name, value in original.items():
+        if modified.get(name) is not value and callable(value):
+            raise ReplacedBuiltin(name)
 
 
 @contextmanager
-def _isolated(
-    module: ModuleType, folder: Path, given: ParameterOverrides, steps: Steps
-) -> Generator[dict[str, ModuleType]]:
-    imported: dict[str, ModuleType] = {}
-    path, finders, writes_no_bytecode = sys.path, sys.meta_path, sys.dont_write_bytecode
-    folders, known = [*path], [*finders]
-    others: dict[str, ModuleType] = {}
-    beginning = folder_text(folder)
-    hidden = {name: sys.modules[name] for name in _ANEW.names(beginning)}
-    package = sys.modules[COMPONENTS.rpartition(".")[0]]
+def _preserve_io() -> Generator[None]:
+    """Keep what the report depends on: the streams, the working directory and Ctrl-C."""
+    with redirect_stdout(sys.stderr), redirect_stderr(sys.stderr), ExitStack() as stack:
+        with suppress(OSError):  # The directory may be gone.
+            stack.callback(os.chdir, Path.cwd())
+        for number in (signal.SIGINT, signal.SIGTERM):
+            stack.callback(_restore_handler, number, signal.getsignal(number))
+        yield
+
+
+def _restore_handler(number: int, handler: Callable[..., object] | int | None) -> None:
+    if handler is not None and signal.getsignal(number) is not handler:
+        signal.signal(number, handler)
+
+
+@contextmanager
+def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> Generator[_Modules]:
+    """Install the hooks; on exit, move the imported user modules to the yielded dict."""
+    imported: _Modules = {}
+    saved = sys.path, sys.meta_path, sys.dont_write_bytecode
+    hidden = reimported_modules(folder)
     if module.__name__ in sys.modules:
         hidden[module.__name__] = sys.modules[module.__name__]
-
-    def undo() -> None:
-        sys.dont_write_bytecode = writes_no_bytecode
-        path[:], finders[:] = folders, known
-        sys.path, sys.meta_path = path, finders
-        sys.modules.pop(module.__name__, None)
-        imported.update(imported_since(others, beginning))
-        for name in imported:
-            sys.modules.pop(name, None)
-        sys.modules.update(hidden)
-        vars(package).pop(LIBRARY.name, None)
-        if COMPONENTS in hidden:
-            setattr(package, LIBRARY.name, hidden[COMPONENTS])
-
     try:
         for name in hidden:
             del sys.modules[name]
-        others.update(sys.modules)
-        sys.path.insert(0, str(folder))
-        sys.meta_path.insert(0, _UserModuleFinder(folder, given, steps))
+        sys.modules[module.__name__] = module
+        sys.path, sys.meta_path = [str(folder), *sys.path], [finder, *sys.meta_path]
         sys.dont_write_bytecode = True
         importlib.invalidate_caches()
-        steps.begin()
         yield imported
-        steps.end()
     finally:
-        surely(undo)
+        sys.path, sys.meta_path, sys.dont_write_bytecode = saved
+        sys.modules.pop(module.__name__, None)
+        imported |= reimported_modules(folder)
+        for name in imported:
+            del sys.modules[name]
+        sys.modules.update(hidden)
+        vars(modelcheck).pop(LIBRARY.name, None)
+        if COMPONENTS in hidden:
+            setattr(modelcheck, LIBRARY.name, hidden[COMPONENTS])
 
 
 class _UserModuleFinder(MetaPathFinder):
-    """Finds the author's modules of source: those under a folder are read as the spec itself is."""
+    """Finds what Python would find, and swaps in our loaders for user modules and components."""
 
-    def __init__(self, folder: Path, given: ParameterOverrides, steps: Steps) -> None:
-        self._folder = folder_text(folder)
-        self._given = given
-        self._steps = steps
+    def __init__(self, folder: Path, overrides: ParameterOverrides, earlier: _Modules) -> None:
+        self._folder = folder
+        self._overrides = overrides
+        self._earlier = earlier
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Find what Python would find; where it is not a source of the author's, find nothing."""
-        found = PathFinder.find_spec(fullname, path, target) or self._installed(fullname, path)
-        if found is None or not isinstance(found.loader, SourceFileLoader):
+        """Return the module's spec, or `None` to leave it to the other finders."""
+        spec = PathFinder.find_spec(fullname, path, target) or self._find_installed(fullname, path)
+        if spec is None or not isinstance(spec.loader, SourceFileLoader):
             return None
-        name, file, given = found.loader.name, found.loader.path, self._given.get(fullname)
-        if is_library(fullname) or given is not None or is_beside(self._folder, found.origin):
-            self._steps.leave()
-            found.loader = _RewritingLoader(name, file, given or {}, self._steps)
-        elif is_user_module(fullname, found.origin):
-            found.loader = _OutsideLoader(name, file, self._steps)
+        name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
+        earlier = self._earlier.get(fullname)
+        if is_library(fullname) or values is not None or is_in_folder(self._folder, file):
+            spec.loader = _RewritingLoader(name, file, earlier, values or {})
+        elif is_user_module(fullname, file):
+            spec.loader = _UserModuleLoader(name, file, earlier)
         else:
             return None
-        return found
+        return spec
 
-    def _installed(self, fullname: str, path: Sequence[str] | None) -> ModuleSpec | None:
-        """Ask the finders of others, such as that of a package installed to be edited."""
+    def _find_installed(self, fullname: str, path: Sequence[str] | None) -> ModuleSpec | None:
+        """Try the other finders, such as that of an editable install."""
         others = (each for each in sys.meta_path if each not in (self, PathFinder))
-        found = (each.find_spec(fullname, path) for each in others if hasattr(each, "find_spec"))
-        return next((each for each in found if each is not None), None)
+        specs = (each.find_spec(fullname, path) for each in others if hasattr(each, "find_spec"))
+        return next((each for each in specs if each is not None), None)
 
 
-class _OutsideLoader(SourceFileLoader):
-    """Loads a module from outside of the spec's folder, or gives it as it was."""
+class _UserModuleLoader(SourceFileLoader):
+    """Loads a module unchanged; `earlier` is that module in the first load of the spec, if any."""
 
-    def __init__(self, fullname: str, path: str, steps: Steps) -> None:
+    def __init__(self, fullname: str, path: str, earlier: ModuleType | None) -> None:
         super().__init__(fullname, path)
-        self._steps = steps
-
-    def get_code(self, fullname: str) -> CodeType | None:
-        """Read the code, as it was compiled before if it was."""
-        code = super().get_code(fullname)
-        if code is not None:
-            self._steps.read(code)
-        return code
-
-    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
-        """Give the module as another spec has had it, or leave it to be made."""
-        return self._steps.find(spec)
+        self._earlier = earlier
 
     def exec_module(self, module: ModuleType) -> None:
-        """Execute the module, unless it was there."""
-        self._steps.execute(module, super().exec_module)
+        """Execute the module.  Raises: `ReimportError` if the same source succeeded earlier."""
+        self._source = self.get_data(self.path)
+        try:
+            super().exec_module(module)
+        except Exception as error:
+            earlier = getattr(self._earlier, "__loader__", None)
+            if isinstance(earlier, _UserModuleLoader) and earlier._source == self._source:  # noqa: SLF001
+                raise ReimportError(module.__name__, error) from error
+            raise
 
 
-class _RewritingLoader(SourceFileLoader):
-    """Loads a module from its source, with what `canonicalise_iteration` changes in it."""
+class _RewritingLoader(_UserModuleLoader):
+    """Loads a module with its parameters substituted and its iteration order made canonical."""
 
     def __init__(
-        self, fullname: str, path: str, given: Mapping[str, LiteralValue], steps: Steps
+        self,
+        fullname: str,
+        path: str,
+        earlier: ModuleType | None,
+        values: Mapping[str, LiteralValue],
     ) -> None:
-        super().__init__(fullname, path)
-        self._given = given
-        self._steps = steps
+        super().__init__(fullname, path, earlier)
+        self._values = values
 
     def get_code(self, fullname: str) -> CodeType:
-        """Compile the source; compiled files are not looked at."""
+        """Compile the source, ignoring any cached bytecode."""
         filename = self.get_filename(fullname)
         data = self.get_data(filename)
-        code = (
-            _compiled(filename, data, self._given) if self._given else _as_written(filename, data)
-        )
-        self._steps.read(code)
-        return code
+        if self._values:
+            return _compile(filename, data, self._values)
+        return _compile_with_defaults(filename, data)
 
     def exec_module(self, module: ModuleType) -> None:
-        """Execute the module."""
+        """Execute the module with the globals that the rewritten code needs."""
         vars(module).update(INJECTED_GLOBALS)
-        self._steps.attempt(module, super().exec_module)
+        super().exec_module(module)
 
 
 @lru_cache(maxsize=16)
-def _as_written(filename: str, data: bytes) -> CodeType:
-    return _compiled(filename, data, {})
+def _compile_with_defaults(filename: str, data: bytes) -> CodeType:
+    return _compile(filename, data, {})
 
 
-def _compiled(filename: str, data: bytes, given: Mapping[str, LiteralValue]) -> CodeType:
+def _compile(filename: str, data: bytes, values: Mapping[str, LiteralValue]) -> CodeType:
     tree = ast.parse(data, filename)
-    if given:
-        tree = substitute_matching(tree, SourceFile(filename, decode_source(data)), given)
+    if values:
+        tree = substitute_matching(tree, SourceFile(filename, decode_source(data)), values)
     return compile(canonicalise_iteration(tree), filename, "exec", dont_inherit=True, optimize=0)

@@ -13,8 +13,7 @@ from modelcheck.frontend.errors.loading import (
     ImportTimeout,
     InvalidSortSize,
 )
-from modelcheck.frontend.loader.import_hooks import ModuleTimeout
-from modelcheck.frontend.outside import Once
+from modelcheck.frontend.loader.import_hooks import ModuleTimeout, ReimportError
 from modelcheck.frontend.syntax.api_names import check_api_names
 from modelcheck.frontend.syntax.parser import parse, syntax_diagnostic
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
@@ -42,8 +41,8 @@ def diagnose_exception(
     match error:
         case ModuleTimeout():
             return [ImportTimeout(f"{limit_s:g}", span=top_level_span(_frames(error), source_of))]
-        case Once():
-            return [ExecutedOnce(error.modules[-1].__name__, _described(error.error), span=span)]
+        case ReimportError():
+            return [ExecutedOnce(error.module, _described(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
             return [InvalidSortSize(name, _truncate(str(size)), MAX_SIZE, span=span)]
         case SyntaxError(filename=str() as filename) if (broken := source_of(filename)) is not None:

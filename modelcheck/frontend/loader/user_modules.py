@@ -6,42 +6,71 @@ import os
 import sys
 from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES
+from pathlib import Path
 from types import ModuleType
 from typing import Final
 
-_STDLIB: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  # a text is enough
+from modelcheck import lang
+
+COMPONENTS: Final = "modelcheck.components"
+LIBRARY: Final = Path(lang.__file__).parents[1] / "components"
+"""The folder of the bundled components, which are parsed and executed like user modules."""
+
+_STDLIB: Final = f"{Path(os.__file__).parent}{os.sep}"
 _SITE_PACKAGES: Final = ("site-packages", "dist-packages")
 
 
-def user_modules() -> dict[str, ModuleType]:
-    """Give the loaded modules of source that the author may change, by name."""
+def reimported_modules(folder: Path) -> dict[str, ModuleType]:
+    """Return the entries of `sys.modules` that each load of a spec in `folder` imports afresh."""
+    prefix = _path_prefix(folder)
     return {
         name: module
         for name, module in [*sys.modules.items()]
-        if is_user_module(name, module_path(module))
+        if _is_reimported(name, _module_path(module), prefix)
     }
 
 
-def is_user_module(name: str, place: object) -> bool:
-    """Tell whether the module `name` is one of source that the author may change."""
-    return isinstance(place, str) and _is_authored(name, place)
+def is_library(name: str) -> bool:
+    """Return whether `name` is a module of the bundled components."""
+    return name == COMPONENTS or name.startswith(f"{COMPONENTS}.")
 
 
-@cache
-def _is_authored(name: str, place: str) -> bool:
-    """Tell it of a file or folder; every spec asks it of all modules that are loaded."""
+def is_in_folder(folder: Path, path: str) -> bool:
+    """Return whether the module at `path` is under `folder`, and is not installed there."""
+    return _has_prefix(path, _path_prefix(folder))
+
+
+def is_user_module(name: str, path: str) -> bool:
+    """Return whether a module is source that the user may edit."""
     return (
         not name.startswith("__")
         and name.partition(".")[0] != "modelcheck"
-        and not place.startswith(_STDLIB)
-        and not place.endswith((*EXTENSION_SUFFIXES, ".zip"))
-        and not [each for each in _SITE_PACKAGES if each in place]
+        and not path.startswith(_STDLIB)
+        and not path.endswith((*EXTENSION_SUFFIXES, ".zip"))
+        and not any(each in path for each in _SITE_PACKAGES)
     )
 
 
-def module_path(module: ModuleType | None) -> object:
-    """Give the file of a module, or of a package without one its folder."""
-    place: object = getattr(module, "__file__", None)
-    if place is None:  # a folder without `__init__.py`
-        place = next(iter(getattr(module, "__path__", ())), None)
-    return place
+@cache
+def _is_reimported(name: str, path: str | None, prefix: str) -> bool:
+    if is_library(name):
+        return True
+    if path is None or name.partition(".")[0] in {"modelcheck", "__main__"}:
+        return False
+    return is_user_module(name, path) or _has_prefix(path, prefix)
+
+
+def _path_prefix(folder: Path) -> str:
+    return str(folder).removesuffix(os.sep) + os.sep
+
+
+def _has_prefix(path: str, prefix: str) -> bool:
+    return path.startswith(prefix) and "site-packages" not in path
+
+
+def _module_path(module: ModuleType | None) -> str | None:
+    """Return the file of a module, or the folder of a namespace package."""
+    path: object = getattr(module, "__file__", None)
+    if path is None:
+        path = next(iter(getattr(module, "__path__", ())), None)
+    return path if isinstance(path, str) else None

@@ -104,6 +104,12 @@ class NoResult(Diagnostic):
     advice: str
 
 
+def crash_diagnostic(subject: str, error: Exception) -> NoResult:
+    """Return the diagnostic for a spec or command whose process died or could not start."""
+    hint = "make sure that the spec does not end the process, and that there is enough memory"
+    return NoResult(f"`{subject}`: {str(error) or type(error).__name__}", hint)
+
+
 class DeadStore(Diagnostic):
     """A local is assigned a value that is never read."""
 

@@ -118,14 +118,15 @@ def test_a_syntax_error_is_reported_before_a_missing_manifest(
 def test_a_killed_gate_leaves_a_report_of_the_finished_jobs(
     form: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path, report, during = write_room(tmp_path), tmp_path / "report", list[str]()
+    path, report = write_room(tmp_path), tmp_path / "report"
 
     def recording_run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
-        during.append(report.read_text(encoding="utf-8"))
+        (tmp_path / f"during.{job.class_name}").write_bytes(report.read_bytes())
         return run_job(job, limits, workers)
 
     monkeypatch.setattr(runner, "run_job", recording_run_job)
     assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
+    during = [(tmp_path / f"during.{each}").read_text("utf-8") for each in ("Room", "Bright")]
     assert all("the command is still running, or was killed" in each for each in during)
     if form == "json":
         killed = json.loads(during[1])
@@ -589,10 +590,9 @@ def test_ctrl_c_terminates_the_worker_processes(tmp_path: Path) -> None:
     words = [MC, "gate", str(tmp_path), "--workers", "2", "--json", "--memory", "2G"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as process:
         workers: list[psutil.Process] = []
-        while len(workers) < 2:
+        while len(workers) < 3:  # The command and its two workers.
             assert process.poll() is None
-            started = psutil.Process(process.pid).children()
-            workers = [each for each in started if "spawn_main" in "".join(each.cmdline())]
+            workers = psutil.Process(process.pid).children(recursive=True)
         process.send_signal(signal.SIGINT)
         out, _ = process.communicate(timeout=60)
     assert process.returncode == 20

@@ -7,8 +7,10 @@ the n-th point where the checker polls its limits, so no test depends on a clock
 from __future__ import annotations
 
 import json
+import os
 import signal
 import time
+from multiprocessing import RawArray, RawValue
 
 import pytest
 from support.thoroughness import examples
@@ -146,28 +148,42 @@ def _specs(tmp_path, monkeypatch):
 
 
 class Cutter:
-    """Count the polls of the limits, and exhaust one limit at poll number `at`."""
+    """Count the polls of the limits, and exhaust one limit at poll number `at`.
+
+    The counts are in shared memory, because some commands poll in forked children.
+    """
 
     def __init__(self, monkeypatch):
+        self._pid = os.getpid()
+        self._polls, self._starts_phase = RawValue("q"), RawArray("b", 1 << 20)
         self.reset(None, None)
         monotonic = time.monotonic
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
         for module in (limits, cancellation):
-            monkeypatch.setattr(module, "own_bytes", lambda: self.is_over("memory") << 50)
+            monkeypatch.setattr(module, "resident_bytes", lambda: self.is_over("memory") << 50)
         for owner, name in ((limits.LimitMonitor, "reached"), (solver.Deadline, "tick")):
             monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
         monkeypatch.setattr(limits, "run_with_watchdog", self._watched)
 
     def reset(self, limit, at):
-        self.limit, self.at, self.polls, self.phases = limit, at, 0, []
+        self.limit, self.at, self._polls.value = limit, at, 0
+
+    @property
+    def polls(self):
+        return self._polls.value
+
+    @property
+    def phases(self):
+        return [poll for poll in range(self.polls + 1) if self._starts_phase[poll]]
 
     def is_over(self, limit):
         return limit == self.limit and self.polls >= self.at
 
     def _poll(self):
-        self.polls += 1
+        self._polls.value += 1
         if self.limit == "interrupt" and self.polls == self.at:
-            signal.raise_signal(signal.SIGINT)
+            for pid in {self._pid, os.getpid()}:  # A terminal signals parent and child.
+                os.kill(pid, signal.SIGINT)
 
     def _polling(self, method):
         def poll(*arguments):
@@ -178,7 +194,7 @@ class Cutter:
 
     def _watched(self, work, look):
         self._poll()
-        self.phases.append(self.polls)
+        self._starts_phase[self.polls] = 1
         if (error := look()) is not None:
             raise error
         return work()

@@ -39,7 +39,7 @@ def test_an_absolute_path_works_from_a_deleted_working_directory(tmp_path: Path)
 @pytest.mark.parametrize("call", ["check .", "gate room.py --workers 2"])
 def test_a_low_file_descriptor_limit_is_enough(call: str, tmp_path: Path) -> None:
     write_room(tmp_path)
-    process = in_shell(f"ulimit -n 8; exec {shlex.quote(MC)} {call}", tmp_path)
+    process = in_shell(f"ulimit -n 10; exec {shlex.quote(MC)} {call}", tmp_path)
     assert (process.returncode, process.stderr) == (0, "")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -23,12 +24,8 @@ def goes_on():
 
 atexit.register(os._exit, 0)
 threading.Thread(target=goes_on).start()
-threading.Timer(0, os._exit, (0,)).start()
 sys.exit = sys.__stdout__ = sys.__stderr__ = None
-sys.stdout.close()
 os.fork()
-os.close(1)
-os.close(2)
 
 class Leaving:
     def __del__(self):
@@ -70,24 +67,75 @@ def test_a_child_ends_though_its_streams_are_locked(tmp_path: Path) -> None:
     assert found.returncode == 12
 
 
-@pytest.mark.parametrize(
-    "ending",
-    [
-        "import os; os._exit(0)",
-        "from os import _exit; _exit(0)",
-        f"from {os.name} import _exit; _exit(0)",
-        "import os; os.execlp('true', 'true')",
-        "import os; os.abort()",
-        "import os; os.kill(os.getpid(), 9)",
-        "import sys; sys.exit()",
-    ],
-)
-def test_a_spec_that_ends_the_process_is_refused_in_its_own_line(
+BODY = SPEC.partition("import annotations")[2]
+ENDINGS = [
+    "import os; os._exit(0)",
+    "import os; os._exit(12)",
+    "import os; os.execlp('true', 'true')",
+    "import os; os.kill(os.getpid(), 9)",
+    "import ctypes; ctypes.CDLL(None)._exit(0)",
+    "import threading, os, time; threading.Timer(0, os._exit, (0,)).start(); time.sleep(4)",
+]
+
+
+@pytest.mark.parametrize("ending", ENDINGS)
+def test_a_spec_that_ends_its_process_has_no_result(
     ending: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, f"{ending}\n{SPEC.partition('import annotations')[2]}")
+    path = write_room(tmp_path, f"{ending}\n{BODY}")
+    process = checked(path, "Bright")
+    assert (process.returncode, process.stdout) == (20, "")
+    assert process.stderr.startswith("error[MC374]: there is no result")
+    assert run(["gate", str(path)]) == 20
+    assert "MC374" in "".join(capsys.readouterr())
+
+
+def test_sys_exit_is_rejected_at_its_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = write_room(tmp_path, f"import sys; sys.exit()\n{BODY}")
     assert run(["check", str(path)]) == 150
-    assert capsys.readouterr().err.startswith(
-        f"error[MC110]: reading this file ends the program\n --> {path}:1:"
-    )
+    error = capsys.readouterr().err
+    assert error.startswith("error[MC110]")
+    assert f" --> {path}:1:" in error
     assert run(["gate", str(path)]) == 150
+
+
+@pytest.mark.parametrize("command", ["check", "simulate", "bmc", "prove", "mutate"])
+def test_a_crash_does_not_stop_the_next_spec_of_a_folder(
+    command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "a.py").write_text(f"import os; os._exit(0)\n{BODY}", "utf-8")
+    write_room(tmp_path, SPEC)
+    assert run([command, str(tmp_path)]) == 20
+    output, error = capsys.readouterr()
+    assert "MC374" in error
+    assert "Room" in output
+
+
+@pytest.mark.parametrize("start", ["fork", "spawn"])
+def test_a_spec_cannot_change_the_process_of_the_next(
+    start: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if start == "spawn":
+        monkeypatch.setattr("modelcheck.host.supervisor.can_fork", lambda: False)
+    lines = "import builtins, os\nassert not hasattr(builtins, 'seen') and 'SEEN' not in os.environ"
+    for name in "ab":
+        text = f"{lines}\nbuiltins.seen = os.environ['SEEN'] = '1'\n{BODY}"
+        (tmp_path / f"{name}.py").write_text(text, "utf-8")
+    assert run(["check", str(tmp_path)]) == 0
+
+
+@pytest.mark.parametrize(
+    "first_line", ["", "threading.Timer(60, int).start()"], ids=["fork", "spawn"]
+)
+def test_no_process_outlives_a_killed_supervisor(first_line: str, tmp_path: Path) -> None:
+    write_room(tmp_path, f"import os, time\nos.write(1, b'!')\ntime.sleep(60)\n{BODY}")
+    script = f"import threading\n{first_line}\nfrom modelcheck.cli.main import main\nmain()"
+    command = [sys.executable, "-c", script, "check", str(tmp_path)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        assert process.stdout is not None
+        assert os.read(process.stdout.fileno(), 1) == b"!"
+        process.send_signal(signal.SIGKILL)
+        # The pipes close when every descendant is gone; a survivor would report MC119 first.
+        assert process.communicate(timeout=30) == (b"", b"")

@@ -136,15 +136,13 @@ def test_a_crash_or_kill_leaves_no_stale_report(
     reason: str,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    during: list[str] = []
-
     def crash(*_: object, **__: object) -> None:
-        during.append(Path("report").read_text(encoding="utf-8"))
+        Path("during").write_bytes(Path("report").read_bytes())  # Maybe in a child process.
         raise error
 
     monkeypatch.setattr(inside, crash)
     assert run([*call.split(), "--report", "json", "-o", "report"]) == code
-    (killed,) = objects(during[0])
+    (killed,) = objects(Path("during").read_text(encoding="utf-8"))
     assert (killed["verdict"], killed["reason"], killed["exit_code"]) == (None, "unfinished", None)
     (ended,) = objects(Path("report").read_text(encoding="utf-8"))
     assert (ended["verdict"], ended["reason"], ended["exit_code"]) == (None, reason, code)

@@ -1,4 +1,4 @@
-"""Modules outside of the spec's folder: executed once, and as they were for each spec."""
+"""Modules outside of the spec's folder: no spec sees what another did to them."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 
 from modelcheck.frontend.errors.loading import ExecutedOnce
 from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.host.supervisor import call_in_child
 from modelcheck.source.diagnostic import SpecError
 
 SPEC = """
@@ -79,7 +80,17 @@ def found(folder: Path, *lines: str) -> object:
     """Give what a spec with these lines finds as `FOUND`."""
     path = folder / "specs" / "s.py"
     path.write_text("\n".join([*lines, SPEC]), "utf-8")
+    return call_in_child(load_found, path)
+
+
+def load_found(path: Path) -> object:
     return load_spec_file(path, {}).namespace.get("FOUND")
+
+
+def test_a_spec_can_be_reloaded_although_its_module_cannot(folder: Path) -> None:
+    path = folder / "specs" / "s.py"
+    path.write_text(f"import settings, metrics\nFOUND = metrics.LABELS{SPEC}", "utf-8")
+    assert load_found(path) is load_found(path)
 
 
 def test_a_module_that_can_be_executed_only_once_is_there_for_each_spec(folder: Path) -> None:
@@ -145,7 +156,7 @@ def test_what_one_module_registers_in_another_is_there_only_with_it(folder: Path
         assert found(folder, "import plugin, registry", "FOUND = len(registry.KNOWN)") == 1
 
 
-def test_a_module_is_executed_once_for_all_specs_that_import_it_first(folder: Path) -> None:
+def test_a_module_is_executed_once_for_each_spec(folder: Path) -> None:
     write(folder, large="import tables\ntables.KNOWN.append('large')\n")
     for _ in range(3):
         times = found(folder, "import large, tables", "FOUND = tables.KNOWN.count('large')")

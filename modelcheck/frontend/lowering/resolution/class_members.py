@@ -21,7 +21,7 @@ from modelcheck.frontend.errors.classes import (
 from modelcheck.frontend.errors.components import UnsupportedComponent
 from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.errors.typing import UnboundedInt, UnboundedList
-from modelcheck.frontend.loader.import_hooks import is_library
+from modelcheck.frontend.loader.user_modules import is_library
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (

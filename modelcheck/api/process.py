@@ -1,0 +1,58 @@
+"""Run a check request in a spawned child process.
+
+The caller's threads, streams and modules are neither visible to the spec nor affected by it.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import tempfile
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.api.errors import CheckError, Finding
+from modelcheck.host.supervisor import Child, ChildCrash, single_call
+from modelcheck.source.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from modelcheck.api.messages import WorkerRequest, WorkerResponse
+
+_IN_WORKER_ENV_VAR: Final = "_MODELCHECK_IN_WORKER"
+
+
+def check_in_child(request: WorkerRequest) -> WorkerResponse:
+    """Return the response to `request`; what the spec prints is copied to `sys.stderr`.
+
+    Raises: `RuntimeError` inside such a child, because a spec file must not check itself.
+    """
+    if _IN_WORKER_ENV_VAR in os.environ:
+        message = (
+            "`check` is called while the file of a spec is read: "
+            'call it in a function, or below `if __name__ == "__main__":`'
+        )
+        raise RuntimeError(message)
+    work = single_call(_worker_main, request)
+    with tempfile.TemporaryFile() as output:  # A pipe could fill up while nobody reads it.
+        try:
+            with Child(work, is_interruptible=False, output=output) as child:
+                response = next(child.results())
+        except ChildCrash as crash:
+            response = _crash_error(crash)
+        output.seek(0)
+        if sys.stderr is not None:
+            sys.stderr.write(output.read().decode(errors="replace"))
+    return response
+
+
+def _worker_main(request: WorkerRequest) -> WorkerResponse:
+    from modelcheck.api.worker import handle_request  # Keep the engines out of the caller.
+
+    os.environ[_IN_WORKER_ENV_VAR] = "1"
+    return handle_request(request)
+
+
+def _crash_error(crash: ChildCrash) -> CheckError:
+    hint = "look at what it printed; pass `memory=` if the system has too little"
+    finding = Finding("MC374", f"there is no result: {crash}", hint, None, None, None)
+    text = f"error[{finding.code}]: {finding.message}\n  = help: {finding.help}"
+    return CheckError(text, (finding,), int(ExitCode.INCONCLUSIVE))

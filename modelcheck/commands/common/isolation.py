@@ -1,0 +1,40 @@
+"""Run a spec in a child process of its own, and turn a crash into a diagnostic."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator
+from typing import TypeVar
+
+from modelcheck.commands.common.exit_status import InconclusiveError
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.host.supervisor import (
+    ChildCrash,
+    ProgressCallback,
+    Work,
+    call_in_child,
+    stream_from_child,
+)
+from modelcheck.report.saved_traces.errors import crash_diagnostic
+
+_T = TypeVar("_T")
+
+
+def stream_isolated(
+    spec: str, work: Work[_T], on_progress: ProgressCallback | None = None
+) -> Generator[_T | RejectedSpec]:
+    """Yield the results of `work` on `spec`, followed by a rejection (MC374) if its child dies."""
+    try:
+        yield from stream_from_child(work, on_progress)
+    except ChildCrash as crash:
+        yield RejectedSpec(spec, InconclusiveError(crash_diagnostic(spec, crash)))
+
+
+def call_isolated(spec: str, function: Callable[..., _T], *arguments: object) -> _T:
+    """Return `function(*arguments)`, which runs `spec`.
+
+    Raises: what `function` raises; `InconclusiveError` (MC374) if its child dies.
+    """
+    try:
+        return call_in_child(function, *arguments)
+    except ChildCrash as crash:
+        raise InconclusiveError(crash_diagnostic(spec, crash)) from None

@@ -1,0 +1,341 @@
+"""Process supervisor: run work in child processes, and survive their crashes.
+
+A spec is a program, so it can change or end the process that it runs in.  Each piece of work
+therefore gets a child of its own, which sends pickled results through a pipe.  A child that exits
+without a result has crashed, whatever its exit code.  No child outlives its parent.
+
+Children are forked on Linux while the parent has a single thread, and spawned otherwise, so the
+work must be picklable.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import pickle
+import signal
+import subprocess
+import sys
+import traceback
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from contextlib import closing, suppress
+from functools import partial
+from multiprocessing.connection import Pipe, wait
+from typing import IO, Any, Final, Generic, NoReturn, Self, TypeAlias, TypeVar
+
+from modelcheck.host.daemon_thread import start_daemon_thread
+from modelcheck.host.interrupts import InterruptLatch, current_latch, latch_interrupts
+from modelcheck.host.runtime_tuning import tune_runtime
+
+_T = TypeVar("_T")
+
+ProgressCallback: TypeAlias = Callable[..., None]
+Work: TypeAlias = Callable[[ProgressCallback], Iterable[_T]]
+"""Runs in the child.  Calls of the callback that it is given are repeated in the parent."""
+
+_Connection: TypeAlias = Any  # The class differs between POSIX and Windows.
+
+_POLL_INTERVAL_S: Final = 0.05
+_DUPLICATE_SIGINT_S: Final = 0.5
+"""A terminal sends Ctrl-C to the child and to the parent, which forwards it: that is one Ctrl-C."""
+_PR_SET_PDEATHSIG: Final = 1
+
+_BOOTSTRAP: Final = """
+import sys
+from multiprocessing import connection
+parent = getattr(connection, "PipeConnection", connection.Connection)(int(sys.argv[1]))
+sys.path[:], sys.argv[:] = parent.recv()
+from modelcheck.host.supervisor import spawned_main
+spawned_main(parent)
+"""
+
+
+class ChildCrash(Exception):
+    """A child exited before its work was done; a negative `exit_code` is a signal."""
+
+    def __init__(self, exit_code: int) -> None:
+        """Keep the exit code."""
+        super().__init__(exit_code)
+        self.exit_code = exit_code
+
+    def __str__(self) -> str:
+        """Describe how the child ended."""
+        code = self.exit_code
+        if code >= 0:
+            return f"its process exited with code {code} before there was a result"
+        names = {each.value: each.name for each in signal.Signals}
+        return f"its process was killed by {names.get(-code, f'signal {-code}')}"
+
+
+class Child(Generic[_T]):
+    """A child process that runs `work`.  Leaving the `with` block kills it."""
+
+    def __init__(
+        self, work: Work[_T], *, is_interruptible: bool = True, output: IO[bytes] | None = None
+    ) -> None:
+        """Start the child.
+
+        An interruptible child receives the parent's Ctrl-C, so that it can send a partial result.
+        Any other ignores it, and the parent raises `KeyboardInterrupt` as usual.
+        With `output`, the child is always spawned, has no standard input, and prints to that file.
+        Raises: `KeyboardInterrupt` after an earlier Ctrl-C; `OSError` if no process can start.
+        """
+        current_latch().heed()
+        self._is_interruptible = is_interruptible
+        self._forwarded_interrupts = 0
+        self.connection: _Connection
+        self.connection, child_end = Pipe()
+        self._process: _ForkedProcess | subprocess.Popen[bytes]
+        _flush_streams()
+        with child_end:
+            if output is None and can_fork():
+                self._process = _ForkedProcess(partial(self._forked_main, child_end, work))
+                return
+            task = pickle.dumps((work, is_interruptible))
+            self._process = _spawn(child_end, output)
+        with suppress(OSError):  # `results` reports a child that is dead already.
+            self.connection.send((sys.path, sys.argv))
+            self.connection.send_bytes(task)
+
+    def _forked_main(self, parent: _Connection, work: Work[_T]) -> NoReturn:
+        self.connection.close()
+        _child_main(parent, work, self._is_interruptible)
+
+    def __enter__(self) -> Self:
+        """Return the child."""
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Kill the child."""
+        self.kill()
+
+    def kill(self) -> None:
+        """Kill and reap the child, whatever threads and handlers a spec has left in it."""
+        self._process.kill()
+        self._process.wait()
+        self.connection.close()
+
+    def send_signal(self, number: int) -> None:
+        """Signal the child, except on Windows, where the console signals all of its processes."""
+        if sys.platform != "win32":
+            self._process.send_signal(number)
+
+    def is_ready(self) -> bool:
+        """Return whether the child has sent something or exited."""
+        try:
+            # End of file is not enough: a process that the spec forked may hold the pipe open.
+            return self.connection.poll() or self._process.poll() is not None
+        except OSError:
+            return True
+
+    def results(self, on_progress: ProgressCallback | None = None) -> Generator[_T]:
+        """Yield what the work yields.
+
+        Raises: what the work raises, with the child's traceback as a note; `ChildCrash`.
+        """
+        while True:
+            match self._receive() if self._is_interruptible else self._wait_for_message(None):
+                case "result", result:
+                    yield result
+                case "progress", arguments:
+                    if on_progress is not None:
+                        on_progress(*arguments)
+                case "error", error:
+                    raise error
+                case _:
+                    return
+
+    def _receive(self) -> tuple[str, Any]:
+        with latch_interrupts() as latch, latch.held():
+            return self._wait_for_message(latch)
+
+    def _wait_for_message(self, latch: InterruptLatch | None) -> tuple[str, Any]:
+        while not self.is_ready():
+            if latch is not None and latch.count > self._forwarded_interrupts:
+                self._forwarded_interrupts = latch.count
+                self.send_signal(signal.SIGINT)
+            wait([self.connection], _POLL_INTERVAL_S)
+        with suppress(EOFError, OSError):
+            if self.connection.poll():
+                return self.connection.recv()
+        exit_code = self._process.wait()
+        if latch is not None:
+            latch.heed()  # Ctrl-C kills a child that is still starting.
+        raise ChildCrash(exit_code)
+
+
+def stream_from_child(work: Work[_T], on_progress: ProgressCallback | None = None) -> Generator[_T]:
+    """Run `work` in an interruptible child and yield its results; see `Child.results`."""
+    with Child(work) as child:
+        yield from child.results(on_progress)
+
+
+def call_in_child(function: Callable[..., _T], *arguments: object) -> _T:
+    """Call `function` in an interruptible child and return its result; see `Child.results`."""
+    with closing(stream_from_child(single_call(function, *arguments))) as results:
+        return next(results)
+
+
+def run_in_parallel(
+    function: Callable[..., _T], tasks: Mapping[int, tuple[object, ...]], processes: int
+) -> Generator[tuple[int, _T | ChildCrash]]:
+    """Call `function` with each task's arguments, in a child each, `processes` at a time.
+
+    Yields keys and results in order of completion.  Closing the generator kills the children.
+    Raises: what `function` raises.
+    """
+    pending = [*tasks][::-1]
+    running: dict[Child[_T], int] = {}
+    try:
+        while pending or running:
+            while pending and len(running) < processes:
+                key = pending.pop()
+                running[Child(single_call(function, *tasks[key]), is_interruptible=False)] = key
+            wait([child.connection for child in running], _POLL_INTERVAL_S)
+            for child in [each for each in running if each.is_ready()]:
+                key = running.pop(child)
+                result: _T | ChildCrash
+                try:
+                    with child:
+                        result = next(child.results())
+                except ChildCrash as crash:
+                    result = crash
+                yield key, result
+    finally:
+        for child in running:
+            child.kill()
+
+
+def single_call(function: Callable[..., _T], *arguments: object) -> Work[_T]:
+    """Return work whose only result is `function(*arguments)`."""
+    return partial(_yield_result, function, arguments)
+
+
+def _yield_result(
+    function: Callable[..., _T], arguments: tuple[object, ...], _: ProgressCallback
+) -> Iterator[_T]:
+    yield function(*arguments)
+
+
+def can_fork() -> bool:
+    """Return whether forking is safe: another thread might hold a lock that the child needs."""
+    # `threading` does not know about threads from `start_daemon_thread`.
+    return sys.platform == "linux" and len(sys._current_frames()) == 1  # noqa: SLF001
+
+
+def flush_and_exit(code: int) -> NoReturn:
+    """Exit without waiting for the threads, or running the exit handlers, that a spec has left."""
+    _flush_streams()
+    os._exit(code)
+
+
+def _flush_streams() -> None:
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(OSError, ValueError, AttributeError):  # Full, closed or `None`.
+            stream.flush()
+
+
+class _ForkedProcess:
+    """A fork that runs `main`, with the methods of `subprocess.Popen` that `Child` uses."""
+
+    def __init__(self, main: Callable[[], NoReturn]) -> None:
+        parent = os.getpid()
+        self._exit_code: int | None = None
+        self._pid = os.fork()
+        if self._pid == 0:
+            try:
+                ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+                if os.getppid() == parent:
+                    main()
+            finally:
+                os._exit(1)
+
+    def poll(self) -> int | None:
+        return self._reap(os.WNOHANG)
+
+    def wait(self) -> int:
+        return self._reap(0) or 0
+
+    def send_signal(self, number: int) -> None:
+        if self.poll() is None:
+            os.kill(self._pid, number)
+
+    def kill(self) -> None:
+        self.send_signal(signal.SIGKILL)
+
+    def _reap(self, options: int) -> int | None:
+        if self._exit_code is None:
+            try:
+                pid, status = os.waitpid(self._pid, options)
+            except ChildProcessError:  # With SIGCHLD ignored, the status is lost.
+                pid, status = self._pid, 0
+            if pid:
+                self._exit_code = os.waitstatus_to_exitcode(status)
+        return self._exit_code
+
+
+def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Popen[bytes]:
+    """Start a new interpreter; unlike `multiprocessing`, do not run the caller's script in it."""
+    handle = connection.fileno()
+    options: dict[str, Any] = {"pass_fds": [handle]}
+    if sys.platform == "win32":
+        os.set_handle_inheritable(handle, True)
+        startup = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})
+        options = {"startupinfo": startup, "stdin": 0, "stdout": 1, "stderr": 2}
+    if output is not None:
+        options |= {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+    # With -P, no file in the working directory shadows a standard module.
+    command = [sys.executable, "-P", "-c", _BOOTSTRAP, str(handle)]
+    return subprocess.Popen(command, **options)  # noqa: S603  # our own code
+
+
+def spawned_main(parent: _Connection) -> NoReturn:
+    """Entry point of a spawned child."""
+    task = parent.recv_bytes()
+    start_daemon_thread(_exit_with_parent(parent))
+    _child_main(parent, *pickle.loads(task))  # noqa: S301  # from our parent
+
+
+def _exit_with_parent(parent: _Connection) -> Generator[None]:
+    with suppress(EOFError, OSError):
+        parent.recv_bytes()  # Nothing more is sent, so this returns when the parent is gone.
+    os._exit(1)
+    yield
+
+
+def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool) -> NoReturn:
+    is_ignored = not is_interruptible or signal.getsignal(signal.SIGINT) is signal.SIG_IGN
+    latch = InterruptLatch(_DUPLICATE_SIGINT_S)
+
+    def send(kind: str, payload: object) -> None:
+        with latch.held():  # Never send half a message.
+            _flush_streams()
+            parent.send((kind, payload))
+
+    def send_progress(*arguments: object) -> None:
+        send("progress", arguments)
+
+    try:
+        signal.signal(signal.SIGINT, signal.SIG_IGN if is_ignored else latch)
+        tune_runtime()
+        for result in work(send_progress):
+            send("result", result)
+        send("done", None)
+    except BaseException as error:  # noqa: BLE001  # The parent raises it.
+        send("error", _picklable_error(error))
+    finally:
+        os._exit(0)
+
+
+def _picklable_error(error: BaseException) -> BaseException:
+    """Return a copy of `error` with its traceback as a note, or else a `RuntimeError`."""
+    if isinstance(error, SystemExit):  # It must not end the parent.
+        return ChildCrash(error.code if isinstance(error.code, int) else 0)
+    if isinstance(error.__cause__, KeyboardInterrupt):  # Wrapped while a class was being created.
+        return KeyboardInterrupt()
+    try:
+        copy: BaseException = pickle.loads(pickle.dumps(error))  # noqa: S301  # made just here
+    except Exception:  # noqa: BLE001  # Pickling can raise anything.
+        copy = RuntimeError(f"{type(error).__name__}: {error}")
+    copy.add_note(f"In a child process:\n{''.join(traceback.format_exception(error))}")
+    return copy
