@@ -101,7 +101,7 @@ def test_a_variant_is_violated_at_the_reported_sizes(
 
 
 @pytest.mark.parametrize(
-    ("words", "says"),
+    ("words", "expected"),
     [
         (("specs/isis.py", "--for-all", "N"), "error[MC340]"),
         (("specs/isis.py", "--for-all", "BASE"), "error[MC344]"),
@@ -117,11 +117,11 @@ def test_a_variant_is_violated_at_the_reported_sizes(
     ],
 )
 def test_invalid_arguments_are_a_usage_error(
-    words: tuple[str, ...], says: str, capsys: pytest.CaptureFixture[str]
+    words: tuple[str, ...], expected: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     code, out, err = printed(capsys, *words)
     assert (code, out) == (ExitCode.USAGE, "")
-    assert says in err
+    assert expected in err
     assert "Traceback" not in err
 
 

@@ -1,4 +1,4 @@
-"""The plugin of pytest: specs, claims and twins as tests."""
+"""The pytest plugin, which collects specs, claims and variants as tests."""
 
 from __future__ import annotations
 
@@ -89,12 +89,12 @@ class Helper(base()):
 
 
 @dataclass
-class Heard:
-    """What a run of pytest has told: by each test its outcome, and the text of its failure."""
+class Recorder:
+    """A pytest plugin that records outcomes, collection errors and warnings."""
 
     failed: dict[str, str] = field(default_factory=dict)
     passed: list[str] = field(default_factory=list)
-    refused: list[str] = field(default_factory=list)
+    collection_errors: list[str] = field(default_factory=list)
     warned: list[str] = field(default_factory=list)
 
     def pytest_warning_recorded(self, warning_message: warnings.WarningMessage) -> None:
@@ -102,7 +102,7 @@ class Heard:
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if report.failed:
-            self.refused.append(report.longreprtext)
+            self.collection_errors.append(report.longreprtext)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         name = report.nodeid.rpartition("/")[2]
@@ -113,102 +113,102 @@ class Heard:
 
 
 @pytest.fixture
-def asked(monkeypatch: pytest.MonkeyPatch) -> list[WorkerRequest]:
-    """Check in this process, which is sooner done; give what was asked."""
-    questions: list[WorkerRequest] = []
+def requests(monkeypatch: pytest.MonkeyPatch) -> list[WorkerRequest]:
+    """Run checks in this process, which is faster, and return the list of requests."""
+    received: list[WorkerRequest] = []
 
-    def here(question: WorkerRequest) -> object:
-        questions.append(question)
-        return handle_request(question)
+    def run_in_process(request: WorkerRequest) -> object:
+        received.append(request)
+        return handle_request(request)
 
-    monkeypatch.setattr("modelcheck.testing.items.check_in_child", here)
-    return questions
+    monkeypatch.setattr("modelcheck.testing.items.check_in_child", run_in_process)
+    return received
 
 
-def run(folder: Path, *arguments: str) -> Heard:
-    heard = Heard()
-    left_out = ("modelcheck", "cacheprovider", "hypothesispytest", "unraisableexception")
-    always = [word for each in left_out for word in ("-p", f"no:{each}")]
+def run(folder: Path, *arguments: str) -> Recorder:
+    recorder = Recorder()
+    disabled = ("modelcheck", "cacheprovider", "hypothesispytest", "unraisableexception")
+    always = [word for each in disabled for word in ("-p", f"no:{each}")]
     config = folder / "pytest.ini"
     if not config.exists():
-        config.write_text("[pytest]\nmarkers = quick: soon done\n")
-    pytest.main([*always, "-c", str(config), "-q", *arguments], plugins=[plugin, heard])
-    return heard
+        config.write_text("[pytest]\nmarkers = quick: fast\n")
+    pytest.main([*always, "-c", str(config), "-q", *arguments], plugins=[plugin, recorder])
+    return recorder
 
 
-def test_a_spec_its_claims_and_its_twins_are_tests_with_a_search_for_each_spec_and_twin(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
+def test_specs_claims_and_variants_are_tests_with_one_search_per_class(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[WorkerRequest]
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC)
     (tmp_path / "helpers.py").write_text(HELPERS)
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, str(tmp_path))
-    assert heard.passed == ["room.py::Room.few[Lamp=3]", "room.py::Bright[Lamp=3]"]
-    assert [*heard.failed] == [
+    recorder = run(tmp_path, str(tmp_path))
+    assert recorder.passed == ["room.py::Room.few[Lamp=3]", "room.py::Bright[Lamp=3]"]
+    assert [*recorder.failed] == [
         "room.py::Room[Lamp=3]",
         "room.py::Room.never[Lamp=3]",
         "room.py::Dark[Lamp=3]",
     ]
-    whole, claim, twin = heard.failed.values()
+    whole, claim, variant = recorder.failed.values()
     assert whole.startswith("violated, as their own tests tell: never\n")
     assert "because    this is false:" not in whole
     assert "model      Lamp=3" in claim
     assert "1  Lamp1  switch_on  on: + Lamp1" in claim
-    assert twin.startswith("not as declared: does not break few\n")
-    assert [(each.spec, each.variant) for each in asked] == [
+    assert variant.startswith("not as declared: does not break few\n")
+    assert [(each.spec, each.variant) for each in requests] == [
         ("room.py::Room", None),
         ("room.py::Room", "Bright"),
         ("room.py::Room", "Dark"),
     ]
 
 
-def test_a_test_that_runs_alone_tells_all(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
+def test_a_spec_test_that_runs_alone_shows_the_whole_report(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[WorkerRequest]
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("Lamp=3", ""))
     (tmp_path / "other").mkdir()
     (tmp_path / "other" / "x.py").write_text(SPEC)
     (tmp_path / "pytest.ini").write_text(
-        "[pytest]\nmarkers = quick: soon done\nspec_parameters =\n  r*.py: Lamp=1\n  x.py: N=1\n"
+        "[pytest]\nmarkers = quick: fast\nspec_parameters =\n  r*.py: Lamp=1\n  x.py: N=1\n"
     )
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, "room.py::Room", "-m", "quick")
-    assert [*heard.failed] == ["room.py::Room", "room.py::Room[Lamp=1]"]
-    assert "because    this is false:" in heard.failed["room.py::Room"]
-    assert len(asked) == 2
+    recorder = run(tmp_path, "room.py::Room", "-m", "quick")
+    assert [*recorder.failed] == ["room.py::Room", "room.py::Room[Lamp=1]"]
+    assert "because    this is false:" in recorder.failed["room.py::Room"]
+    assert len(requests) == 2
 
 
-@pytest.mark.usefixtures("asked")
-def test_a_spec_that_is_refused_says_so_once(
+@pytest.mark.usefixtures("requests")
+def test_a_rejected_spec_shows_its_diagnostic_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "self.on"))
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, "room.py", "-k", "Room")
-    first, *rest = heard.failed.values()
+    recorder = run(tmp_path, "room.py", "-k", "Room")
+    first, *rest = recorder.failed.values()
     assert "return self.on" in first
     assert all("its own test says why" in each for each in rest)
 
 
-def test_files_of_tests_are_left_alone(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
+def test_pytest_modules_are_not_collected_as_specs(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[WorkerRequest]
 ) -> None:
     (tmp_path / "test_room.py").write_text(f"{SPEC}\ndef test_it() -> None:\n    pass\n")
     monkeypatch.chdir(tmp_path)
     assert run(tmp_path, str(tmp_path)).passed == ["test_room.py::test_it"]
-    assert asked == []
+    assert requests == []
 
 
-def test_a_claim_that_says_nothing_is_a_warning(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
+def test_a_vacuous_claim_is_a_warning(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[WorkerRequest]
 ) -> None:
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
     (tmp_path / "room.py").write_text(spec)
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, "room.py::Room", "-W", "default")
-    (warned,) = heard.warned
+    recorder = run(tmp_path, "room.py::Room", "-W", "default")
+    (warned,) = recorder.warned
     assert "never: `len(self.on) <= 3` is always true (line 38)" in warned
-    assert len(asked) == len(heard.passed) == 1
+    assert len(requests) == len(recorder.passed) == 1
 
 
 @pytest.mark.parametrize(
@@ -230,15 +230,15 @@ def test_a_claim_that_says_nothing_is_a_warning(
         ("parametrize('Lamp', [3])", "", "write `pytest.mark.parameters(NAME=VALUE)`"),
     ],
 )
-def test_parameters_of_another_form_are_refused(
+def test_malformed_parameters_are_a_collection_error(
     mark: str, line: str, says: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("parameters(Lamp=3)", mark))
-    config = f"[pytest]\nmarkers = quick: soon done\nspec_parameters = {line}\n"
+    config = f"[pytest]\nmarkers = quick: fast\nspec_parameters = {line}\n"
     (tmp_path / "pytest.ini").write_text(config)
     monkeypatch.chdir(tmp_path)
-    (found,) = run(tmp_path, "room.py").refused
-    assert says in found
+    (error,) = run(tmp_path, "room.py").collection_errors
+    assert says in error
 
 
 MARKS = "pytestmark = [pytest.mark.quick, pytest.mark.parameters(Lamp=3)]"
@@ -255,7 +255,7 @@ THREE = "pytest.mark.parameters(Lamp=3)"
         "from pytest import mark as m\npytestmark = m.parameters(Lamp=3)",
     ],
 )
-@pytest.mark.usefixtures("asked")
+@pytest.mark.usefixtures("requests")
 def test_parameters_are_read_from_every_kind_of_assignment(
     marks: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -287,16 +287,16 @@ def test_marks_that_cannot_be_read_are_an_error(marks: str, line: int) -> None:
         parse_marks(ast.parse(SPEC.replace(MARKS, marks)))
 
 
-@pytest.mark.usefixtures("asked")
+@pytest.mark.usefixtures("requests")
 def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
     (tmp_path / "room.py").write_text(spec.replace('("few", "never")', '"few"'))
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, "room.py::Bright", "-W", "error")
-    assert heard.passed == ["room.py::Bright[Lamp=3]"]
+    recorder = run(tmp_path, "room.py::Bright", "-W", "error")
+    assert recorder.passed == ["room.py::Bright[Lamp=3]"]
 
 
-@pytest.mark.usefixtures("asked")
+@pytest.mark.usefixtures("requests")
 def test_a_dead_store_fails_no_test(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     spec = SPEC.replace("<= 0", "<= 1").replace("= set()", "= set()\n        unused = 1")
     (tmp_path / "room.py").write_text(spec)
@@ -326,11 +326,11 @@ class Fuse(Spec):
 
 
 def test_vacuous_liveness_is_a_warning_even_where_warnings_are_errors(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, asked: list[WorkerRequest]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[WorkerRequest]
 ) -> None:
     (tmp_path / "fuse.py").write_text(FORCED_FAULT)
     monkeypatch.chdir(tmp_path)
-    heard = run(tmp_path, "fuse.py::Fuse", "-W", "error")
-    assert (heard.passed, len(asked)) == (["fuse.py::Fuse"], 1)
-    (warned,) = heard.warned
+    recorder = run(tmp_path, "fuse.py::Fuse", "-W", "error")
+    assert (recorder.passed, len(requests)) == (["fuse.py::Fuse"], 1)
+    (warned,) = recorder.warned
     assert "blows: holds only because the fairness of `blow` forces the fault `blow`" in warned

@@ -32,5 +32,7 @@ def test_a_name_that_occurs_once_is_unused() -> None:
 def test_every_private_name_is_used() -> None:
     texts = {path: path.read_text("utf-8") for path in sorted(SOURCE.rglob("*.py"))}
     assert len(texts) > 700
-    found = {path.relative_to(SOURCE).as_posix(): unused(text) for path, text in texts.items()}
-    assert not {path: names for path, names in found.items() if names}
+    unused_by_file = {
+        path.relative_to(SOURCE).as_posix(): unused(text) for path, text in texts.items()
+    }
+    assert not {path: names for path, names in unused_by_file.items() if names}

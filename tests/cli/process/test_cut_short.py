@@ -1,4 +1,4 @@
-"""No limit turns a failing command green, wherever it cuts the work.
+"""No limit makes a failing command succeed, wherever it stops the work.
 
 Every spec here fails, and only at the end of its search.  Time, memory and Ctrl-C are injected at
 the n-th point where the checker polls its limits, so no test depends on a clock.
@@ -215,7 +215,7 @@ def assert_not_green(command, capsys):
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_no_limit_on_states_or_depth_makes_a_failing_command_green(command, capsys):
+def test_no_state_or_depth_limit_makes_a_failing_command_succeed(command, capsys):
     name = command.split()[0]
     limits = [] if name in {"prove", "simulate"} else [f"--max-depth {n}" for n in range(1, 4)]
     if name in {"check", "sweep", "mutate", "gate"}:
@@ -225,7 +225,7 @@ def test_no_limit_on_states_or_depth_makes_a_failing_command_green(command, caps
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_green(
+def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
     command, capsys, monkeypatch
 ):
     command += " --time 1000" + " --memory 1000G" * (not command.startswith("simulate"))

@@ -1,4 +1,4 @@
-"""The main jobs are done where Python lacks what only some systems have: see `tests/elsewhere`."""
+"""The main commands work without platform-specific modules, as simulated by `tests/elsewhere`."""
 
 from __future__ import annotations
 
@@ -29,47 +29,47 @@ def called(*words: str, cache: Path) -> tuple[int, str, str]:
     return python("-m", "modelcheck", *words, cache=cache)
 
 
-def test_a_spec_is_checked_by_compiled_code_that_is_kept(tmp_path: Path) -> None:
+def test_the_native_engine_checks_a_spec_and_caches_its_code(tmp_path: Path) -> None:
     path = write_room(tmp_path)
     words = ("check", f"{path}::Bright", "--engine", "native", "--quiet")
     for _ in range(2):
-        found = called(*words, cache=tmp_path / "cache")
-        assert found == (12, f"{path}::Bright: violated (one_lamp)\n", "")
+        result = called(*words, cache=tmp_path / "cache")
+        assert result == (12, f"{path}::Bright: violated (one_lamp)\n", "")
     assert list((tmp_path / "cache").iterdir())
 
 
 @pytest.mark.parametrize("workers", ["1", "2"])
-def test_models_are_held_to_their_manifest(workers: str, tmp_path: Path) -> None:
+def test_the_gate_checks_a_manifest(workers: str, tmp_path: Path) -> None:
     path = write_room(tmp_path)
-    code, said, wrong = called("gate", str(path), "--workers", workers, cache=tmp_path / "cache")
-    assert (code, wrong) == (0, "")
-    assert "all as declared" in said
+    code, output, errors = called("gate", str(path), "--workers", workers, cache=tmp_path / "cache")
+    assert (code, errors) == (0, "")
+    assert "all as declared" in output
 
 
 def test_a_claim_is_proved(tmp_path: Path) -> None:
     spec = str(ROOT / "specs" / "all_n" / "majority_vote.py")
-    found = called("prove", spec, "--quiet", cache=tmp_path)
-    assert found == (0, f"{spec}::MajorityVote: holds\n", "")
+    result = called("prove", spec, "--quiet", cache=tmp_path)
+    assert result == (0, f"{spec}::MajorityVote: holds\n", "")
 
 
-def test_a_file_that_does_not_end_is_refused(tmp_path: Path) -> None:
+def test_a_file_that_never_finishes_loading_is_rejected(tmp_path: Path) -> None:
     path = write_room(tmp_path, "while True:\n    pass\n")
-    opening = (
+    script = (
         "import pathlib; from modelcheck.frontend.loader.loader import load_spec_file;"
         f"load_spec_file(pathlib.Path({str(path)!r}), {{}}, limit_s=0.2)"
     )
-    code, _, said = python("-c", opening, cache=tmp_path)
-    assert (code, "longer than 0.2 seconds" in said) == (1, True)
+    code, _, output = python("-c", script, cache=tmp_path)
+    assert (code, "longer than 0.2 seconds" in output) == (1, True)
 
 
 @pytest.mark.parametrize(
     "other",
     ["version_info = (3, 10, 13)", "implementation.name = 'pypy'", "platform = 'emscripten'"],
 )
-def test_a_python_that_cannot_do_it_is_told_so_in_one_sentence(other: str) -> None:
-    begun = f"import sys; from modelcheck.cli.main import main; sys.{other}; main()"
+def test_an_unsupported_python_is_rejected_in_one_line(other: str) -> None:
+    script = f"import sys; from modelcheck.cli.main import main; sys.{other}; main()"
     done = subprocess.run(
-        [sys.executable, "-c", begun], capture_output=True, check=False, text=True
+        [sys.executable, "-c", script], capture_output=True, check=False, text=True
     )
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr.startswith(

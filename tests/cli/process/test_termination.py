@@ -1,4 +1,4 @@
-"""A run ends with the exit code of its result, whatever the spec does to the process."""
+"""A command exits with the code of its result, whatever the spec does to the process."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ def checked(path: Path, name: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, capture_output=True, check=False, text=True, timeout=60)
 
 
-def test_no_handler_thread_or_child_of_a_spec_ends_its_run_or_prints_a_second_one(
+def test_exit_handlers_threads_and_forks_of_a_spec_do_not_affect_the_result(
     tmp_path: Path,
 ) -> None:
     path = write_room(tmp_path, SPEC + BUSY)
-    found = checked(path, "Bright")
-    assert found.stdout.splitlines() == [f"{path}::Bright: violated (one_lamp)"]
-    assert found.returncode == 12
+    process = checked(path, "Bright")
+    assert process.stdout.splitlines() == [f"{path}::Bright: violated (one_lamp)"]
+    assert process.returncode == 12
 
 
 SHUT = """
@@ -61,10 +61,10 @@ os.fork()
 """
 
 
-def test_a_child_ends_though_its_streams_are_locked(tmp_path: Path) -> None:
-    # As another thread leaves them that is printing at the fork.
-    found = checked(write_room(tmp_path, SPEC + SHUT), "Bright")
-    assert found.returncode == 12
+def test_a_forked_child_exits_although_its_streams_are_locked(tmp_path: Path) -> None:
+    # As when another thread is printing at the time of the fork.
+    process = checked(write_room(tmp_path, SPEC + SHUT), "Bright")
+    assert process.returncode == 12
 
 
 BODY = SPEC.partition("import annotations")[2]

@@ -82,7 +82,7 @@ def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
     assert result.claims["charged_at_most_once"].verdict == "holds"
     assert result.covers["told_again"].reached
     assert result.parameters["Order"] == 2
-    assert result.figures == Figures(64, 273, 6)  # as its manifest says
+    assert result.figures == Figures(64, 273, 6)  # as in its manifest
     result.must_hold()
 
 
@@ -169,7 +169,7 @@ def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(
-    ("arguments", "says"),
+    ("arguments", "expected"),
     [
         ({"max_states": 0}, "`max_states` is 0, and must be a whole number from 1"),
         ({"time": float("nan")}, "`time` is nan, and must be more than 0"),
@@ -191,9 +191,9 @@ def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) 
     ],
 )
 def test_an_invalid_argument_is_rejected_before_loading_the_spec(
-    arguments: dict, says: str
+    arguments: dict, expected: str
 ) -> None:
-    with pytest.raises(ValueError, match=says):
+    with pytest.raises(ValueError, match=expected):
         modelcheck.check(**{"spec": "no_such_file.py", **arguments})
 
 

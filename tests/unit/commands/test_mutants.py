@@ -62,9 +62,9 @@ def test_a_mutant_that_removes_behaviour_has_a_trace_of_the_original(tmp_path: P
     result = tried(write_room(tmp_path, spec, manifest=None))
     restrictive = [each for each in result.having(MutantStatus.UNNOTICED) if each.lacks]
     assert [named(result, each) for each in restrictive] == ["require(len(self.on) <= 0)"]
-    (run_,) = (each.run for each in restrictive)
-    assert run_ is not None
-    assert [each.action for each in run_.steps] == [None, "switch_on", "switch_on"]
+    (trace,) = (each.run for each in restrictive)
+    assert trace is not None
+    assert [each.action for each in trace.steps] == [None, "switch_on", "switch_on"]
 
 
 def test_an_equivalent_mutant_is_not_counted(tmp_path: Path) -> None:

@@ -273,7 +273,7 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "code", "says"),
+    ("old", "new", "code", "expected"),
     [
         (MADE, "self.answers = PerfectLinks(Process)", "MC219", "needs `deliver`"),
         (MADE, "self.answers = PerfectLinks(Process, deliver=self.asked)", "MC291", "(Process"),
@@ -291,11 +291,11 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
     ],
 )
 def test_misuse_of_a_component_is_rejected_at_the_users_line(
-    tmp_path: Path, old: str, new: str, code: str, says: str
+    tmp_path: Path, old: str, new: str, code: str, expected: str
 ) -> None:
     result = finding(tmp_path, TWO_LINKS.replace(old, new))
     assert (result.code, result.span.path) == (code, "talk.py")
-    assert says in result.message
+    assert expected in result.message
 
 
 def test_a_variant_that_reconstructs_a_component_after_super_gets_a_hint(

@@ -52,13 +52,13 @@ def plugins():
     return [each.__name__ for each in Shop.__subclasses__()]
 
 SHOP, SLOTTED, LIMITS, TRIES, NAMES, IDS = Shop(), Slotted(), {"tries": 3}, [3], {"a"}, count()
-IN_THE_AIR = os.environ.get("TRIES", "3")
+FROM_ENVIRONMENT = os.environ.get("TRIES", "3")
 """
 
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Have a folder with specs, and one beside it from which everybody can import."""
+    """Create a folder for specs, and importable folders beside it."""
     (tmp_path / "src").mkdir()
     installed = tmp_path / "site-packages"
     installed.mkdir()
@@ -77,7 +77,7 @@ def write(folder: Path, **texts: str) -> None:
 
 
 def found(folder: Path, *lines: str) -> object:
-    """Give what a spec with these lines finds as `FOUND`."""
+    """Load a spec that starts with `lines`, and return its global `FOUND`."""
     path = folder / "specs" / "s.py"
     path.write_text("\n".join([*lines, SPEC]), "utf-8")
     return call_in_child(load_found, path)
@@ -93,20 +93,20 @@ def test_a_spec_can_be_reloaded_although_its_module_cannot(folder: Path) -> None
     assert load_found(path) is load_found(path)
 
 
-def test_a_module_that_can_be_executed_only_once_is_there_for_each_spec(folder: Path) -> None:
+def test_a_module_that_can_run_only_once_is_available_to_each_spec(folder: Path) -> None:
     found(folder, "import settings, metrics", "metrics.LABELS['a'] = settings.TRIES.append(9)")
     assert found(folder, "import metrics", "FOUND = len(metrics.LABELS)") == 0
     both = ("import metrics, settings", "FOUND = metrics.LABELS, settings.TRIES")
     assert found(folder, *both) == ({}, [3])
 
 
-def test_what_a_spec_changes_before_such_a_module_is_not_there_for_others(folder: Path) -> None:
+def test_a_change_made_before_importing_a_run_once_module_is_not_shared(folder: Path) -> None:
     found(folder, "import settings", "settings.LIMITS.clear()", "import metrics")
-    asks = "FOUND = settings.LIMITS, metrics.LABELS"
-    assert found(folder, "import metrics, settings", asks) == ({"tries": 3}, {})
+    probe = "FOUND = settings.LIMITS, metrics.LABELS"
+    assert found(folder, "import metrics, settings", probe) == ({"tries": 3}, {})
 
 
-def test_several_of_them_are_there_in_any_order(folder: Path) -> None:
+def test_run_once_modules_can_be_imported_in_any_order(folder: Path) -> None:
     for name in ("orders", "prices"):
         write(folder, **{name: METRICS.replace("metrics", name)})
     found(folder, "import settings, orders, metrics")
@@ -117,7 +117,7 @@ def test_several_of_them_are_there_in_any_order(folder: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("change", "thing"),
+    ("change", "expression"),
     [
         ("settings.LEAST = 9", "hasattr(settings, 'LEAST')"),
         ("settings.TRIES = 9", "settings.TRIES"),
@@ -135,19 +135,19 @@ def test_several_of_them_are_there_in_any_order(folder: Path) -> None:
         ("class Mine(settings.Shop): ...", "len(settings.Shop.__subclasses__())"),
     ],
 )
-def test_no_spec_sees_what_another_has_changed(folder: Path, change: str, thing: str) -> None:
-    as_it_is = found(folder, "import settings", f"FOUND = {thing}")
+def test_no_spec_sees_the_changes_of_another(folder: Path, change: str, expression: str) -> None:
+    original = found(folder, "import settings", f"FOUND = {expression}")
     found(folder, "import settings", change)
-    assert found(folder, "import settings", f"FOUND = {thing}") == as_it_is
+    assert found(folder, "import settings", f"FOUND = {expression}") == original
 
 
-def test_a_module_sees_the_variables_of_its_own_spec(folder: Path) -> None:
-    asks = ("import settings", "FOUND = settings.IN_THE_AIR")
-    assert found(folder, "import os", "os.environ['TRIES'] = '9'", *asks) == "9"
-    assert found(folder, *asks) == "3"
+def test_a_module_sees_the_environment_of_the_importing_spec(folder: Path) -> None:
+    probe = ("import settings", "FOUND = settings.FROM_ENVIRONMENT")
+    assert found(folder, "import os", "os.environ['TRIES'] = '9'", *probe) == "9"
+    assert found(folder, *probe) == "3"
 
 
-def test_what_one_module_registers_in_another_is_there_only_with_it(folder: Path) -> None:
+def test_a_registration_by_a_module_is_visible_only_if_it_is_imported(folder: Path) -> None:
     write(folder, registry="KNOWN = []\n", plugin="import registry\nregistry.KNOWN.append(1)\n")
     both = ("import registry", "import plugin", "FOUND = len(registry.KNOWN)")
     for _ in range(2):
@@ -163,38 +163,38 @@ def test_a_module_is_executed_once_for_each_spec(folder: Path) -> None:
         assert times == 1
 
 
-def test_a_file_that_has_changed_is_read_again(folder: Path) -> None:
+def test_a_changed_file_is_read_again(folder: Path) -> None:
     write(folder, large="MOST = 3\n")
     assert found(folder, "from large import MOST as FOUND") == 3
     write(folder, large="MOST = 10\n")
     assert found(folder, "from large import MOST as FOUND") == 10
 
 
-def test_a_module_beside_the_spec_is_meant_by_the_modules_of_others(folder: Path) -> None:
+def test_a_module_beside_the_spec_shadows_the_imports_of_external_modules(folder: Path) -> None:
     write(folder, rules="MOST = 3\n", large="from rules import MOST\n")
-    asks = ("from large import MOST as FOUND",)
-    assert found(folder, *asks) == 3
+    probe = ("from large import MOST as FOUND",)
+    assert found(folder, *probe) == 3
     beside = folder / "specs" / "rules.py"
     beside.write_text("MOST = 4\n", "utf-8")
-    assert found(folder, *asks) == 4
+    assert found(folder, *probe) == 4
     beside.write_text("MOST = 5\n", "utf-8")
-    assert found(folder, "import rules", *asks) == 5
+    assert found(folder, "import rules", *probe) == 5
 
 
-def test_submodules_are_those_that_the_spec_imports(folder: Path) -> None:
+def test_a_package_has_only_the_submodules_that_the_spec_imports(folder: Path) -> None:
     package = folder / "src" / "shop"
     package.mkdir()
     for name in ("__init__", "orders", "prices"):
         (package / f"{name}.py").write_text("MOST = []\n", "utf-8")
     found(folder, "import shop.orders", "import shop.prices")
-    asks = "FOUND = hasattr(shop, 'orders'), hasattr(shop, 'prices')"
-    assert found(folder, "import shop.prices", asks) == (False, True)
-    assert found(folder, "import shop", asks) == (False, False)
+    probe = "FOUND = hasattr(shop, 'orders'), hasattr(shop, 'prices')"
+    assert found(folder, "import shop.prices", probe) == (False, True)
+    assert found(folder, "import shop", probe) == (False, False)
     same = "FOUND = shop.orders is orders"
     assert found(folder, "import shop.orders", "from shop import orders", same) is True
 
 
-def test_a_package_that_is_installed_to_be_edited_is_the_authors(
+def test_an_editable_install_counts_as_user_code(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     place = folder / "elsewhere.py"

@@ -1,4 +1,4 @@
-"""From a path to spec classes; what is said when there is no way."""
+"""Loading spec classes from a path, and the diagnostics when that fails."""
 
 from __future__ import annotations
 
@@ -39,40 +39,40 @@ def load(folder: Path, text: str, name: str = "s.py", **files: str) -> LoadedFil
 def rejected(folder: Path, text: str, **files: str) -> Diagnostic:
     with pytest.raises(SpecError) as caught:
         load(folder, text, **files)
-    (finding,) = caught.value.diagnostics
-    return finding
+    (diagnostic,) = caught.value.diagnostics
+    return diagnostic
 
 
 def unreadable(path: Path) -> errors.UnreadableFile:
     with pytest.raises(ConfigError) as caught:
         load_spec_file(path, {}, shown="it")
-    (finding,) = caught.value.diagnostics
-    assert isinstance(finding, errors.UnreadableFile)
-    assert finding.code == "MC101"
-    assert finding.span == NO_SPAN
-    return finding
+    (diagnostic,) = caught.value.diagnostics
+    assert isinstance(diagnostic, errors.UnreadableFile)
+    assert diagnostic.code == "MC101"
+    assert diagnostic.span == NO_SPAN
+    return diagnostic
 
 
-def at(finding: Diagnostic) -> tuple[str, int, int, int]:
-    span = finding.span
+def at(diagnostic: Diagnostic) -> tuple[str, int, int, int]:
+    span = diagnostic.span
     return (span.path, span.line, span.column, span.end_column)
 
 
 # Classes
 
 
-def test_a_files_specs_are_those_that_it_defines_in_source_order(tmp_path: Path) -> None:
+def test_a_files_specs_are_those_it_defines_in_source_order(tmp_path: Path) -> None:
     loaded = load(
         tmp_path,
         HEAD
         + "from base import Base\n"
         + "class Late(Base): ...\n"
-        + "@variant(breaks='x')\nclass Twin(Late): ...\n"
-        + "class Son(Twin): ...\n"
+        + "@variant(breaks='x')\nclass Copy(Late): ...\n"
+        + "class Son(Copy): ...\n"
         + "class Other: ...\n",
         base="from modelcheck.lang import Spec\nclass Base(Spec): ...\n",
     )
-    assert [each.name for each in loaded.specs] == ["Late", "Twin", "Son"]
+    assert [each.name for each in loaded.specs] == ["Late", "Copy", "Son"]
     assert [each.variant is not None for each in loaded.specs] == [False, True, False]
     assert [each.span.line for each in loaded.specs] == [3, 5, 6]
     assert loaded.specs[1].span == Span("specs/s.py", 5, 7, 5, 11)
@@ -80,7 +80,7 @@ def test_a_files_specs_are_those_that_it_defines_in_source_order(tmp_path: Path)
     assert isinstance(loaded.specs[0].node, ast.ClassDef)
 
 
-def test_the_main_spec_is_the_one_that_is_no_variant(tmp_path: Path) -> None:
+def test_the_main_spec_is_the_one_that_is_not_a_variant(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "@variant(breaks='x')\nclass T(S): ...\n")
     assert loaded.main().name == "S"
     assert loaded.named("T").variant is not None
@@ -90,10 +90,10 @@ def test_several_specs_need_a_name(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "class T(Spec): ...\n")
     with pytest.raises(SpecError) as caught:
         loaded.main()
-    (finding,) = caught.value.diagnostics
-    assert finding.code == "MC106"
-    assert finding.message == "`specs/s.py` has several specs: `S`, `T`"
-    assert at(finding) == ("specs/s.py", 4, 7, 8)
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.code == "MC106"
+    assert diagnostic.message == "`specs/s.py` has several specs: `S`, `T`"
+    assert at(diagnostic) == ("specs/s.py", 4, 7, 8)
 
 
 def test_a_file_of_variants_has_no_main_spec(tmp_path: Path) -> None:
@@ -103,61 +103,59 @@ def test_a_file_of_variants_has_no_main_spec(tmp_path: Path) -> None:
     assert caught.value.diagnostics[0].code == "MC105"
 
 
-def test_an_unknown_class_is_met_with_the_classes_there_are(tmp_path: Path) -> None:
+def test_an_unknown_class_is_reported_with_the_available_ones(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC.replace("class S", "class Bounded"))
     with pytest.raises(ConfigError) as caught:
         loaded.named("Bonded")
-    (finding,) = caught.value.diagnostics
-    assert finding.code == "MC103"
-    assert finding.message == "`specs/s.py` has no spec `Bonded`; it has `Bounded`"
-    assert finding.help == "did you mean `Bounded`?"
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.code == "MC103"
+    assert diagnostic.message == "`specs/s.py` has no spec `Bonded`; it has `Bounded`"
+    assert diagnostic.help == "did you mean `Bounded`?"
 
 
 @pytest.mark.parametrize("text", ["", "\n\n", "# nothing\n", "\ufeff"])
-def test_an_empty_file_is_no_spec(tmp_path: Path, text: str) -> None:
-    finding = rejected(tmp_path, text)
-    assert (finding.code, finding.message) == ("MC105", "`specs/s.py` is empty")
-    assert finding.span.path == "specs/s.py"
+def test_an_empty_file_is_rejected(tmp_path: Path, text: str) -> None:
+    diagnostic = rejected(tmp_path, text)
+    assert (diagnostic.code, diagnostic.message) == ("MC105", "`specs/s.py` is empty")
+    assert diagnostic.span.path == "specs/s.py"
 
 
-def test_a_file_without_a_spec_class_is_no_spec(tmp_path: Path) -> None:
-    finding = rejected(tmp_path, "from b import S\n", b=SPEC)
-    assert finding.code == "MC105"
-    assert finding.message == "`specs/s.py` has no class that derives from `Spec`"
+def test_a_file_without_a_spec_class_is_rejected(tmp_path: Path) -> None:
+    diagnostic = rejected(tmp_path, "from b import S\n", b=SPEC)
+    assert diagnostic.code == "MC105"
+    assert diagnostic.message == "`specs/s.py` has no class that derives from `Spec`"
 
 
 # Files
 
 
-def test_a_missing_file_is_refused_with_the_closest_one(tmp_path: Path) -> None:
+def test_a_missing_file_is_reported_with_the_closest_name(tmp_path: Path) -> None:
     (tmp_path / "isis.py").write_text("")
-    finding = unreadable(tmp_path / "issis.py")
-    assert finding.message == "`it` does not exist"
-    assert finding.help == "did you mean `isis.py`?"
+    diagnostic = unreadable(tmp_path / "issis.py")
+    assert diagnostic.message == "`it` does not exist"
+    assert diagnostic.help == "did you mean `isis.py`?"
 
 
-def test_a_path_in_a_missing_folder_is_refused(tmp_path: Path) -> None:
+def test_a_path_in_a_missing_folder_is_rejected(tmp_path: Path) -> None:
     assert "no folder" in unreadable(tmp_path / "no" / "s.py").help
 
 
-def test_a_folder_is_no_file(tmp_path: Path) -> None:
+def test_a_folder_is_rejected_as_a_file(tmp_path: Path) -> None:
     assert unreadable(tmp_path).message == "`it` is a folder"
 
 
-def test_a_file_of_another_kind_is_refused(tmp_path: Path) -> None:
+def test_a_file_that_is_not_python_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "s.toml").write_text("")
     assert unreadable(tmp_path / "s.toml").message == "`it` is not a Python file"
 
 
-def test_a_pipe_is_not_waited_for(tmp_path: Path) -> None:
+def test_a_fifo_is_rejected_without_blocking(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "s.py")
     assert unreadable(tmp_path / "s.py").message == "`it` is not a regular file"
 
 
-def test_a_file_that_may_not_be_read_is_refused(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def refuse(_: Path) -> bytes:  # whoever runs the tests may be allowed to read everything
+def test_an_unreadable_file_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(_: Path) -> bytes:  # the tests may run as root
         raise PermissionError(13, "Permission denied")
 
     (tmp_path / "s.py").write_text(SPEC)
@@ -166,7 +164,7 @@ def test_a_file_that_may_not_be_read_is_refused(
 
 
 @pytest.mark.parametrize("name", ["\0.py", "x" * 5000 + ".py", "file.py/s.py"])
-def test_a_path_that_cannot_be_is_refused(tmp_path: Path, name: str) -> None:
+def test_an_invalid_path_is_rejected(tmp_path: Path, name: str) -> None:
     (tmp_path / "file.py").write_text("")
     assert unreadable(tmp_path / name).message.startswith("`it` ")
 
@@ -180,14 +178,14 @@ def test_a_path_that_cannot_be_is_refused(tmp_path: Path, name: str) -> None:
         (b"# coding: rot13\nx = 1\n", "is not a text encoding"),
     ],
 )
-def test_bytes_that_are_no_text_are_refused(tmp_path: Path, data: bytes, why: str) -> None:
+def test_undecodable_bytes_are_rejected(tmp_path: Path, data: bytes, why: str) -> None:
     (tmp_path / "s.py").write_bytes(data)
     with pytest.raises(SpecError) as caught:
         load_spec_file(tmp_path / "s.py", {}, shown="it")
-    (finding,) = caught.value.diagnostics
-    assert finding.code == "MC104"
-    assert why in finding.message
-    assert finding.span.path == "it"
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.code == "MC104"
+    assert why in diagnostic.message
+    assert diagnostic.span.path == "it"
 
 
 @pytest.mark.parametrize(
@@ -232,10 +230,10 @@ def test_encodings_are_read_as_cpython_reads_them(tmp_path: Path, data: bytes) -
 def test_a_syntax_error_has_its_columns_in_characters(
     tmp_path: Path, text: str, place: tuple[int, int, int], why: str
 ) -> None:
-    finding = rejected(tmp_path, text)
-    assert finding.code == "MC104"
-    assert why in finding.message
-    assert at(finding) == ("specs/s.py", *place)
+    diagnostic = rejected(tmp_path, text)
+    assert diagnostic.code == "MC104"
+    assert why in diagnostic.message
+    assert at(diagnostic) == ("specs/s.py", *place)
 
 
 @pytest.mark.parametrize(
@@ -244,21 +242,21 @@ def test_a_syntax_error_has_its_columns_in_characters(
     ids=["operators", "parentheses", "a long sum"],
 )
 def test_absurd_nesting_is_an_error_of_the_spec(tmp_path: Path, text: str) -> None:
-    finding = rejected(tmp_path, text)
-    assert finding.code == "MC104"
-    assert "nested" in finding.message
+    diagnostic = rejected(tmp_path, text)
+    assert diagnostic.code == "MC104"
+    assert "nested" in diagnostic.message
 
 
-# Words
+# Names imported from the language
 
 
 @pytest.mark.parametrize("package", ["modelcheck", "modelcheck.lang"])
-def test_until_is_refused_with_what_to_write_instead(tmp_path: Path, package: str) -> None:
-    finding = rejected(tmp_path, f"from {package} import Spec, until as it\n")
-    assert finding.code == "MC108"
-    assert "is a @step_invariant" in finding.help
+def test_until_is_rejected_with_a_hint(tmp_path: Path, package: str) -> None:
+    diagnostic = rejected(tmp_path, f"from {package} import Spec, until as it\n")
+    assert diagnostic.code == "MC108"
+    assert "is a @step_invariant" in diagnostic.help
     column = len(f"from {package} import Spec, ") + 1
-    assert at(finding) == ("specs/s.py", 1, column, column + len("until as it"))
+    assert at(diagnostic) == ("specs/s.py", 1, column, column + len("until as it"))
 
 
 @pytest.mark.parametrize(
@@ -271,39 +269,41 @@ def test_until_is_refused_with_what_to_write_instead(tmp_path: Path, package: st
         ("from b import y\n", (1, 29, 34)),
     ],
 )
-def test_an_unknown_word_is_found_however_it_is_reached(
+def test_an_unknown_name_is_detected_through_any_form_of_import(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
     b = "from modelcheck.lang import until\n"
-    finding = rejected(tmp_path, text, b=b)
-    assert finding.code == "MC108"
-    assert at(finding)[1:] == place
-    assert finding.span.path == ("specs/b.py" if " b " in text else "specs/s.py")
+    diagnostic = rejected(tmp_path, text, b=b)
+    assert diagnostic.code == "MC108"
+    assert at(diagnostic)[1:] == place
+    assert diagnostic.span.path == ("specs/b.py" if " b " in text else "specs/s.py")
 
 
-def test_an_unknown_word_is_refused_with_the_closest_one(tmp_path: Path) -> None:
-    finding = rejected(tmp_path, "from modelcheck.lang import Spek\n")
-    assert finding.code == "MC108"
-    assert finding.help == "did you mean `Spec`?"
-    assert at(finding) == ("specs/s.py", 1, 29, 33)
+def test_an_unknown_name_is_reported_with_the_closest_one(tmp_path: Path) -> None:
+    diagnostic = rejected(tmp_path, "from modelcheck.lang import Spek\n")
+    assert diagnostic.code == "MC108"
+    assert diagnostic.help == "did you mean `Spec`?"
+    assert at(diagnostic) == ("specs/s.py", 1, 29, 33)
 
 
-def test_a_word_that_is_like_no_other_is_met_with_all_words(tmp_path: Path) -> None:
-    finding = rejected(tmp_path, "import modelcheck.lang as mc\nmc.qqqq\n")
-    assert finding.code == "MC108"
-    assert "invariant" in finding.help
+def test_an_unknown_name_without_a_close_match_lists_all_names(tmp_path: Path) -> None:
+    diagnostic = rejected(tmp_path, "import modelcheck.lang as mc\nmc.qqqq\n")
+    assert diagnostic.code == "MC108"
+    assert "invariant" in diagnostic.help
 
 
 @pytest.mark.parametrize(
     ("name", "module"), [("Interval", "annotated_types"), ("Counter", "collections")]
 )
-def test_a_name_of_another_module_is_sent_there(tmp_path: Path, name: str, module: str) -> None:
-    finding = rejected(tmp_path, f"from modelcheck import {name}\n")
-    assert finding.code == "MC108"
-    assert finding.help == f"write `from {module} import {name}`"
+def test_a_name_from_another_module_gets_the_right_import_as_a_hint(
+    tmp_path: Path, name: str, module: str
+) -> None:
+    diagnostic = rejected(tmp_path, f"from modelcheck import {name}\n")
+    assert diagnostic.code == "MC108"
+    assert diagnostic.help == f"write `from {module} import {name}`"
 
 
-def test_all_words_are_told_together(tmp_path: Path) -> None:
+def test_all_unknown_names_are_reported_together(tmp_path: Path) -> None:
     with pytest.raises(SpecError) as caught:
         load(tmp_path, "from modelcheck.lang import until, Spek\n")
     assert [each.code for each in caught.value.diagnostics] == ["MC108", "MC108"]
@@ -337,34 +337,34 @@ def test_all_words_are_told_together(tmp_path: Path) -> None:
         ("def f():\n    while 1: pass\n\nx = [\n  f()]\n", "MC119", "longer", (4, 1, 7)),
     ],
 )
-def test_a_module_that_fails_is_rejected_in_its_own_line(
+def test_a_module_that_fails_is_reported_at_the_failing_line(
     tmp_path: Path, text: str, code: str, what: str, place: tuple[int, int, int]
 ) -> None:
-    finding = rejected(tmp_path, text)
-    assert finding.code == code
-    assert what in finding.message
-    assert "\n" not in finding.message
-    assert at(finding) == ("specs/s.py", *place)
+    diagnostic = rejected(tmp_path, text)
+    assert diagnostic.code == code
+    assert what in diagnostic.message
+    assert "\n" not in diagnostic.message
+    assert at(diagnostic) == ("specs/s.py", *place)
 
 
-def test_an_exception_without_a_text_is_named(tmp_path: Path) -> None:
+def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:
     text = "class E(Exception):\n    def __str__(self): return 1 / 0\nraise E\n"
     assert rejected(tmp_path, text).message == "reading this file raises E"
 
 
 def test_a_failure_in_a_local_module_is_shown_there(tmp_path: Path) -> None:
-    finding = rejected(tmp_path, "import b\n", b="x = 1\ny = x // 0\n")
-    assert at(finding) == ("specs/b.py", 2, 5, 11)
+    diagnostic = rejected(tmp_path, "import b\n", b="x = 1\ny = x // 0\n")
+    assert at(diagnostic) == ("specs/b.py", 2, 5, 11)
 
 
 def test_a_size_in_a_local_module_is_shown_there(tmp_path: Path) -> None:
     b = "from modelcheck.lang import Ordered\nclass P(Ordered, size=5000): ...\n"
-    finding = rejected(tmp_path, "import b\n", b=b)
-    assert (finding.code, finding.message) == ("MC113", "`P` cannot have 5000 elements")
-    assert at(finding)[:2] == ("specs/b.py", 2)
+    diagnostic = rejected(tmp_path, "import b\n", b=b)
+    assert (diagnostic.code, diagnostic.message) == ("MC113", "`P` cannot have 5000 elements")
+    assert at(diagnostic)[:2] == ("specs/b.py", 2)
 
 
-def test_a_long_message_is_cut(tmp_path: Path) -> None:
+def test_a_long_message_is_truncated(tmp_path: Path) -> None:
     assert len(rejected(tmp_path, "raise ValueError('x' * 10_000)\n").message) < 300
 
 
@@ -374,12 +374,12 @@ def test_a_long_message_is_cut(tmp_path: Path) -> None:
 def test_a_syntax_error_in_a_local_module_is_shown_there(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
-    finding = rejected(tmp_path, "import b\n", b=text)
-    assert finding.code == "MC104"
-    assert at(finding) == ("specs/b.py", *place)
+    diagnostic = rejected(tmp_path, "import b\n", b=text)
+    assert diagnostic.code == "MC104"
+    assert at(diagnostic) == ("specs/b.py", *place)
 
 
-def test_an_interrupt_by_the_person_is_no_finding(tmp_path: Path) -> None:
+def test_ctrl_c_during_loading_propagates(tmp_path: Path) -> None:
     with pytest.raises(KeyboardInterrupt):
         load(tmp_path, "raise KeyboardInterrupt\n")
 
@@ -462,31 +462,31 @@ sys.stdout = sys.stderr = sys.path = None
         ("import builtins\ndel builtins.len\n", (2, 5, 17)),
     ],
 )
-def test_a_replaced_builtin_is_refused_and_put_back(
+def test_a_replaced_builtin_is_rejected_and_restored(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
     before = dict(vars(builtins))
-    finding = rejected(tmp_path, text + "b = 1\n")
+    diagnostic = rejected(tmp_path, text + "b = 1\n")
     assert vars(builtins) == before
-    assert finding.code == "MC284"
-    assert at(finding) == ("specs/s.py", *place)
+    assert diagnostic.code == "MC284"
+    assert at(diagnostic) == ("specs/s.py", *place)
 
 
-def test_a_loaded_module_of_the_same_name_comes_back(tmp_path: Path) -> None:
+def test_a_loaded_module_of_the_same_name_is_restored(tmp_path: Path) -> None:
     queue = sys.modules["json"]
     loaded = load(tmp_path, SPEC, name="json.py")
     assert loaded.name == "json"
     assert sys.modules["json"] is queue
 
 
-def test_local_modules_are_executed_anew(tmp_path: Path) -> None:
+def test_local_modules_are_re_executed(tmp_path: Path) -> None:
     first = load(tmp_path, SPEC + "import b\n", b="x = []\n")
     second = load(tmp_path, SPEC + "import b\n", b="x = [1]\n")
     assert first.imported["b"].namespace["x"] == []
     assert second.imported["b"].namespace["x"] == [1]
 
 
-def test_a_text_that_has_changed_is_read_again(tmp_path: Path) -> None:
+def test_a_changed_source_is_read_again(tmp_path: Path) -> None:
     for number in ("1", "2", "1"):
         loaded = load(
             tmp_path, SPEC + f"import helper\nhere = {number}\n", helper=f"x = {number}\n"
@@ -510,7 +510,7 @@ def test_a_module_can_be_loaded_outside_of_the_main_thread(tmp_path: Path) -> No
     assert loaded[0].main().name == "S"
 
 
-def test_debuggers_find_the_authors_lines(tmp_path: Path) -> None:
+def test_debuggers_find_the_current_source_lines(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "def f(): return 1\n")
     function = loaded.namespace["f"]
     assert isinstance(function, FunctionType)
@@ -541,7 +541,7 @@ def test_annotations_are_evaluated_in_the_namespace_of_their_class(tmp_path: Pat
     assert hints["x"] is loaded.imported["b"].namespace["Theirs"]
 
 
-def test_the_sources_of_local_modules_are_at_hand(tmp_path: Path) -> None:
+def test_the_sources_of_local_modules_are_available(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "import b, json\n", b="y = 2\n")
     own, other = loaded.source_of("s"), loaded.source_of("b")
     assert own is not None
@@ -552,7 +552,7 @@ def test_the_sources_of_local_modules_are_at_hand(tmp_path: Path) -> None:
     assert loaded.source_of("json") is None
 
 
-def test_the_hash_is_of_the_texts_and_of_nothing_else(tmp_path: Path) -> None:
+def test_the_hash_depends_only_on_the_source_texts(tmp_path: Path) -> None:
     text = SPEC + "import b\n"
     first = load(tmp_path, text, b="x = 1\n").hash
     assert first.startswith("sha256:")
@@ -588,12 +588,12 @@ def test_the_specs_of_a_folder_are_found_by_their_classes(tmp_path: Path) -> Non
     for name, text in texts.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    found = [each.relative_to(tmp_path).as_posix() for each in find_specs(tmp_path)]
+    paths = [each.relative_to(tmp_path).as_posix() for each in find_specs(tmp_path)]
     named = ["a/deep.py", "b.py", "broken.py", "conftest.py", "s_test.py", "test_s.py"]
-    assert found == [*named, "tests/s.py"]
+    assert paths == [*named, "tests/s.py"]
 
 
-def test_specs_are_found_that_derive_from_those_of_a_file_beside_them(tmp_path: Path) -> None:
+def test_subclasses_of_specs_in_sibling_files_are_found(tmp_path: Path) -> None:
     texts = {
         "base.py": "import modelcheck as m\nclass S(m.Spec): ...\nclass T(S): ...\nclass N: ...\n",
         "derived.py": "from base import T as Base\nclass D(Base): ...\n",
@@ -606,17 +606,17 @@ def test_specs_are_found_that_derive_from_those_of_a_file_beside_them(tmp_path: 
     }
     for name, text in texts.items():
         (tmp_path / name).write_text(text)
-    found = [each.name for each in find_specs(tmp_path)]
-    assert found == ["again.py", "base.py", "broken.py", "derived.py", "star.py"]
+    paths = [each.name for each in find_specs(tmp_path)]
+    assert paths == ["again.py", "base.py", "broken.py", "derived.py", "star.py"]
 
 
-def test_a_folder_without_specs_is_refused(tmp_path: Path) -> None:
+def test_a_folder_without_specs_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as caught:
         find_specs(tmp_path)
     assert [each.code for each in caught.value.diagnostics] == ["MC102"]
 
 
-def test_a_missing_folder_is_refused(tmp_path: Path) -> None:
+def test_a_missing_folder_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as caught:
         find_specs(tmp_path / "no")
     assert [each.code for each in caught.value.diagnostics] == ["MC101"]
@@ -625,7 +625,7 @@ def test_a_missing_folder_is_refused(tmp_path: Path) -> None:
 # The catalogue
 
 
-def test_every_finding_is_listed_and_has_a_code_of_its_own() -> None:
+def test_every_loading_diagnostic_is_listed_and_has_a_unique_code() -> None:
     defined = {
         each
         for each in vars(errors).values()

@@ -1,4 +1,4 @@
-"""Threads where no memory is left, in processes that take themselves the rest."""
+"""Starting threads, in child processes that have exhausted their address space."""
 
 from __future__ import annotations
 
@@ -52,24 +52,24 @@ resource.setrlimit(resource.RLIMIT_AS, before)  # the C library needs some to en
         ),
     ],
 )
-def test_a_thread_that_has_no_memory_says_so_to_whoever_began_it(work: str, says: str) -> None:
+def test_a_thread_without_memory_reports_that_to_its_starter(work: str, says: str) -> None:
     if not Path("/proc/self/statm").exists():
         pytest.skip("this system does not tell what address space a process has")
-    found = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-c", WITHOUT_MEMORY + work + WITH_MEMORY],
         capture_output=True,
         check=False,
         text=True,
         timeout=20,
     )
-    assert (found.stdout, found.stderr) == (says, "")
+    assert (process.stdout, process.stderr) == (says, "")
 
 
 class OverError(BaseException):
-    """What is raised in the thread that begins others."""
+    """The exception raised in the starting thread."""
 
 
-def test_a_thread_that_begins_runs_whatever_is_raised_in_the_one_that_began_it() -> None:
+def test_a_started_thread_runs_even_if_an_exception_hits_its_starter() -> None:
     ran: list[int] = []
     done = threading.Semaphore(0)
 
@@ -79,7 +79,7 @@ def test_a_thread_that_begins_runs_whatever_is_raised_in_the_one_that_began_it()
         yield
 
     before = sys.getswitchinterval()
-    sys.setswitchinterval(1)  # so that the new thread does not run before the exception is there
+    sys.setswitchinterval(1)  # keep the new thread from running before the exception is set
     try:
         for number in range(20):
             try:
@@ -94,8 +94,8 @@ def test_a_thread_that_begins_runs_whatever_is_raised_in_the_one_that_began_it()
     assert ran == list(range(20))
 
 
-def test_where_no_thread_can_begin_the_work_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
-    def refused(*_: object) -> None:
+def test_the_work_does_not_run_if_the_thread_cannot_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail_to_start(*_: object) -> None:
         message = "can't start new thread"
         raise RuntimeError(message)
 
@@ -104,8 +104,8 @@ def test_where_no_thread_can_begin_the_work_does_not(monkeypatch: pytest.MonkeyP
         yield
 
     ran: list[bool] = []
-    monkeypatch.setattr("modelcheck.host.daemon_thread.start_new_thread", refused)
+    monkeypatch.setattr("modelcheck.host.daemon_thread.start_new_thread", fail_to_start)
     with pytest.raises(RuntimeError, match="new thread"):
         start_daemon_thread(work())
-    gc.collect()  # what is thrown away here may complain
+    gc.collect()  # the discarded generator may warn when collected
     assert not ran

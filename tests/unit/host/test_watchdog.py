@@ -1,4 +1,4 @@
-"""Work that is ended from outside.  Looks are counted, no time is measured."""
+"""The watchdog, which aborts work from another thread. No test depends on timing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from modelcheck.host.watchdog import run_with_watchdog
 
 
 class OverError(BaseException):
-    """The work is to end."""
+    """The exception that aborts the work."""
 
 
 def at_once() -> type[BaseException]:
@@ -32,7 +32,7 @@ def endless() -> None:
 def deaf() -> None:
     try:
         endless()
-    except:  # noqa: E722  # as an author may write
+    except:  # noqa: E722  # as user code may do
         len("")
     endless()
 
@@ -41,18 +41,18 @@ def waiting() -> None:
     time.sleep(3600)
 
 
-def test_work_gives_what_it_gives() -> None:
+def test_the_result_of_the_work_is_returned() -> None:
     assert run_with_watchdog(lambda: 3, lambda: None) == 3
 
 
 @pytest.mark.parametrize("work", [endless, deaf, waiting])
-def test_work_is_ended_whatever_it_does(work: Callable[[], None]) -> None:
+def test_work_is_aborted_whether_it_loops_catches_or_sleeps(work: Callable[[], None]) -> None:
     with pytest.raises(OverError):
         run_with_watchdog(work, at_once)
 
 
 @pytest.mark.parametrize("work", [endless, deaf])
-def test_work_is_ended_without_signals_and_in_any_thread(
+def test_work_is_aborted_without_signals_and_in_any_thread(
     work: Callable[[], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(watchdog, "_interrupt", None)
@@ -70,7 +70,9 @@ def test_work_is_ended_without_signals_and_in_any_thread(
     assert ended == [True, True]
 
 
-def test_what_cannot_be_ended_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_work_that_cannot_be_aborted_triggers_the_give_up_callback(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(watchdog, "_interrupt", None)
     monkeypatch.setattr(watchdog, "POLL_INTERVAL_S", 0.001)
     given_up = threading.Event()
@@ -88,7 +90,7 @@ def test_what_cannot_be_ended_is_given_up(monkeypatch: pytest.MonkeyPatch) -> No
     assert names == ["wait"]
 
 
-def test_one_watch_may_be_within_another() -> None:
+def test_watchdogs_can_be_nested() -> None:
     def within() -> None:
         run_with_watchdog(waiting, lambda: None)
 
@@ -96,7 +98,7 @@ def test_one_watch_may_be_within_another() -> None:
         run_with_watchdog(within, at_once)
 
 
-def test_nothing_is_raised_after_the_work_and_signals_are_as_before(
+def test_nothing_is_raised_after_the_work_and_signal_handlers_are_restored(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(watchdog, "POLL_INTERVAL_S", 0.0001)
@@ -128,13 +130,13 @@ except Over:
 """
 
 
-def test_functions_can_be_traced_after_work_was_ended() -> None:
+def test_tracing_still_works_after_an_abort() -> None:
     command = [sys.executable, "-c", TRACED]
-    found = subprocess.run(command, capture_output=True, check=True, text=True, timeout=20)
-    assert found.stdout == "traced\n"
+    process = subprocess.run(command, capture_output=True, check=True, text=True, timeout=20)
+    assert process.stdout == "traced\n"
 
 
-def test_without_memory_for_a_thread_the_work_does_not_begin(
+def test_the_work_does_not_start_without_memory_for_the_watchdog_thread(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def no_thread(_: object) -> None:
@@ -142,7 +144,7 @@ def test_without_memory_for_a_thread_the_work_does_not_begin(
         raise RuntimeError(message)
 
     monkeypatch.setattr("modelcheck.host.watchdog.start_daemon_thread", no_thread)
-    begun: list[bool] = []
+    started: list[bool] = []
     with pytest.raises(MemoryError):
-        run_with_watchdog(lambda: begun.append(True), lambda: None)
-    assert not begun
+        run_with_watchdog(lambda: started.append(True), lambda: None)
+    assert not started

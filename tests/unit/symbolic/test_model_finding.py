@@ -63,16 +63,16 @@ def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
     @seed(1)
     @settings(max_examples=100, deadline=None, database=None)
     @given(st.lists(formulas, min_size=2, max_size=4), formulas)
-    def check_sound(said: list[Term], known: Term) -> None:
+    def check_sound(assertions: list[Term], lemma: Term) -> None:
         reader = NnfConverter()
-        constraints = [size_of("Thing") >= 1, *said]
+        constraints = [size_of("Thing") >= 1, *assertions]
         clock = Deadline.of(None)
         answer = make_model_finder(
-            constraints, {"known": reader.read(known)}, {}, reader, clock, 0
+            constraints, {"known": reader.read(lemma)}, {}, reader, clock, 0
         ).answer(6)
         answers[type(answer).__name__] += 1
         if isinstance(answer, Unsat):
-            assert not any(has_world([*constraints, known], size) for size in (1, 2, 3))
+            assert not any(has_world([*constraints, lemma], size) for size in (1, 2, 3))
 
     check_sound()
     assert min(answers["Unsat"], answers["Sat"]) > FEW
