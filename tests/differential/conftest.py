@@ -14,7 +14,7 @@ _NAMES: Final = ("path", "stem", "spec")
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Put the parametrised tests of this folder in one xdist group per spec."""
     for each in items:
-        if each.path.parent == Path(__file__).parent and hasattr(each, "callspec"):
+        if Path(__file__).parent in each.path.parents and hasattr(each, "callspec"):
             about = [each.callspec.params[name] for name in _NAMES if name in each.callspec.params]
             if about:
                 each.add_marker(pytest.mark.xdist_group(Path(about[0]).stem))

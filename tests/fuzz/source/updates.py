@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from fuzz.source import expressions
-from fuzz.source.collections import copied
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, Pen, indented
 from fuzz.source.scope import Scope, is_ordered
@@ -228,8 +227,3 @@ def _bag(rng: Pen, scope: Scope, text: str, type_: BagType) -> Change:
             items = f"[{expressions.expr(rng, plain, type_.element)}]"
             other = rng.pick((items, f"Counter({items})"))
             return Change([f"{text}.update({other})"], f"{text}.total() == 0")
-
-
-def transferred(rng: Pen, local: Var) -> str:
-    """Return an unaliased expression for a local that will be mutated later."""
-    return copied(rng, local.text, local.type) if is_mutable(local.type) else local.text

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
@@ -92,7 +93,7 @@ TWO = [START, step("ask", "Client1", ["Client1"]), step("ask", "Client2", ["Clie
 
 
 @pytest.fixture
-def cross_replay(tmp_path: Path) -> Any:
+def cross_replay(tmp_path: Path) -> Callable[..., CrossReplay]:
     """Return a function that replays, on a class, a trace saved from another class."""
     spec = tmp_path / "service.py"
     spec.write_text(SPEC, encoding="utf-8")
@@ -111,7 +112,9 @@ def cross_replay(tmp_path: Path) -> Any:
     return replay_on
 
 
-def test_the_claim_is_re_evaluated_on_an_allowed_trace(cross_replay: Any) -> None:
+def test_the_claim_is_re_evaluated_on_an_allowed_trace(
+    cross_replay: Callable[..., CrossReplay],
+) -> None:
     result = cross_replay("Service", "one_at_a_time", TWO)
     assert (result.attempted.refused, result.attempted.apart) == (None, None)
     assert result.standing is ClaimStatus.BROKEN
@@ -119,7 +122,9 @@ def test_the_claim_is_re_evaluated_on_an_allowed_trace(cross_replay: Any) -> Non
     assert cross_replay("Service", "of_the_other", TWO).standing is ClaimStatus.UNKNOWN
 
 
-def test_extra_fields_and_parameters_are_unconstrained(cross_replay: Any) -> None:
+def test_extra_fields_and_parameters_are_unconstrained(
+    cross_replay: Callable[..., CrossReplay],
+) -> None:
     result = cross_replay("Counting", "one_at_a_time", TWO)
     assert result.attempted.refused is None
     assert result.attempted.apart is None, "some guess leads to the state that was saved"
@@ -128,7 +133,9 @@ def test_extra_fields_and_parameters_are_unconstrained(cross_replay: Any) -> Non
     assert last[1] in {2, 5}
 
 
-def test_replay_continues_past_the_first_state_difference(cross_replay: Any) -> None:
+def test_replay_continues_past_the_first_state_difference(
+    cross_replay: Callable[..., CrossReplay],
+) -> None:
     steps = [START, step("ask", "Client1", ["Client2"]), step("serve", "Client1", [])]
     result = cross_replay("Service", "one_at_a_time", steps).attempted
     assert result.refused is None
@@ -145,7 +152,7 @@ def test_replay_continues_past_the_first_state_difference(cross_replay: Any) -> 
     ],
 )
 def test_replay_stops_at_the_first_step_that_is_not_allowed(
-    cross_replay: Any, last: dict[str, Any], why: type
+    cross_replay: Callable[..., CrossReplay], last: dict[str, Any], why: type
 ) -> None:
     result = cross_replay("Service", "one_at_a_time", [*TWO[:2], last, *TWO])
     assert result.attempted.refused is not None
@@ -155,7 +162,7 @@ def test_replay_stops_at_the_first_step_that_is_not_allowed(
 
 @pytest.mark.parametrize(("name", "status"), [("Service", "BROKEN"), ("Fair", "HOLDS")])
 def test_a_lasso_violates_a_claim_only_if_it_is_fair(
-    cross_replay: Any, name: str, status: str
+    cross_replay: Callable[..., CrossReplay], name: str, status: str
 ) -> None:
     lasso = [*TWO, step("serve", "Client2", ["Client1"])]
     result = cross_replay(name, "served", lasso, loop=1, binding={"c": "Client1"})
@@ -166,6 +173,6 @@ def test_a_lasso_violates_a_claim_only_if_it_is_fair(
     )
 
 
-def test_a_trace_of_an_unrelated_spec_is_rejected(cross_replay: Any) -> None:
+def test_a_trace_of_an_unrelated_spec_is_rejected(cross_replay: Callable[..., CrossReplay]) -> None:
     with pytest.raises(ConfigError, match="a report for Old, not for Service"):
         cross_replay("Service", "entered", [{"action": None, "state": {"open": True}}])
