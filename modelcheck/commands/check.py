@@ -43,13 +43,13 @@ from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 Search: TypeAlias = Callable[[PreparedSpec, Options, ProgressCallback | None], Result]
-"""Looks at a spec for what the options say."""
+"""A search engine: checks a spec with the given options."""
 
 
 def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
-    """Check what the request names, one spec after the other; each twin after its spec.
+    """Check each requested spec in turn, followed by its selected variants.
 
-    Raises: `ConfigError` when the request makes no sense before any spec is opened.
+    Raises: `ConfigError` if the request itself is invalid.
     """
     if Path(request.spec).is_dir():
         preload_engines()
@@ -64,12 +64,14 @@ def _explicit_search(
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
-    """Say of each run that breaks a claim after which step it cannot be averted any more."""
+    """Annotate each counterexample with the step after which the violation is unavoidable."""
     return replace(
         result,
         properties=tuple(
-            replace(each, verdict=replace(found, lost=first_doomed_step(spec.program, each, found)))
-            if isinstance(found := each.verdict, Violated)
+            replace(
+                each, verdict=replace(verdict, lost=first_doomed_step(spec.program, each, verdict))
+            )
+            if isinstance(verdict := each.verdict, Violated)
             else each
             for each in result.properties
         ),
@@ -79,15 +81,15 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
 def check_with(
     request: CheckRequest, search: Search, on_progress: ProgressCallback | None = None
 ) -> Iterator[SpecResult]:
-    """Check as `check` does, by a search of another kind; its means are not asked for."""
+    """Like `check`, but with a custom `search`; the request's engine options are ignored."""
     if request.properties and request.variant is not None:
-        why = "a variant is checked against all claims"
-        raise ConfigError(ExclusiveOptions("--property", "--variant", why))
+        reason = "a variant is checked against all claims"
+        raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
     work = partial(_spec, request=request, search=search)
     yield from for_each_spec(request, work, request.model, on_progress)
 
 
-def _spec(opened: SpecContext, request: CheckRequest, search: Search) -> Iterator[SpecResult]:
+def _spec(context: SpecContext, request: CheckRequest, search: Search) -> Iterator[SpecResult]:
     options = Options(
         request.limits,
         request.keep_going,
@@ -95,68 +97,77 @@ def _spec(opened: SpecContext, request: CheckRequest, search: Search) -> Iterato
         request.needs_fairness,
         request.has_pictures,
     )
-    beside = select_variants(opened.target.path, opened.file, opened.spec, request.variant)
+    variants = select_variants(context.target.path, context.file, context.spec, request.variant)
 
     def engine(spec: PreparedSpec) -> Result:
         check_names(spec, request.properties)
         check_constraints(spec, request.within)
-        found = search(spec, _with_remaining_time(options, opened), opened.on_progress)
-        return relative_to_constraints(found, spec.loaded.module, request.within)
+        outcome = search(spec, _with_remaining_time(options, context), context.on_progress)
+        return relative_to_constraints(outcome, spec.loaded.module, request.within)
 
     if not request.is_alone:
-        regardless = request.regardless or opened.spec.variant is not None
+        regardless = request.regardless or context.spec.variant is not None
         ends_early = not (request.keep_going or request.properties)
-        lemmas = lemmas_shown_first(opened.spec) if ends_early else None
-        found = outcome_of(
-            opened, engine, regardless=regardless, lemmas=lemmas, lists_lemmas=request.lists_lemmas
+        lemmas = lemmas_shown_first(context.spec) if ends_early else None
+        outcome = outcome_of(
+            context, engine, regardless=regardless, lemmas=lemmas, lists_lemmas=request.lists_lemmas
         )
-        found = replace(found, model=request.model)
-        if request.variant is not None and not (beside or opened.target.of_folder):
-            note = f"{opened.spec.name} declares no variant: nothing shows that its claims can fail"
-            found = replace(found, result=replace(found.result, note=found.result.note or note))
-        yield found
+        outcome = replace(outcome, model=request.model)
+        if request.variant is not None and not (variants or context.target.of_folder):
+            note = (
+                f"{context.spec.name} declares no variant: nothing shows that its claims can fail"
+            )
+            outcome = replace(
+                outcome, result=replace(outcome.result, note=outcome.result.note or note)
+            )
+        yield outcome
 
-    for twin in beside:
-        given = applicable_parameters(opened.given, twin)
-        each = replace(opened, given=given, spec=twin, start=time.perf_counter())
-        thorough = partial(_exhaustive_options, each, request, search)
+    for variant in variants:
+        parameters = applicable_parameters(context.given, variant)
+        variant_context = replace(
+            context, given=parameters, spec=variant, start=time.perf_counter()
+        )
+        variant_engine = partial(_exhaustive_options, variant_context, request, search)
         try:
-            found = _apply_expected_violations(outcome_of(each, thorough, regardless=True), twin)
+            outcome = _apply_expected_violations(
+                outcome_of(variant_context, variant_engine, regardless=True), variant
+            )
         except (SpecError, ConfigError) as error:
-            yield RejectedSpec(f"{opened.target.path}::{twin.name}", error, twin=True)
+            yield RejectedSpec(f"{context.target.path}::{variant.name}", error, twin=True)
             continue
         result = replace(
-            found.result, note=found.result.note or _note_overridden_parameters(twin, request.given)
+            outcome.result,
+            note=outcome.result.note or _note_overridden_parameters(variant, request.given),
         )
-        yield replace(found, model=request.model, result=result)
+        yield replace(outcome, model=request.model, result=result)
 
 
 def _exhaustive_options(
-    opened: SpecContext, request: CheckRequest, search: Search, spec: PreparedSpec
+    context: SpecContext, request: CheckRequest, search: Search, spec: PreparedSpec
 ) -> Result:
-    """Look at all there is, as the verdict on a twin asks for."""
-    options = _with_remaining_time(Options(request.limits, keep_going=True), opened)
-    found = search(spec, options, opened.on_progress)
-    return relative_to_constraints(found, spec.loaded.module, request.within)
+    """Search without stopping at a violation, as the verdict on a variant requires."""
+    options = _with_remaining_time(Options(request.limits, keep_going=True), context)
+    result = search(spec, options, context.on_progress)
+    return relative_to_constraints(result, spec.loaded.module, request.within)
 
 
-def _with_remaining_time(options: Options, opened: SpecContext) -> Options:
-    """Give the options with the time that is left since the work on a class began."""
-    passed = time.perf_counter() - opened.start
-    return replace(options, limits=options.limits.after(passed))
+def _with_remaining_time(options: Options, context: SpecContext) -> Options:
+    """Deduct the time already spent on this spec from the time limit."""
+    elapsed = time.perf_counter() - context.start
+    return replace(options, limits=options.limits.after(elapsed))
 
 
-def _note_overridden_parameters(twin: SpecClass, called: RawParameters) -> str | None:
-    """Say that a twin keeps parameters of its own, where the call has other ones."""
-    own = own_parameters(twin)
-    kept = [f"{name}={own[name]}" for name, text in called if own.get(name, text) != text]
-    return f"{twin.name} keeps {', '.join(kept)}, which it sets itself" if kept else None
+def _note_overridden_parameters(variant: SpecClass, overrides: RawParameters) -> str | None:
+    """Return a note if the variant overrides parameters that were set on the command line."""
+    own = own_parameters(variant)
+    kept = [f"{name}={own[name]}" for name, text in overrides if own.get(name, text) != text]
+    return f"{variant.name} keeps {', '.join(kept)}, which it sets itself" if kept else None
 
 
-def _apply_expected_violations(found: Outcome, twin: SpecClass) -> Outcome:
-    breaks = twin.variant.breaks if twin.variant is not None else ()
-    helps = {each.name for each in found.module.claims if each.lemma}
-    helps |= {each.name for each in found.module.refinements}
-    declared = compare_violations(breaks, found.result, frozenset(helps))
-    verdict, reason, exit_code = variant_status(found.result, declared)
-    return replace(found, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)
+def _apply_expected_violations(outcome: Outcome, variant: SpecClass) -> Outcome:
+    breaks = variant.variant.breaks if variant.variant is not None else ()
+    exempt = {each.name for each in outcome.module.claims if each.lemma}
+    exempt |= {each.name for each in outcome.module.refinements}
+    declared = compare_violations(breaks, outcome.result, frozenset(exempt))
+    verdict, reason, exit_code = variant_status(outcome.result, declared)
+    return replace(outcome, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)

@@ -32,101 +32,112 @@ from modelcheck.report.markdown.spec_page import SpecDoc, VariantDoc, spec_page
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 LowerSpec: TypeAlias = Callable[[SpecClass, RawParameters], LoadedSpec]
-"""Gives a class of a spec's file as typed IR, under these parameters."""
+"""Lowers a class of the spec's file to typed IR, with the given parameters."""
 
 
 @dataclass(frozen=True)
 class SpecPage:
-    """The page of the spec in a file."""
+    """The Markdown page of the spec at the path `spec`."""
 
     spec: str
     text: str
 
 
 def generate_pages(
-    spec: str, given: RawParameters = (), tell: NoteCallback = ignore_note
+    spec: str, parameters: RawParameters = (), on_note: NoteCallback = ignore_note
 ) -> Iterator[SpecPage | RejectedSpec]:
-    """Give the page of a spec, or of each file in a folder; the same spec gives the same page.
+    """Yield the page of a spec, or of each spec in a folder. The output is deterministic.
 
-    Raises: `ConfigError` when a folder has no spec (MC102).
+    Raises: `ConfigError` if a folder has no spec (MC102).
     """
-    for target in targets(spec, tell):
+    for target in targets(spec, on_note):
         try:
-            yield call_isolated(str(target.path), _generate_page, target, given)
+            yield call_isolated(str(target.path), _generate_page, target, parameters)
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(str(target.path), error)
 
 
-def _generate_page(target: Target, given: RawParameters) -> SpecPage:
-    return SpecPage(str(target.path), spec_page(load_spec_doc(target, given)))
+def _generate_page(target: Target, parameters: RawParameters) -> SpecPage:
+    return SpecPage(str(target.path), spec_page(load_spec_doc(target, parameters)))
 
 
-def load_spec_doc(target: Target, given: RawParameters) -> SpecDoc:
-    """Give what the page of the one spec in a file is made from.
+def load_spec_doc(target: Target, parameters: RawParameters) -> SpecDoc:
+    """Load the only spec in a file and collect its documentation.
 
     Raises: `SpecError` and `ConfigError`.
     """
-    file, (main, *_) = load_target(target, given)
+    file, (main, *_) = load_target(target, parameters)
 
-    def lowered(spec: SpecClass, under: RawParameters) -> LoadedSpec:
-        again = file if under == given else load_target(target, under, given)[0]
-        return prepare_spec(target, under, again, again.named(spec.name)).loaded
+    def lower_spec(spec: SpecClass, overrides: RawParameters) -> LoadedSpec:
+        reloaded = (
+            file if overrides == parameters else load_target(target, overrides, parameters)[0]
+        )
+        return prepare_spec(target, overrides, reloaded, reloaded.named(spec.name)).loaded
 
-    return build_spec_doc(str(target.path), file, main, given, lowered)
+    return build_spec_doc(str(target.path), file, main, parameters, lower_spec)
 
 
 def build_spec_doc(
-    path: str, file: LoadedFile, main: SpecClass, given: RawParameters, lowered: LowerSpec
+    path: str, file: LoadedFile, main: SpecClass, parameters: RawParameters, lower_spec: LowerSpec
 ) -> SpecDoc:
-    """Give what the page of `main` is made from, whose file is shown as `path`.
+    """Collect the documentation of `main`, displaying its file as `path`.
 
-    Raises: what `lowered` does.
+    Raises: whatever `lower_spec` raises.
     """
-    loaded = lowered(main, given)
-    texts = dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(main.node.body)])
-    texts |= dict(_of_components(loaded, texts))
-    found = tuple(
-        _variant_doc(each, main, loaded.module, given, lowered) for each in twins(file, main)
+    loaded = lower_spec(main, parameters)
+    docstrings = dict(
+        [*attribute_docstrings(file.tree.body), *attribute_docstrings(main.node.body)]
+    )
+    docstrings |= dict(_of_components(loaded, docstrings))
+    variants = tuple(
+        _variant_doc(each, main, loaded.module, parameters, lower_spec)
+        for each in twins(file, main)
     )
     doc = ast.get_docstring(file.tree) or ""
-    return SpecDoc(path, doc, normalise(loaded.module), texts, found)
+    return SpecDoc(path, doc, normalise(loaded.module), docstrings, variants)
 
 
 def _variant_doc(
-    twin: SpecClass, main: SpecClass, like: Typed, given: RawParameters, lowered: LowerSpec
+    variant: SpecClass,
+    main: SpecClass,
+    base: Typed,
+    parameters: RawParameters,
+    lower_spec: LowerSpec,
 ) -> VariantDoc:
-    """Give what is said of a twin: what it does otherwise than `main`, which is `like` this."""
-    own = own_parameters(twin)
-    module = lowered(twin, applicable_parameters(given, twin)).module
-    if own:  # under the twin's parameters, so that only what it does otherwise differs
-        like = lowered(main, tuple({**dict(given), **own}.items())).module
-    known, fair = _steps(like, module), _fairness(like)
+    """Describe how `variant` differs from `main`, whose typed IR is `base`."""
+    own = own_parameters(variant)
+    module = lower_spec(variant, applicable_parameters(parameters, variant)).module
+    if own:  # use the variant's parameters, so that only its own changes show
+        base = lower_spec(main, tuple({**dict(parameters), **own}.items())).module
+    base_actions, fair = _steps(base, module), _fairness(base)
     return VariantDoc(
-        name=twin.name,
-        doc=ast.get_docstring(twin.node) or "",
-        breaks=twin.breaks,
+        name=variant.name,
+        doc=ast.get_docstring(variant.node) or "",
+        breaks=variant.breaks,
         parameters=tuple(own.items()),
-        steps=tuple(step for name, step in _steps(module, like).items() if known.get(name) != step),
+        steps=tuple(
+            step for name, step in _steps(module, base).items() if base_actions.get(name) != step
+        ),
         fairness=tuple(each for each in _fairness(module).items() if each not in fair.items()),
     )
 
 
 def _steps(module: Typed, other: Typed) -> dict[str, GuardedCommand]:
-    """Give the normal form of the steps that another spec does not have word for word."""
+    """Return the normal form of `init` and of the actions that differ from `other`'s."""
     actions = tuple(each for each in module.actions if each not in other.actions)
     normal = normalise(Typed(replace(module, actions=actions, claims=())))
     return {each.name: each for each in (normal.init, *normal.actions)}
 
 
 def _fairness(module: Typed) -> dict[str, FairKind | None]:
-    """Give how runs are fair to the actions, if anything is claimed of whole runs."""
+    """Return the fairness of each action, or nothing if there are no temporal claims."""
     return {each.name: each.fair for each in module.actions if module.temporal}
 
 
-def _of_components(loaded: LoadedSpec, own: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Give the fields of components, with what the spec or else the component says of it."""
+def _of_components(loaded: LoadedSpec, spec_docs: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yield each component field with the spec's docstring for it, else the component's."""
     docs = {each.path: inspect.getdoc(each.cls) or "" for each in loaded.components}
     for field in loaded.module.fields:
         path = field.name.rpartition(".")[0]
         if path:
-            yield field.name, own.get(path, docs[path].split("\n\n", maxsplit=1)[0])
+            yield field.name, spec_docs.get(path, docs[path].split("\n\n", maxsplit=1)[0])

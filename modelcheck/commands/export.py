@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ExportRequest:
-    """What to export: a spec, or a folder of them, and which broken twins beside it."""
+    """The arguments of `mc export`: a spec or folder, and the variants to include."""
 
     spec: str
     given: RawParameters = ()
@@ -43,13 +43,13 @@ class ExportRequest:
 
 
 def export_specs(
-    request: ExportRequest, tell: NoteCallback
+    request: ExportRequest, on_note: NoteCallback
 ) -> Iterator[tuple[Path, TlaModule] | RejectedSpec]:
-    """Yield the module of each spec and twin that the request names, with its source file.
+    """Yield the source path and TLA+ module of each requested spec and variant.
 
-    Raises: `ConfigError` when a folder has no spec (MC102).
+    Raises: `ConfigError` if a folder has no spec (MC102).
     """
-    for target in targets(request.spec, tell):
+    for target in targets(request.spec, on_note):
         yield from stream_isolated(str(target.path), partial(_export_file, target, request))
 
 
@@ -63,29 +63,35 @@ def _export_file(
 
 
 def _export_target(target: Target, request: ExportRequest) -> Iterator[TlaModule]:
-    given = with_model(target, request.given, request.model)
-    file, specs = load_target(target, given, request.given)
+    parameters = with_model(target, request.given, request.model)
+    file, specs = load_target(target, parameters, request.given)
     for spec in specs:
-        base = _export_class(target, given, file, spec, request)
+        base = _export_class(target, parameters, file, spec, request)
         yield base
-        for twin in select_variants(target.path, file, spec, request.variant):
-            whole = _export_class(target, given, file, twin, request)
-            module = variant_module(whole, base)
+        for variant in select_variants(target.path, file, spec, request.variant):
+            standalone = _export_class(target, parameters, file, variant, request)
+            module = variant_module(standalone, base)
             # A module that only extends the base depends on that, not on its own abstract specs.
-            yield module if module.body == whole.body else replace(module, abstract=(base,))
+            yield module if module.body == standalone.body else replace(module, abstract=(base,))
 
 
 def _export_class(
-    target: Target, given: RawParameters, file: LoadedFile, spec: SpecClass, request: ExportRequest
+    target: Target,
+    parameters: RawParameters,
+    file: LoadedFile,
+    spec: SpecClass,
+    request: ExportRequest,
 ) -> TlaModule:
-    found = prepare_spec(target, applicable_parameters(given, spec, request.given), file, spec)
+    prepared = prepare_spec(
+        target, applicable_parameters(parameters, spec, request.given), file, spec
+    )
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))
     return export(
-        found.loaded.module,
+        prepared.loaded.module,
         about=about,
         texts=dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(spec.node.body)]),
-        false=[each.name for each in check_assumptions(found.program) if not each.holds],
+        false=[each.name for each in check_assumptions(prepared.program) if not each.holds],
         with_symmetry=request.with_symmetry,
     )

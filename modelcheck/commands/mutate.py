@@ -29,18 +29,18 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 ProgressCallback: TypeAlias = Callable[[int, int], None]
-"""Hears how many mutants are done, and of how many."""
+"""Called with the number of finished mutants and the total."""
 
 _BATCH_SIZE: Final = 12
-"""How many mutants a process is given: it reads the spec anew for them."""
+"""Mutants per job; each job reloads the spec."""
 
 
 @dataclass(frozen=True)
 class MutateRequest:
-    """What `mc mutate` is asked for; the limits are those of each mutant.
+    """The arguments of `mc mutate`. `limits` apply to each mutant.
 
-    Without `processes`, there are as many as processors.  The `floor` is the least score, by
-    default that of the manifest.
+    `processes` defaults to the number of CPUs. `floor` is the minimum score in percent, and
+    defaults to the manifest's.
     """
 
     spec: str
@@ -77,19 +77,19 @@ class _Batch:
 
 
 _BatchResult: TypeAlias = tuple[tuple[Mutant, ...], float]
-"""What became of some mutants, and how many seconds of a processor that took."""
+"""The results of a batch, and the CPU seconds that it took."""
 
 
 def mutate(
     request: MutateRequest, observer: ProgressCallback
 ) -> Iterator[MutationResult | RejectedSpec]:
-    """Try the mutants of each spec that the call names.
+    """Run mutation testing on each requested spec.
 
-    Raises: `ConfigError` when a folder has no spec.
+    Raises: `ConfigError` if a folder has no spec.
     """
     preload_engines()
     plans = [_plan(each, request) for each in targets(request.spec, request.tell)]
-    pieces = {
+    batches = {
         (number, begin): _Batch(
             each.target, each.given, request.limits, each.mutations[begin : begin + _BATCH_SIZE]
         )
@@ -97,20 +97,20 @@ def mutate(
         if isinstance(each, _Planned)
         for begin in range(0, len(each.mutations), _BATCH_SIZE)
     }
-    done = _run_batches(list(pieces.values()), request.processes or default_workers())
-    found: dict[tuple[int, int], _BatchResult] = {}
-    total = sum(len(each.mutations) for each in pieces.values())
+    done = _run_batches(list(batches.values()), request.processes or default_workers())
+    results: dict[tuple[int, int], _BatchResult] = {}
+    total = sum(len(each.mutations) for each in batches.values())
     for number, plan in enumerate(plans):
         if isinstance(plan, RejectedSpec):
             yield plan
             continue
-        own = [key for key in pieces if key[0] == number]
-        while any(key not in found for key in own):
-            place, tried = next(done)
-            found[[*pieces][place]] = tried
-            observer(sum(len(each) for each, _ in found.values()), total)
-        mutants = tuple(mutant for key in own for mutant in found[key][0])
-        seconds = sum(found[key][1] for key in own)
+        keys = [key for key in batches if key[0] == number]
+        while any(key not in results for key in keys):
+            index, batch_result = next(done)
+            results[[*batches][index]] = batch_result
+            observer(sum(len(each) for each, _ in results.values()), total)
+        mutants = tuple(mutant for key in keys for mutant in results[key][0])
+        seconds = sum(results[key][1] for key in keys)
         if plan.cutoff is not None:
             request.tell(
                 f"the check of {plan.spec} itself is "
@@ -146,26 +146,29 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _Planned:
     return _Planned(spec.spec, target, spec.given, module, source, mutations, floor, cutoff)
 
 
-def _ready(target: Target, given: RawParameters) -> PreparedSpec:
-    file, specs = load_target(target, given)
-    return prepare_spec(target, given, file, specs[0])
+def _ready(target: Target, parameters: RawParameters) -> PreparedSpec:
+    file, specs = load_target(target, parameters)
+    return prepare_spec(target, parameters, file, specs[0])
 
 
-def _run_batches(pieces: list[_Batch], processes: int) -> Iterator[tuple[int, _BatchResult]]:
-    """Try the mutants, some at a time; those whose process ends are undecided."""
-    work = {number: (piece,) for number, piece in enumerate(pieces)}
-    for number, tried in run_in_parallel(_run_batch, work, processes):
-        yield number, _lost(pieces[number]) if isinstance(tried, ChildCrash) else tried
+def _run_batches(batches: list[_Batch], processes: int) -> Iterator[tuple[int, _BatchResult]]:
+    """Run the batches in parallel. The mutants of a crashed worker are undecided."""
+    work = {number: (batch,) for number, batch in enumerate(batches)}
+    for number, batch_result in run_in_parallel(_run_batch, work, processes):
+        yield (
+            number,
+            _lost(batches[number]) if isinstance(batch_result, ChildCrash) else batch_result,
+        )
 
 
-def _run_batch(piece: _Batch) -> _BatchResult:
-    """Try some mutants, in a process that may have none of the others."""
+def _run_batch(batch: _Batch) -> _BatchResult:
+    """Load the spec and check one batch of its mutants."""
     start = time.process_time()
-    spec = _ready(piece.target, piece.given)
-    trial = MutantRunner(spec, piece.target.path, piece.limits)
-    mutants = tuple(map(trial.tried, piece.mutations))
+    spec = _ready(batch.target, batch.given)
+    runner = MutantRunner(spec, batch.target.path, batch.limits)
+    mutants = tuple(map(runner.tried, batch.mutations))
     return mutants, time.process_time() - start
 
 
-def _lost(piece: _Batch) -> _BatchResult:
-    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in piece.mutations), 0.0
+def _lost(batch: _Batch) -> _BatchResult:
+    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in batch.mutations), 0.0

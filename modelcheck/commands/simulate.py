@@ -36,7 +36,7 @@ from modelcheck.semantics.results.verdict import (
 
 @dataclass(frozen=True)
 class SimulateRequest:
-    """What `mc simulate` is asked for."""
+    """The arguments of `mc simulate`."""
 
     spec: str
     runs: int
@@ -50,7 +50,7 @@ class SimulateRequest:
 
 
 def simulate(request: SimulateRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
-    """Take random runs of what the request names; a false assumption is only reported."""
+    """Simulate each requested spec. A false assumption is reported but does not stop it."""
     return for_each_spec(request, partial(_simulate_spec, request), on_progress=observer)
 
 

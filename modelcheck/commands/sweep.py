@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 MAX_CELLS: Final = 1000
-"""More of them nobody reads."""
+"""A larger table would be unreadable."""
 
 _RANGE = re.compile(r"(-?\d{1,18})\s*\.\.\s*(-?\d{1,18})")
 
@@ -50,7 +50,7 @@ _KINDS = {
 
 @dataclass(frozen=True)
 class SweepRequest:
-    """What `mc sweep` is asked for: the limits are those of each cell."""
+    """The arguments of `mc sweep`. `limits` apply to each cell."""
 
     spec: str
     given: RawParameters
@@ -59,16 +59,16 @@ class SweepRequest:
 
 
 def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
-    """Check the spec in every cell, to the end, under false assumptions too.
+    """Check the spec exhaustively in every cell, even where an assumption is false.
 
-    What is wrong with one cell spoils no other; Ctrl-C keeps those that are done.
-    The exit code is that of the claims in the cells inside of all assumptions, and of what could
-    not be decided or was refused; covers do not count, since a fault model may lack its faults.
-    Raises: `ConfigError` for ranges that make no grid (MC117, MC327 to MC329), for a folder, and
-    for a file that cannot be read (MC101).
+    An error in one cell does not affect the others, and Ctrl-C keeps the finished cells. The exit
+    code reflects violations in cells that satisfy all assumptions, and inconclusive or rejected
+    cells. Covers do not count, since some cells may allow no faults.
+    Raises: `ConfigError` for an invalid grid (MC117, MC327 to MC329), a folder, or an unreadable
+    file (MC101).
     """
     path = one_target(request.spec).path
-    read_source(path, str(path))  # what is wrong with it, no cell is needed to tell
+    read_source(path, str(path))  # report an unreadable file once, not per cell
     axes, fixed = parse_grid(request.given)
     preload_engines()
     start = time.perf_counter()
@@ -77,28 +77,28 @@ def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
     return Sweep(request.spec, axes, fixed, cells, time.perf_counter() - start, code)
 
 
-def parse_grid(given: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
-    """Give the axes, `NAME=FROM..TO` each, and the other parameters.
+def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
+    """Split `parameters` into the axes (`NAME=FROM..TO`) and the fixed values.
 
-    Raises: `ConfigError` for what is not a range (MC327), too many cells (MC328), no range at all
-    (MC329), and a parameter that is given twice (MC117).
+    Raises: `ConfigError` for an invalid range (MC327), too many cells (MC328), no range (MC329) or
+    a repeated parameter (MC117).
     """
-    findings: list[Diagnostic] = []
+    diagnostics: list[Diagnostic] = []
     axes: list[Axis] = []
     fixed: list[tuple[str, str]] = []
-    for name, text in index_overrides(given).items():
-        found = _RANGE.fullmatch(text)
-        if found is not None and int(found[1]) <= int(found[2]):
-            axes.append(Axis(name, range(int(found[1]), int(found[2]) + 1)))
-        elif found is not None:
-            why = f"is backward: it has no value, since {found[1]} is above {found[2]}"
-            findings.append(BadRange(name, text, why, f"{found[2]}..{found[1]}"))
+    for name, text in index_overrides(parameters).items():
+        match = _RANGE.fullmatch(text)
+        if match is not None and int(match[1]) <= int(match[2]):
+            axes.append(Axis(name, range(int(match[1]), int(match[2]) + 1)))
+        elif match is not None:
+            problem = f"is backward: it has no value, since {match[1]} is above {match[2]}"
+            diagnostics.append(BadRange(name, text, problem, f"{match[2]}..{match[1]}"))
         elif ".." in text:
-            findings.append(BadRange(name, text, "is not a range of integers", "3..7"))
+            diagnostics.append(BadRange(name, text, "is not a range of integers", "3..7"))
         else:
             fixed.append((name, text))
-    if findings:
-        raise ConfigError(*findings)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
     if not axes:
         raise ConfigError(NothingToSweep())
     count = prod(len(axis.values) for axis in axes)
@@ -127,30 +127,32 @@ def _cells(
 def _cell(
     request: SweepRequest, point: Point, fixed: RawParameters, observer: Observer | None
 ) -> Cell:
-    given = (*((name, str(value)) for name, value in point), *fixed)
-    asked = CheckRequest(
+    parameters = (*((name, str(value)) for name, value in point), *fixed)
+    check_request = CheckRequest(
         request.spec,
-        given,
+        parameters,
         request.limits,
         keep_going=True,
         means=request.means,
         regardless=True,
     )
-    with closing(stream_isolated(request.spec, partial(check, asked), observer)) as results:
-        found = next(results)
-    if isinstance(found, RejectedSpec):
-        findings = found.error.diagnostics
-        reason = findings[0].message
-        return Cell(point, CellVerdict.REFUSED, found.exit_code, reason=reason, findings=findings)
-    return _cell_from_outcome(point, found)
+    with closing(stream_isolated(request.spec, partial(check, check_request), observer)) as results:
+        outcome = next(results)
+    if isinstance(outcome, RejectedSpec):
+        diagnostics = outcome.error.diagnostics
+        reason = diagnostics[0].message
+        return Cell(
+            point, CellVerdict.REFUSED, outcome.exit_code, reason=reason, findings=diagnostics
+        )
+    return _cell_from_outcome(point, outcome)
 
 
-def _cell_from_outcome(point: Point, found: Outcome) -> Cell:
-    result = found.result
+def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
+    result = outcome.result
     return Cell(
         point,
-        _KINDS[found.verdict],
-        found.exit_code,
+        _KINDS[outcome.verdict],
+        outcome.exit_code,
         violated=tuple(
             (each.name, each.verdict.trace.depth if each.verdict.loop is None else None)
             for each in result.properties
@@ -160,9 +162,9 @@ def _cell_from_outcome(point: Point, found: Outcome) -> Cell:
             each.name for each in result.covers if each.witness is None and result.is_answered
         ),
         outside=tuple(each.name for each in result.assumptions if not each.holds),
-        reason=found.reason if found.verdict is OverallVerdict.INCONCLUSIVE else None,
+        reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.figures,
-        seconds=found.seconds.total,
+        seconds=outcome.seconds.total,
     )
 
 
@@ -172,7 +174,7 @@ def _interrupted_cell(point: Point) -> Cell:
 
 
 def _cell_exit_code(cell: Cell) -> int:
-    """Give the exit code that a cell counts for."""
+    """Return the cell's contribution to the exit code of the sweep."""
     if cell.holds or (cell.outside and cell.kind is CellVerdict.VIOLATED):
         return ExitCode.HOLDS
     return cell.exit_code

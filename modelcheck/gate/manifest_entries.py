@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from modelcheck.source.toml import TomlValue
 
 
-def manifest_entries(actual: ActualResult, *, is_twin: bool) -> dict[str, TomlValue]:
+def manifest_entries(actual: ActualResult, *, is_variant: bool) -> dict[str, TomlValue]:
     """Return the manifest entries that describe `actual`, in the conventional key order."""
     result, figures = actual.every_state, actual.every_state.figures
     entries: dict[str, TomlValue] = {
@@ -24,7 +24,7 @@ def manifest_entries(actual: ActualResult, *, is_twin: bool) -> dict[str, TomlVa
     if actual.orbits is not None:
         entries["orbits"] = actual.orbits.figures.distinct
     within = Inconclusive(Reason.CONSTRAINT)
-    if not is_twin:
+    if not is_variant:
         entries["holds"] = [
             each.name
             for each in result.properties
@@ -46,7 +46,7 @@ def manifest_entries(actual: ActualResult, *, is_twin: bool) -> dict[str, TomlVa
     if actual.stopped is Reason.CONSTRAINT and not result.within:
         optional["within"] = list(actual.constraints)
     entries |= {key: value for key, value in optional.items() if value}
-    if not is_twin:
+    if not is_variant:
         entries["untested"] = list(untested_names(result))
         if actual.module.has_temporal_claims(None):
             entries["vacuous"] = list(vacuous_names(result))

@@ -1,6 +1,6 @@
-"""Run every model in parallel and compare the results with the manifests.
+"""Check every model in parallel and compare the results with the manifests.
 
-It fails closed: whatever cannot be run, does not come to its end, or is not as declared is red.
+The gate fails closed: an error, an incomplete search and a mismatch are all failures.
 """
 
 from __future__ import annotations
@@ -62,202 +62,203 @@ if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Manifest
 
 Observer: TypeAlias = Callable[[Collection[GateRow], int], None]
-"""Hears of the runs that are done, in any order, and of how many there are."""
+"""Called with the finished rows, in any order, and the total number of jobs."""
 
-_NO_ORBITS: Final = "`orbits` is not compared: only compiled code counts them"
+_NO_ORBITS: Final = "`orbits` is not compared: only the native engine counts them"
 
 
 def gate(request: GateRequest, observer: Observer) -> GateResult:
-    """Run what the request names, and compare everything found with everything declared.
+    """Check the requested models and compare all results with the manifests.
 
-    Ctrl-C keeps the rows that are done; the others are red.
-    Raises: `ConfigError` when there is no such folder (MC101), or no spec in it (MC102).
-    Cost: each process has an equal part of the memory that is free; a run that needs more has
-    all of it afterwards, alone.
+    Ctrl-C keeps the finished rows and fails the others.
+    Raises: `ConfigError` if the folder does not exist (MC101) or contains no spec (MC102).
+    Cost: each worker gets an equal share of the free memory; a job that needs more is rerun alone.
     """
     start = time.perf_counter()
-    planned = collect_jobs(request.path, slow=request.slow)
-    jobs = [each for each in planned.steps if isinstance(each, Job)]
+    plan = collect_jobs(request.path, slow=request.slow)
+    jobs = [each for each in plan.steps if isinstance(each, Job)]
     limits = request.limits
     is_limited = limits.states is not None or limits.depth is not None
     rows: dict[Job, GateRow] = {} if request.fresh or is_limited else cached_rows(jobs)
-    rest = [each for each in jobs if each not in rows]
-    known = (*rows.values(),)
-    floors = _manifests_with_min_score(planned.specs) if request.slow else []
-    total = len(jobs) + len(floors)
-    made = run_jobs(rest, request, lambda done, _: observer((*known, *done), total))
-    rows |= zip(rest, made, strict=True)
+    uncached = [each for each in jobs if each not in rows]
+    cached = (*rows.values(),)
+    scored = _manifests_with_min_score(plan.specs) if request.slow else []
+    total = len(jobs) + len(scored)
+    fresh_rows = run_jobs(uncached, request, lambda done, _: observer((*cached, *done), total))
+    rows |= zip(uncached, fresh_rows, strict=True)
     rows = {job: rows[job] for job in jobs}
-    found = tuple(rows[each] if isinstance(each, Job) else each for each in planned.steps)
-    if floors and not any(row.findings for row in found):
-        for row in check_mutation_scores(request, floors):
-            found += (row,)
-            observer(found, total)
-    if planned.folder is not None and not any(row.findings for row in found):
-        found += tuple(_on_pages(planned.folder, rows))
-    code = worst_exit_code(row.exit_code for row in found)
-    notes = [*planned.notes, *(each for row in found for each in row.notes)]
-    notes += planned.unmissed if code is ExitCode.HOLDS else ()  # what is red comes first
+    all_rows = tuple(rows[each] if isinstance(each, Job) else each for each in plan.steps)
+    if scored and not any(row.findings for row in all_rows):
+        for row in check_mutation_scores(request, scored):
+            all_rows += (row,)
+            observer(all_rows, total)
+    if plan.folder is not None and not any(row.findings for row in all_rows):
+        all_rows += tuple(_on_pages(plan.folder, rows))
+    code = worst_exit_code(row.exit_code for row in all_rows)
+    notes = [*plan.notes, *(each for row in all_rows for each in row.notes)]
+    notes += plan.unmissed if code is ExitCode.HOLDS else ()  # failures take priority
     seconds = time.perf_counter() - start
     return GateResult(
-        str(request.path), found, seconds, code, planned.not_run, tuple(dict.fromkeys(notes))
+        str(request.path), all_rows, seconds, code, plan.not_run, tuple(dict.fromkeys(notes))
     )
 
 
 def _manifests_with_min_score(specs: Iterable[Path]) -> list[tuple[str, Manifest]]:
-    """Give the manifests that say how many mutants the claims of their spec must notice."""
-    found: list[tuple[str, Manifest]] = []
-    for each in specs:
-        with suppress(ConfigError):  # the plan says what is wrong with it
-            manifest = read_manifest(each)
-            found += [(str(each), manifest)] if manifest.floor is not None else []
-    return found
+    """Return the manifests that set a minimum mutation score, with their specs' paths."""
+    manifests: list[tuple[str, Manifest]] = []
+    for spec in specs:
+        with suppress(ConfigError):  # already reported during collection
+            manifest = read_manifest(spec)
+            manifests += [(str(spec), manifest)] if manifest.floor is not None else []
+    return manifests
 
 
 def _on_pages(folder: FolderManifest, rows: Mapping[Job, GateRow]) -> Iterator[GateRow]:
-    """Say where the pages of a folder are not what was found."""
-    findings = tuple(stale_pages(folder, rows.items()))
-    if findings:
-        yield GateRow(str(folder.path), None, None, None, None, 0.0, findings, ExitCode.UNREACHED)
+    """Yield an error row if the folder's summary pages are out of date."""
+    diagnostics = tuple(stale_pages(folder, rows.items()))
+    if diagnostics:
+        yield GateRow(
+            str(folder.path), None, None, None, None, 0.0, diagnostics, ExitCode.UNREACHED
+        )
 
 
 def cached_rows(jobs: list[Job], *, as_declared: bool = True) -> dict[Job, GateRow]:
-    """Give the rows that earlier gates have made of these runs: see `load_cached_row`."""
-    found = ((job, load_cached_row(job, as_declared=as_declared)) for job in jobs)
-    return {job: row for job, row in found if row is not None}
+    """Return the cached results of `jobs`: see `load_cached_row`."""
+    rows = ((job, load_cached_row(job, as_declared=as_declared)) for job in jobs)
+    return {job: row for job, row in rows if row is not None}
 
 
 def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
-    """Explore what the job names, without symmetry and with it, and compare.
+    """Check one job without and with symmetry reduction, and compare with its expectation.
 
-    Where the machine compiles nothing there are no orbits to compare, which is a note.
-    Never raises for what a person does: what cannot be explored is a row with the reason.
+    Without the native engine, `orbits` is skipped with a note. User errors are returned as error
+    rows, not raised.
     """
     start = time.perf_counter()
-    every_state, seen = _explored(job, limits, workers)
-    if isinstance(every_state, RejectedSpec):
-        return _rejected(job, every_state)
-    ((spec, orbits),) = seen
+    unreduced, reduced = _explored(job, limits, workers)
+    if isinstance(unreduced, RejectedSpec):
+        return _rejected(job, unreduced)
+    ((spec, orbits),) = reduced
     expected = job.expected
-    notes = [] if every_state.result.note is None else [every_state.result.note]
-    lacks_orbits = _has_orbits(job, every_state.module) and orbits is None
+    notes = [] if unreduced.result.note is None else [unreduced.result.note]
+    lacks_orbits = _has_orbits(job, unreduced.module) and orbits is None
     if lacks_orbits:
         expected = replace(expected, orbits=None)
         notes.append(_NO_ORBITS)
-    found = ActualResult(job.spec, every_state.module, every_state.result, orbits, job.look)
-    findings = (*job.findings, *find_mismatches(expected, found))
-    stopped = incomplete_reason(expected, found)
-    findings = findings or tuple(failed_proofs(job, spec))
-    if found.stopped is not None and stopped is None:
-        within = ", ".join(f"`{each}`" for each in found.constraints)
+    actual = ActualResult(job.spec, unreduced.module, unreduced.result, orbits, job.look)
+    diagnostics = (*job.findings, *find_mismatches(expected, actual))
+    stopped = incomplete_reason(expected, actual)
+    diagnostics = diagnostics or tuple(failed_proofs(job, spec))
+    if actual.stopped is not None and stopped is None:
+        within = ", ".join(f"`{each}`" for each in actual.constraints)
         notes.append(f"of `{job.spec}`, only the states within {within} were explored")
-    code = ExitCode.UNREACHED if findings else ExitCode.HOLDS
+    code = ExitCode.UNREACHED if diagnostics else ExitCode.HOLDS
     row = GateRow(
         spec=job.spec,
         model=job.model,
-        result=result_kind(every_state.result).value if stopped is None else None,
-        figures=every_state.result.figures,
+        result=result_kind(unreduced.result).value if stopped is None else None,
+        figures=unreduced.result.figures,
         orbits=None if orbits is None else orbits.figures.distinct,
         seconds=time.perf_counter() - start,
-        findings=findings,
+        findings=diagnostics,
         exit_code=ExitCode.INCONCLUSIVE if stopped is not None else code,
         stopped=stopped,
         notes=(
             *notes,
-            *unsaid(expected, every_state.result),
-            *vacuity_notes(expected, every_state),
+            *unsaid(expected, unreduced.result),
+            *vacuity_notes(expected, unreduced),
         ),
-        found=_entries(job, found),
-        says=tuple(_descriptions(every_state)),
-        lemmas=tuple(each.name for each in every_state.module.claims if each.lemma),
+        found=_entries(job, actual),
+        says=tuple(_descriptions(unreduced)),
+        lemmas=tuple(each.name for each in unreduced.module.claims if each.lemma),
     )
     if not lacks_orbits:
-        store_row(job, row, every_state.spec_hash)
+        store_row(job, row, unreduced.spec_hash)
     return row
 
 
-def _descriptions(found: Outcome) -> Iterator[tuple[str, str]]:
-    """Give what a class does, and what the claims say that hold of it."""
-    yield "", first_paragraph(found.module.doc)
-    for each in found.result.properties:
+def _descriptions(outcome: Outcome) -> Iterator[tuple[str, str]]:
+    """Yield the docstrings of the class, under "", and of the claims that are not violated."""
+    yield "", first_paragraph(outcome.module.doc)
+    for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated):
-            yield each.name, claim_docstring(found.module, each.name)
+            yield each.name, claim_docstring(outcome.module, each.name)
 
 
-def _entries(job: Job, found: ActualResult) -> dict[str, TomlValue] | None:
-    """Give what a manifest must say for the run to be as declared, if all was seen."""
-    is_whole = found.stopped in {None, Reason.CONSTRAINT}
-    return manifest_entries(found, is_twin=job.expected.holds is None) if is_whole else None
+def _entries(job: Job, actual: ActualResult) -> dict[str, TomlValue] | None:
+    """Return the manifest entries for `actual`, or `None` if the search was incomplete."""
+    is_complete = actual.stopped in {None, Reason.CONSTRAINT}
+    return manifest_entries(actual, is_variant=job.expected.holds is None) if is_complete else None
 
 
 def _explored(
     job: Job, limits: Limits, workers: int | None
 ) -> tuple[Outcome | RejectedSpec, list[tuple[PreparedSpec, Result | None]]]:
-    """Look at every state, and where the machine can, at one per orbit, if there are such.
+    """Search without symmetry reduction and then, if it applies and is available, with it.
 
-    Gives the spec that was explored with what was found of its orbits.
+    Return the unreduced outcome, and a list holding the spec with its reduced result.
     """
-    seen: list[tuple[PreparedSpec, Result | None]] = []
+    reduced: list[tuple[PreparedSpec, Result | None]] = []
 
     def search(spec: PreparedSpec, options: Options, _on_progress: object) -> Result:
         orbits: Result | None = None
         options = replace(options, is_read=False)
-        means = EngineOptions(workers=workers, liveness_memo={})
-        every_state = explore(spec, options, replace(means, is_symmetric=False))
+        engine_options = EngineOptions(workers=workers, liveness_memo={})
+        unreduced = explore(spec, options, replace(engine_options, is_symmetric=False))
         module = spec.loaded.module
         if _has_orbits(job, module) and native_unavailable_reason() is None:
-            found = explore(spec, options, means)
-            orbits = relative_to_constraints(found, module, ())
-        seen.append((spec, orbits))
-        return every_state
+            result = explore(spec, options, engine_options)
+            orbits = relative_to_constraints(result, module, ())
+        reduced.append((spec, orbits))
+        return unreduced
 
     request = CheckRequest(job.spec, job.parameters, limits, keep_going=True, regardless=True)
-    return next(check_with(request, search)), seen
+    return next(check_with(request, search)), reduced
 
 
 def _has_orbits(job: Job, module: Module) -> bool:
     return job.expected.orbits is not None or symmetry_group(module).order > 1
 
 
-def _rejected(job: Job, found: RejectedSpec) -> GateRow:
-    error = found.error
+def _rejected(job: Job, rejected: RejectedSpec) -> GateRow:
+    error = rejected.error
     if isinstance(error, ConfigError):
         error = locate_in_manifest(error, job.expected, job.parameters)
-    return replace(error_row(job.spec, job.model, error), exit_code=found.exit_code)
+    return replace(error_row(job.spec, job.model, error), exit_code=rejected.exit_code)
 
 
 def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[GateRow]:
-    """Give the row of each job, in order."""
+    """Run `jobs` and return their rows in the same order."""
     processes = min(request.processes or default_workers(), len(jobs))
-    found: dict[int, GateRow] = {}
+    rows: dict[int, GateRow] = {}
     if jobs:
         preload_engines()
     if processes > 1:
         share = Budget.available(None).bytes // processes
-        most = min(share, request.limits.memory_bytes or share)
-        limits = replace(request.limits, memory_bytes=most)
+        memory_limit = min(share, request.limits.memory_bytes or share)
+        limits = replace(request.limits, memory_bytes=memory_limit)
         first = _run_parallel(jobs, limits, processes, observer)
-        # What needs more memory than its part is run again below, with all of it.
-        found = {number: row for number, row in first.items() if row.stopped is not Reason.MEMORY}
-    found = _run_serially(jobs, found, request.limits, observer)
-    return [found[number] for number in range(len(jobs))]
+        # Jobs that exceeded their share of the memory are rerun below, with all of it.
+        rows = {number: row for number, row in first.items() if row.stopped is not Reason.MEMORY}
+    rows = _run_serially(jobs, rows, request.limits, observer)
+    return [rows[number] for number in range(len(jobs))]
 
 
 def _run_serially(
     jobs: list[Job], done: dict[int, GateRow], limits: Limits, observer: Observer
 ) -> dict[int, GateRow]:
-    """Add the rows of the jobs that are not `done`, each with all that the machine has."""
-    found = dict(done)
+    """Run the jobs that are not `done` one at a time, each with the whole machine."""
+    rows = dict(done)
     try:
         for number, job in enumerate(jobs):
-            if number not in found:
-                found[number] = _run_job_in_child(job, limits)
-                observer(found.values(), len(jobs))
-                if found[number].stopped is Reason.INTERRUPTED:
+            if number not in rows:
+                rows[number] = _run_job_in_child(job, limits)
+                observer(rows.values(), len(jobs))
+                if rows[number].stopped is Reason.INTERRUPTED:
                     break
     except KeyboardInterrupt:
-        pass  # the rest is told to be interrupted, below
-    return found | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in found}
+        pass  # the remaining jobs are reported as interrupted
+    return rows | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in rows}
 
 
 def _run_job_in_child(job: Job, limits: Limits) -> GateRow:
@@ -270,33 +271,37 @@ def _run_job_in_child(job: Job, limits: Limits) -> GateRow:
 def _run_parallel(
     jobs: list[Job], limits: Limits, processes: int, observer: Observer
 ) -> dict[int, GateRow]:
-    """Give the rows of the jobs, each from a child process.
+    """Run each job in a child process, and return the rows by job index.
 
-    A job whose process ended is done again, alone: something else may have needed the memory.
-    Where the system has no more processes or files for them, the rest is left out.
+    A crashed job is retried alone, since another job may have exhausted the memory. If the system
+    runs out of processes or files, the remaining jobs are omitted.
     """
-    found: dict[int, GateRow] = {}
-    lost: dict[int, ChildCrash] = {}
+    rows: dict[int, GateRow] = {}
+    crashes: dict[int, ChildCrash] = {}
     try:
-        for again in (False, True):
-            rest = {n: (jobs[n], limits, 1) for n in _longest_first(jobs) if n in lost or not again}
-            for number, row in run_in_parallel(run_job, rest, 1 if again else processes):
+        for is_retry in (False, True):
+            pending = {
+                n: (jobs[n], limits, 1)
+                for n in _longest_first(jobs)
+                if n in crashes or not is_retry
+            }
+            for number, row in run_in_parallel(run_job, pending, 1 if is_retry else processes):
                 if isinstance(row, ChildCrash):
-                    lost[number] = row
+                    crashes[number] = row
                 else:
-                    found[number] = row
-                    observer(found.values(), len(jobs))
+                    rows[number] = row
+                    observer(rows.values(), len(jobs))
     except KeyboardInterrupt:
-        return found | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in found}
+        return rows | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in rows}
     except OSError:
         pass  # the rest is run one at a time
-    return found | {n: _lost(jobs[n], how) for n, how in lost.items() if n not in found}
+    return rows | {n: _lost(jobs[n], crash) for n, crash in crashes.items() if n not in rows}
 
 
 def _longest_first(jobs: list[Job]) -> list[int]:
-    """Give the numbers of the jobs so that no process is left alone with a long one at the end.
+    """Order the job indexes by expected size, largest first, to balance the workers.
 
-    One whose manifest does not say how many states there are may be long.
+    Jobs without an expected state count are assumed to be the largest.
     """
 
     def states(number: int) -> float:
@@ -307,14 +312,14 @@ def _longest_first(jobs: list[Job]) -> list[int]:
 
 
 def _interrupted(job: Job) -> GateRow:
-    return _unfinished(job, Reason.INTERRUPTED.value, "let it come to its end", Reason.INTERRUPTED)
+    return _unfinished(job, Reason.INTERRUPTED.value, "run the gate again", Reason.INTERRUPTED)
 
 
-def _lost(job: Job, how: ChildCrash) -> GateRow:
-    return _unfinished(job, str(how), f"look at what ends it: `{job.look}`")
+def _lost(job: Job, crash: ChildCrash) -> GateRow:
+    return _unfinished(job, str(crash), f"run `{job.look}` to reproduce the crash")
 
 
-def _unfinished(job: Job, why: str, advice: str, stopped: Reason | None = None) -> GateRow:
-    finding = Unfinished(job.spec, why, advice, span=job.expected.place(""))
+def _unfinished(job: Job, reason: str, hint: str, stopped: Reason | None = None) -> GateRow:
+    diagnostic = Unfinished(job.spec, reason, hint, span=job.expected.place(""))
     code = ExitCode.INCONCLUSIVE
-    return GateRow(job.spec, job.model, None, None, None, 0.0, (finding,), code, stopped=stopped)
+    return GateRow(job.spec, job.model, None, None, None, 0.0, (diagnostic,), code, stopped=stopped)

@@ -1,7 +1,7 @@
 """Sorts: finite sets of named elements, such as processes or messages.
 
 `class Process(Symmetric, size=3)` declares the elements `Process1`, `Process2` and
-`Process3`.  The class itself is the set: `for p in Process`, `len(Process)`.
+`Process3`.  The class acts as the set: `for p in Process`, `len(Process)`.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class SizeError(ValueError):
 class SortMeta(type):
     """Metaclass that makes a sort's class iterable over its elements."""
 
-    _elements: tuple[Any, ...]  # instances of the class itself
+    _elements: tuple[Any, ...]  # instances of each sort
 
     def __iter__(cls: type[_E]) -> Iterator[_E]:
         """Iterate over the elements, in index order."""

@@ -20,7 +20,7 @@ class InconclusiveError(ConfigError):
 
 
 class BaselineError(ConfigError):
-    """A spec that must pass before it is mutated does not: the exit code is that of its check."""
+    """The unmutated spec fails its check; carries the exit code of that check."""
 
     def __init__(self, diagnostic: Diagnostic, exit_code: ExitCode) -> None:
         """Keep the exit code of the failed check."""
@@ -33,7 +33,7 @@ class BaselineError(ConfigError):
 
 
 def exit_of(error: SpecError | ConfigError) -> ExitCode:
-    """Give the exit code of a spec that cannot be run."""
+    """Return the exit code for a spec that could not be checked."""
     match error:
         case SpecError():
             return ExitCode.REJECTED
@@ -46,13 +46,13 @@ def exit_of(error: SpecError | ConfigError) -> ExitCode:
 
 
 def worst_exit_code(codes: Iterable[int]) -> ExitCode:
-    """Give the exit code that wins among `codes`; of none, the one for success."""
-    found = set(codes)
-    return next((code for code in ExitCode if code in found), ExitCode.HOLDS)
+    """Return the most severe of `codes`, or success if there are none."""
+    present = set(codes)
+    return next((code for code in ExitCode if code in present), ExitCode.HOLDS)
 
 
 class Status(NamedTuple):
-    """The verdict of a run, why it is not simply that all is well, and the exit code."""
+    """A verdict, the reason for any qualification or failure, and the exit code."""
 
     verdict: OverallVerdict
     reason: str | None
@@ -60,10 +60,10 @@ class Status(NamedTuple):
 
 
 def spec_status(result: Result) -> Status:
-    """Judge a spec as it stands: by its claims first, then by its covers, and what it refines."""
-    broken = [each for each in result.properties if isinstance(each.verdict, Violated)]
-    if broken:
-        codes = [_exit_of_broken(each) for each in broken]
+    """Derive a spec's status from its claims, then its covers and abstract actions."""
+    violated = [each for each in result.properties if isinstance(each.verdict, Violated)]
+    if violated:
+        codes = [_exit_of_broken(each) for each in violated]
         return Status(OverallVerdict.VIOLATED, None, worst_exit_code(codes))
     reason = _open_reason(result)
     if reason is not None:
@@ -75,25 +75,25 @@ def spec_status(result: Result) -> Status:
     return Status(verdict, unreached, code)
 
 
-def _exit_of_broken(found: PropertyResult) -> int:
-    """Give the exit code of a claim that is broken: a refinement may be so by a whole run."""
-    is_endless = isinstance(found.verdict, Violated) and found.verdict.loop is not None
-    return ExitCode.LIVENESS if is_endless else found.kind.exit or ExitCode.SAFETY
+def _exit_of_broken(result: PropertyResult) -> int:
+    """Return the exit code of a violated claim. Any lasso is a liveness violation."""
+    is_lasso = isinstance(result.verdict, Violated) and result.verdict.loop is not None
+    return ExitCode.LIVENESS if is_lasso else result.kind.exit or ExitCode.SAFETY
 
 
 def variant_status(result: Result, declared: ExpectedViolations) -> Status:
-    """Judge a broken twin, which must break what it declares and nothing else.
+    """Derive the status of a variant, which must violate exactly the claims it declares.
 
-    The verdict and reason are those of the twin as it stands; its covers do not count, unless it
-    is to break nothing: it is then held to them as a spec is.
+    The verdict is the one the variant would get as a spec. Its covers count only if it declares no
+    violation.
     """
     verdict, reason, _ = spec_status(result)
     is_complete = result.is_answered and result.cutoff is None
     if not declared.found and not is_complete:
         return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not set(declared.found) <= set(declared.breaks):
-        why = _difference(declared.undeclared, declared.missing if is_complete else ())
-        return Status(verdict, why, ExitCode.UNREACHED)
+        mismatch = _difference(declared.undeclared, declared.missing if is_complete else ())
+        return Status(verdict, mismatch, ExitCode.UNREACHED)
     if not is_complete:
         return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not declared.as_declared:
@@ -103,25 +103,25 @@ def variant_status(result: Result, declared: ExpectedViolations) -> Status:
 
 
 def compare_violations(
-    breaks: tuple[str, ...], result: Result, excused: frozenset[str] = frozenset()
+    breaks: tuple[str, ...], result: Result, exempt: frozenset[str] = frozenset()
 ) -> ExpectedViolations:
-    """Give what a twin declares beside what it was found to break.
+    """Pair a variant's declared violations with its actual ones.
 
-    Of the `excused`, which a twin may break, only those count that it names.
+    The `exempt` claims count only if they are declared.
     """
-    broken = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-    return ExpectedViolations(breaks, to_declare(broken, breaks, excused))
+    violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
+    return ExpectedViolations(breaks, to_declare(violated, breaks, exempt))
 
 
 def to_declare(
-    broken: Iterable[str], breaks: tuple[str, ...], excused: frozenset[str]
+    violated: Iterable[str], breaks: tuple[str, ...], exempt: frozenset[str]
 ) -> tuple[str, ...]:
-    """Name what of the `broken` claims the `breaks` of a twin must name: the `excused` only may."""
-    return tuple(each for each in broken if each in breaks or each not in excused)
+    """Return the `violated` claims, without the `exempt` ones that `breaks` omits."""
+    return tuple(each for each in violated if each in breaks or each not in exempt)
 
 
 def _unreached(result: Result) -> str | None:
-    """Say which covers are not reached, or which actions of a refined spec no step is."""
+    """Describe the unreached covers or else the abstract actions never taken, if any."""
     missed = [each.name for each in result.covers if each.witness is None]
     if missed:
         return f"unreached cover: {', '.join(missed)}"
@@ -140,7 +140,7 @@ def _open_reason(result: Result) -> Reason | None:
 
 
 def _difference(undeclared: tuple[str, ...], missing: tuple[str, ...]) -> str:
-    """Say how a twin is not as declared."""
-    besides = [f"breaks {', '.join(undeclared)}, undeclared"] if undeclared else []
-    not_broken = [f"does not break {', '.join(missing)}"] if missing else []
-    return "; ".join([*besides, *not_broken])
+    """Describe how a variant's violations differ from its `breaks`."""
+    extra = [f"breaks {', '.join(undeclared)}, undeclared"] if undeclared else []
+    absent = [f"does not break {', '.join(missing)}"] if missing else []
+    return "; ".join([*extra, *absent])

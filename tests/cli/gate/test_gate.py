@@ -96,7 +96,7 @@ def test_without_the_native_engine_everything_but_orbits_is_compared(
     captured = capsys.readouterr()
     notes = [
         "the python engine explores: llvmlite is not installed",
-        "`orbits` is not compared: only compiled code counts them",
+        "`orbits` is not compared: only the native engine counts them",
     ]
     assert captured.err == "".join(f"note: {each}\n" for each in notes)
     report = json.loads(captured.out)
