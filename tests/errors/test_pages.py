@@ -2,7 +2,7 @@
 
 A page cannot lie: its files are written, its commands run, its output compared.  A fenced block
 is a file: `spec.py`, or what `title="..."` names; a `console` block is a session.  A command
-without output is only held to its exit code.  The last section, `## Mended`, has files, which
+without output is only held to its exit code.  The last section, `## Fixed`, has files, which
 replace those before, or commands, or both; without a command the first one of the page must not
 be refused any more.  `pytest tests/errors --update-golden` writes the output anew.
 """
@@ -44,7 +44,7 @@ class Block:
 
 
 def blocks(page: str) -> list[Block]:
-    mended = page.index("\n## Mended\n")
+    mended = page.index("\n## Fixed\n")
     return [
         Block(each[1], each[2], each[3], each.start() > mended) for each in _FENCE.finditer(page)
     ]

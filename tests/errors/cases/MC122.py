@@ -43,6 +43,6 @@ class Worker(Spec):
             for _ in range(2):
                 self.count += 1
 
-            # The word stands below a blank line and a comment.
+            # The keyword follows a blank line and a comment.
             else:  # error: MC122
                 self.count = 0

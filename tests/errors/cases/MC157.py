@@ -8,7 +8,7 @@ from modelcheck.lang import Ordered, Spec, action, init, invariant, require
 
 
 class Place(Ordered, size=3):
-    """Places of a ring."""
+    """Positions in a ring."""
 
 
 ROUNDS = 3
@@ -19,7 +19,7 @@ LAST: Final = max(Place)
 
 
 class Ring(Spec):
-    """A token goes around, a number of times."""
+    """A token circles the ring several times."""
 
     at: Place
     rounds: Annotated[int, Interval(ge=0, le=3)]

@@ -7,11 +7,11 @@ from modelcheck.lang import Spec, Symmetric, action, init, invariant
 
 
 class Node(Symmetric, size=2):
-    """Participants of a vote."""
+    """Participants in a vote."""
 
 
 class Phase(Enum):
-    """How far a participant is."""
+    """A participant's phase."""
 
     WORKING = "working"
     PREPARED = "prepared"

@@ -35,7 +35,7 @@ class Lock(Spec):
 
 @variant(breaks="exclusive")
 class Greedy(Lock):
-    """Clients take the lock without looking."""
+    """Clients take the lock without checking it."""
 
     def start(self) -> None:  # error: MC164
         self.holders = set()

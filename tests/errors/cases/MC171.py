@@ -32,7 +32,7 @@ class Lock(Spec):
 
 @variant(breaks=("exclusive", "fairness"))  # error: MC171
 class Greedy(Lock):
-    """Clients take the lock without looking."""
+    """Clients take the lock without checking it."""
 
 
 @variant(breaks="taken")  # error: MC171
@@ -42,4 +42,4 @@ class Idle(Lock):
 
 @variant(breaks=("deadlock", "evaluation"))
 class Stuck(Lock):
-    """These are claims of every spec."""
+    """Every spec has these built-in claims."""

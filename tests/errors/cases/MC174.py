@@ -21,7 +21,7 @@ def cached(j: Job) -> bool:
 
 
 class Callable:
-    """Things that can be called."""
+    """Callables."""
 
     def __call__(self, j: Job) -> bool:
         return True

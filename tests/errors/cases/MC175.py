@@ -19,11 +19,11 @@ from modelcheck.lang import (
 
 
 class Place(Ordered, size=3):
-    """Places of a ring."""
+    """Positions in a ring."""
 
 
 class Ring(Spec):
-    """A token goes around, a number of times."""
+    """A token circles the ring several times."""
 
     at: Place
     rounds: Annotated[int, Interval(ge=0, le=3)]

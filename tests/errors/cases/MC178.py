@@ -38,7 +38,7 @@ class Lock(Spec):
 
 @variant(breaks="deadlock")
 class Other(Lock):
-    """A twin with other fields."""
+    """A variant with different fields."""
 
     taken: Client  # error: MC178
     release: bool  # error: MC178

@@ -8,7 +8,7 @@ class Process(Ordered, size=2):
 
 
 class Gossip(Spec):
-    """Processes tell each other whom they know."""
+    """Processes exchange their sets of known peers."""
 
     knows: dict[Process, set[Process]]
 

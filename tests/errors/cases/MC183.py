@@ -8,7 +8,7 @@ class Process(Ordered, size=2):
 
 
 class Gossip(Spec):
-    """Processes get to know each other."""
+    """Processes discover each other."""
 
     knows: dict[Process, set[Process]]
 

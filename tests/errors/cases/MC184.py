@@ -8,7 +8,7 @@ class Process(Ordered, size=2):
 
 
 class Snapshot(Spec):
-    """Who is there now, and who was there when somebody looked."""
+    """The processes that are present, and a snapshot of them."""
 
     present: set[Process]
     seen: set[Process]

@@ -13,7 +13,7 @@ CHAIR: Final = one(Process)
 
 
 class Vote(NamedTuple):
-    """Somebody votes for somebody."""
+    """One process's vote for another."""
 
     voter: Process
     choice: Process = CHAIR

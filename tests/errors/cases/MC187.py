@@ -8,7 +8,7 @@ class Process(Symmetric, size=2):
 
 
 class Election(Spec):
-    """Those who are ready elect a leader."""
+    """Ready processes elect a leader."""
 
     ready: set[Process]
     leader: Process | None

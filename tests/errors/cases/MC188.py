@@ -8,7 +8,7 @@ class Process(Symmetric, size=3):
 
 
 class Invitation(Spec):
-    """As long as there is room, those who want to come are invited."""
+    """Interested processes are invited while seats remain."""
 
     wanting: set[Process]
     invited: set[Process]

@@ -8,7 +8,7 @@ class Process(Symmetric, size=2):
 
 
 class Tickets(Spec):
-    """Somebody without a ticket gets one."""
+    """A process without a ticket gets one."""
 
     served: dict[Process, bool]
 

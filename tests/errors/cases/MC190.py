@@ -10,14 +10,14 @@ class Process(Ordered, size=2):
 
 
 class Vote(NamedTuple):
-    """Somebody votes for somebody."""
+    """One process's vote for another."""
 
     voter: Process
     choice: Process
 
 
 class Election(Spec):
-    """Votes are cast, and the table shows them."""
+    """Votes are cast and recorded in a table."""
 
     cast: set[Vote]
     table: dict[Process, Process]

@@ -8,7 +8,7 @@ class Process(Ordered, size=2):
 
 
 class Lottery(Spec):
-    """Some of those who take part win."""
+    """Some participants win."""
 
     taking_part: set[Process]
     won: set[Process]

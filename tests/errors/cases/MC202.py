@@ -12,7 +12,7 @@ class Job(Ordered, size=2):
 
 
 class Queue(Spec):
-    """Jobs wait in a line."""
+    """Jobs wait in a queue."""
 
     waiting: list[Job]  # error: MC202
     of: dict[Job, list[Job]]  # error: MC202

@@ -71,7 +71,7 @@ class Backwards(Ordered, size=2):
 
 
 class Side(Enum):
-    """Where somebody stands."""
+    """A position."""
 
     LEFT = 1
 

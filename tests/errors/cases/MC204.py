@@ -30,7 +30,7 @@ class Message(NamedTuple):
 
 
 class Views(Spec):
-    """Nodes agree on who is there."""
+    """Nodes agree on membership."""
 
     first: set[set[Node]]  # error: MC204
     second: dict[frozenset[set[Node]], bool]  # error: MC204
@@ -63,7 +63,7 @@ class Views(Spec):
 
     @action
     def look(self, n: Node) -> None:
-        """What is looked up, or told apart from others, needs a hash, too."""
+        """Values that are looked up or deduplicated must also be hashable."""
         first = {n} in self.table  # error: MC204
         second = {n} in self.table.keys()  # error: MC204
         third = {n} in self.bag  # error: MC204

@@ -12,19 +12,19 @@ class Node(Symmetric, size=2):
 
 
 class Request(NamedTuple):
-    """A node asks."""
+    """A request from a node."""
 
     who: Node
 
 
 class Reply(NamedTuple):
-    """A node is answered."""
+    """A reply to a node."""
 
     to: Node
 
 
 class Tagged(NamedTuple):
-    """A node is answered, with a flag."""
+    """A reply with a flag."""
 
     to: Node
     flag: bool
@@ -45,7 +45,7 @@ class Narrow(NamedTuple):
 
 
 class Asking(Spec):
-    """Nodes ask and are answered."""
+    """Nodes send requests and receive replies."""
 
     network: set[Request | Reply]  # error: MC205
     last: Request | Tagged | Reply | None  # error: MC205

@@ -9,11 +9,11 @@ SIZES: Final = (1, 2)
 
 
 class Node(Symmetric, size=2):
-    """Participants of a vote."""
+    """Participants in a vote."""
 
 
 class Phase(Enum):
-    """How far a participant is."""
+    """A participant's phase."""
 
     WORKING = "working"
     PREPARED = "prepared"

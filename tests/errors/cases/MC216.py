@@ -12,13 +12,13 @@ class Client(Symmetric, size=2):
 
 
 class Ask(NamedTuple):
-    """A client asks."""
+    """A request from a client."""
 
     who: Client
 
 
 class Tell(NamedTuple):
-    """A client is told."""
+    """A reply to a client."""
 
     who: Client
     yes: bool

@@ -11,13 +11,13 @@ class Client(Symmetric, size=2):
 
 
 class Answer(NamedTuple):
-    """Who is meant."""
+    """The recipient."""
 
     who: Client
 
 
 class Count(NamedTuple):
-    """How many there are."""
+    """A count."""
 
     number: Annotated[int, Interval(ge=0, le=9)]
 

@@ -12,14 +12,14 @@ class Client(Symmetric, size=2):
 
 
 class Place(Enum):
-    """Where a client is."""
+    """A client's phase."""
 
     OUT = "out"
     IN = "in"
 
 
 class Count(NamedTuple):
-    """How many there are."""
+    """A count."""
 
     number: Annotated[int, Interval(ge=0, le=9)]
 

@@ -20,7 +20,7 @@ class Client(Symmetric, size=2):
 
 
 class Lock(Spec):
-    """Clients ask for a lock, and one at a time has it."""
+    """Clients request a lock and hold it one at a time."""
 
     waiting: set[Client]
     holder: Client | None

@@ -10,7 +10,7 @@ N: Final[int] = 3
 
 
 class Voter(Symmetric, size=N):
-    """Somebody who votes."""
+    """Voters."""
 
 
 class Vote(Spec):

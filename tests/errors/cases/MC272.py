@@ -10,7 +10,7 @@ N: Final[int] = 3
 
 
 class Voter(Symmetric, size=N):
-    """Somebody who votes."""
+    """Voters."""
 
 
 class Vote(Spec):
@@ -52,7 +52,7 @@ class OnOnePath(Vote):
 
 @variant(breaks="counted")
 class InLoop(Vote):
-    """A loop may have no round."""
+    """A loop may run zero times."""
 
     @refines(Counted)
     def counted(self, abstract: Counted) -> None:  # error: MC272

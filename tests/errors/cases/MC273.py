@@ -10,7 +10,7 @@ N: Final[int] = 3
 
 
 class Voter(Symmetric, size=N):
-    """Somebody who votes."""
+    """Voters."""
 
 
 class Vote(Spec):
@@ -53,7 +53,7 @@ class Read(Vote):
 
 @variant(breaks="counted")
 class Given(Vote):
-    """The state is handed on."""
+    """The state is passed as an argument."""
 
     @refines(Counted)
     def counted(self, abstract: Counted) -> None:

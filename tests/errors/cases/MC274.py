@@ -10,7 +10,7 @@ VOTERS: Final[int] = 3
 
 
 class Voter(Symmetric, size=VOTERS):
-    """Somebody who votes."""
+    """Voters."""
 
 
 class Vote(Spec):

@@ -11,7 +11,7 @@ N: Final[int] = VOTERS + 1
 
 
 class Voter(Symmetric, size=N):
-    """Somebody who votes."""
+    """Voters."""
 
 
 class Vote(Spec):

@@ -67,7 +67,7 @@ class Lock(Spec):
 
 @variant(breaks="patience")
 class Broken(Lock):
-    """It takes the lock without looking, so `free` is of no use to it."""
+    """Takes the lock without checking, so it never calls `free`."""
 
     @action
     def take(self, c: Client) -> None:

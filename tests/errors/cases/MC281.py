@@ -9,7 +9,7 @@ class Client(Symmetric):  # error: MC281
 
 
 class Place(Ordered):  # error: MC281
-    """Places in a queue."""
+    """Positions in a queue."""
 
 
 class Room(language.Symmetric):  # error: MC281

@@ -63,19 +63,19 @@ class Lock(Spec):
 
 @variant  # error: MC282
 class First(Lock):
-    """A twin."""
+    """A variant."""
 
 
 @variant()  # error: MC282
 class Second(Lock):
-    """A twin."""
+    """A variant."""
 
 
 @variant("exclusion")  # error: MC282
 class Third(Lock):
-    """A twin."""
+    """A variant."""
 
 
 @variant(parameters={"Client": 3})  # error: MC282
 class Fourth(Lock):
-    """A twin."""
+    """A variant."""

@@ -32,7 +32,7 @@ def least(limit: int) -> int:
 
 
 class Counter(Spec):
-    """Counts up to a limit, which some bodies take for something else."""
+    """Counts up to a limit, which some methods shadow."""
 
     n: Annotated[int, Interval(ge=0, le=9)]
 

@@ -8,7 +8,7 @@ P = TypeVar("P")
 
 
 class Counts(Component, Generic[P]):
-    """How often each process spoke."""
+    """How many messages each process sent."""
 
     processes: Elements[P]
     spoken: set[P]
@@ -32,7 +32,7 @@ class Process(Symmetric, size=2):
 
 
 class Chat(Spec):
-    """Who spoke."""
+    """The sender."""
 
     counts: Counts[Process]
 

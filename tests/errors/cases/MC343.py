@@ -15,7 +15,7 @@ GOOD: Final[int] = (N + F) // 2 % 7 - -F * (3 + N)
 
 
 def quorum() -> int:
-    """Count what is enough."""
+    """Return the quorum size."""
     return N - F
 
 

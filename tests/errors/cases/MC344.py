@@ -14,7 +14,7 @@ Small: TypeAlias = Annotated[int, Interval(ge=0, le=4)]
 
 
 class Batch(NamedTuple):
-    """Two numbers of votes."""
+    """Two vote counts."""
 
     old: Annotated[int, Interval(ge=0, le=N)]
     new: Annotated[int, Interval(ge=0, le=3)]

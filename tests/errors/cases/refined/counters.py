@@ -1,4 +1,4 @@
-"""An abstract spec for the specs of these cases: how many have voted."""
+"""The abstract spec for the refinement cases: a vote counter."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ N: Final[int] = 2
 
 
 class Side(Enum):
-    """What to vote for."""
+    """Ballot options."""
 
     YES = "yes"
     NO = "no"
 
 
 class Clerk(Symmetric, size=1):
-    """Who counts."""
+    """Vote counters."""
 
 
 class Counted(Spec):
