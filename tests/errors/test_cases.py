@@ -1,6 +1,6 @@
-"""Bad specs, each with its findings on the lines that say so: one elsewhere, or none, fails.
+"""Invalid specs must produce exactly the diagnostics that their `# error:` comments declare.
 
-How they are printed was reviewed: places, carets, what is wrong, what to write.
+The rendered output (locations, carets, messages and help) is compared with golden files.
 """
 
 from __future__ import annotations
@@ -14,16 +14,16 @@ from support.golden import Golden
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile
 
-CASES = sorted((Path(__file__).parent / "cases").glob("*.py"))
+CASES = sorted((Path(__file__).parent / "cases").glob("*/MC*.py"))
 
 
 @pytest.mark.parametrize("path", CASES, ids=[path.stem for path in CASES])
-def test_a_bad_spec_has_the_findings_that_its_comments_name_printed_as_reviewed(
+def test_an_invalid_spec_reports_its_annotated_diagnostics_and_matches_its_golden(
     path: Path, golden: Golden
 ) -> None:
     text = path.read_text(encoding="utf-8")
-    expected, found = expected_in(text), diagnostics_of(path)
+    expected, diagnostics = expected_in(text), diagnostics_of(path)
     assert path.stem in {code for _, code in expected}
-    assert places_of(found) == expected
-    printed = render(found, {path.name: SourceFile(path.name, text)})
-    golden(f"errors/{path.stem}.txt", f"{printed}\n")
+    assert places_of(diagnostics) == expected
+    rendered = render(diagnostics, {path.name: SourceFile(path.name, text)})
+    golden(f"errors/{path.parent.name}/{path.stem}.txt", f"{rendered}\n")

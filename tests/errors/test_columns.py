@@ -1,4 +1,4 @@
-"""Where findings stand: characters are counted, whatever they are made of, and tabs are one."""
+"""Diagnostic columns count code points, and a tab is one column."""
 
 from __future__ import annotations
 
@@ -34,18 +34,24 @@ class Laden(Spec):
     def kaufen(self, käse: Käse) -> None:
 '''
 
-Place = tuple[str, int, int, int, int]
+Location = tuple[str, int, int, int, int]
 
 
-def places(body: str, folder: Path) -> list[Place]:
-    """Give code, line, column, end line and end column; lines count from the body's first."""
+def diagnostic_locations(body: str, folder: Path) -> list[Location]:
+    """Return each diagnostic's code and span, with lines numbered from the start of `body`."""
     path = folder / "spec.py"
     path.write_text(SPEC + body, encoding="utf-8")
-    first = SPEC.count("\n")
+    header_lines = SPEC.count("\n")
     return sorted(
-        (each.code, at.line - first, at.column, at.end_line - first, at.end_column)
+        (
+            each.code,
+            span.line - header_lines,
+            span.column,
+            span.end_line - header_lines,
+            span.end_column,
+        )
         for each in diagnostics_of(path)
-        for at in [each.span]
+        for span in [each.span]
     )
 
 
@@ -60,12 +66,12 @@ def places(body: str, folder: Path) -> list[Place]:
         pytest.param(
             "        self.größe.add(1)\n",
             [("MC210", 1, 24, 1, 25)],
-            id="letters of two bytes before it",
+            id="after two-byte characters",
         ),
         pytest.param(
             "        self.größer.add(käse)\n",
             [("MC146", 1, 14, 1, 20)],
-            id="a name with letters of two bytes",
+            id="a name with two-byte characters",
         ),
         pytest.param(
             '        """店"""; self.offen = 1\n',
@@ -75,7 +81,7 @@ def places(body: str, folder: Path) -> list[Place]:
         pytest.param(
             '        """🧀🧀"""; self.offen = 1\n',
             [("MC210", 1, 32, 1, 33)],
-            id="characters outside of the basic plane",
+            id="characters outside the BMP",
         ),
         pytest.param(
             '        """e\u0301"""; self.offen = 1\n',
@@ -110,7 +116,7 @@ def places(body: str, folder: Path) -> list[Place]:
         pytest.param(
             "        self.offen = False; self.offen = 1; self.x = 2\n",
             [("MC146", 1, 50, 1, 51), ("MC210", 1, 42, 1, 43)],
-            id="several statements of a line",
+            id="several statements on a line",
         ),
         pytest.param(
             "        while self.offen:\n            self.offen = False\n",
@@ -119,8 +125,8 @@ def places(body: str, folder: Path) -> list[Place]:
         ),
     ],
 )
-def test_columns_count_characters(body: str, expected: list[Place], tmp_path: Path) -> None:
-    assert places(body, tmp_path) == expected
+def test_columns_count_characters(body: str, expected: list[Location], tmp_path: Path) -> None:
+    assert diagnostic_locations(body, tmp_path) == expected
 
 
 @pytest.mark.parametrize(
@@ -143,7 +149,7 @@ def test_columns_count_characters(body: str, expected: list[Place], tmp_path: Pa
         ),
     ],
 )
-def test_carets_stand_under_the_cells_of_a_terminal(
+def test_carets_are_aligned_by_display_width(
     body: str, line: str, carets: str, tmp_path: Path
 ) -> None:
     path = tmp_path / "spec.py"
@@ -153,7 +159,7 @@ def test_carets_stand_under_the_cells_of_a_terminal(
     assert [row[5:] for row in rows[3:5]] == [line, carets]
 
 
-def test_findings_of_several_bodies_are_told_together(tmp_path: Path) -> None:
+def test_diagnostics_from_several_methods_are_reported_together(tmp_path: Path) -> None:
     body = (
         "        self.offen = 1\n"
         "        while True:\n"
@@ -164,5 +170,5 @@ def test_findings_of_several_bodies_are_told_together(tmp_path: Path) -> None:
         "    def zu(self, n: int) -> None:\n"
         "        self.offen = n\n"
     )
-    codes = [(code, line) for code, line, *_ in places(body, tmp_path)]
+    codes = [(code, line) for code, line, *_ in diagnostic_locations(body, tmp_path)]
     assert codes == [("MC120", 2), ("MC146", 4), ("MC201", 7), ("MC210", 1)]

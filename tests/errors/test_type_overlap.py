@@ -1,4 +1,4 @@
-"""What a body puts together is of types that CPython tells apart, or it is refused."""
+"""An expression must not mix types whose values can compare equal in CPython."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from support.expected_diagnostics import diagnostics_of, expected_in, places_of
 
-SPEC = '''"""A slot for something."""
+SPEC = '''"""A spec that mixes overlapping types."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ class Node(Ordered, size=2):
 
 
 class Ask(NamedTuple):
-    """A node asks."""
+    """A request from a node."""
 
     who: Node
 
 
 class Answer(NamedTuple):
-    """A node is answered."""
+    """A reply to a node."""
 
     to: Node
 
 
 class Slot(Spec):
-    """What is in the slot."""
+    """Fields whose types may overlap."""
 
     content: Node | None
     full: bool
@@ -90,7 +90,7 @@ class Slot(Spec):
 '''
 
 
-def test_bool_and_int_equal_records_and_empty_sets_are_not_mixed(tmp_path: Path) -> None:
+def test_mixing_bool_with_int_or_equal_records_or_empty_sets_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "slot.py"
     path.write_text(SPEC, encoding="utf-8")
     assert places_of(diagnostics_of(path)) == expected_in(SPEC)

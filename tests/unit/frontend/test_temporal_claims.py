@@ -347,7 +347,7 @@ def gives(self, bundle: Bundle) -> bool:
 
 
 def test_an_action_cannot_call_possible_through_a_helper(tmp_path: Path) -> None:
-    # For `possible` directly in an action, see `tests/errors/cases/MC244.py`.
+    # For `possible` directly in an action, see `tests/errors/cases/temporal/MC244.py`.
     body = """
 @action
 def wait(self, c: Client) -> None:

@@ -54,7 +54,7 @@ class Lock(Spec):
     def was_free(self) -> bool:
         return self.holder is None
 
-    def only_the_twin_calls_it(self, c: Client) -> bool:
+    def only_the_variant_calls_it(self, c: Client) -> bool:
         return c in self.waiting
 
     @step_invariant
@@ -75,8 +75,8 @@ class Broken(Lock):
 
     @action
     def give(self, c: Client) -> None:
-        require(self.only_the_twin_calls_it(c))
+        require(self.only_the_variant_calls_it(c))
         self.holder = None
 
-    def twins_own(self) -> bool:  # error: MC280
+    def unused_in_variant(self) -> bool:  # error: MC280
         return True
