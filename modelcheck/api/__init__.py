@@ -1,1 +1,1 @@
-"""The checker for programs: what `from modelcheck import check` gives, each check in a process."""
+"""The Python API: `check()` and its result types.  Each check runs in a child process."""

@@ -39,17 +39,17 @@ def check(
     time: float | None = None,
     memory: int | None = None,
 ) -> CheckResult:
-    """Visit every reachable state of a spec, and judge its claims, in a process of its own.
+    """Model-check a spec exhaustively, in a child process.
 
-    `spec` is a class, `"path.py"` or `"path.py::Class"`.  The file of a class is read as it is now.
-    `claims` names the claims and covers to look at, all if it is empty; `variant` a broken twin to
-    check as declared beside the spec, or `"all"`.  `time` is in seconds, `memory` in bytes.  All
-    other arguments mean what the options of `mc check` mean.
+    `spec` is a class, `"path.py"` or `"path.py::Class"`; a class is read from its file as that is
+    now.  `claims` selects claims and covers (all if empty).  `variant` names a variant, or `"all"`,
+    to check against its declared violations as well.  `time` is in seconds and `memory` in bytes.
+    The other arguments match the options of `mc check`.
 
-    Raises: `CheckError` where there is no result: the spec, or a name in the call, is wrong;
-    `ValueError` for an argument that is never right, and for a class whose source cannot be had.
+    Raises: `CheckError` if there is no result, as for an invalid spec or an unknown name;
+    `ValueError` for an invalid argument, or a class whose source is unavailable.
     """
-    __tracebackhide__ = True  # pytest then shows what is wrong with the spec alone
+    __tracebackhide__ = True  # # pytest shows only the error in the spec.
     _require("spec", spec, _is_a(spec, type, str, os.PathLike), "a spec class or a path")
     for name, flag in (
         ("keep_going", keep_going),
@@ -59,14 +59,14 @@ def check(
     ):
         # A false value such as `None` can only mean off, but "off" would be true.
         _require(name, flag, not flag or flag in (True, False), "True or False")
-    for name, limit, least in (
+    for name, limit, minimum in (
         ("workers", workers, 1),
         ("max_states", max_states, 1),
         ("max_depth", max_depth, 0),
         ("memory", memory, 1),
     ):
-        is_valid = limit is None or (_is_a(limit, int) and limit >= least)
-        _require(name, limit, is_valid, f"a whole number from {least}")
+        is_valid = limit is None or (_is_a(limit, int) and limit >= minimum)
+        _require(name, limit, is_valid, f"an integer of at least {minimum}")
     _require("time", time, time is None or _is_a(time, Real), "a number of seconds")
     _require("time", time, time is None or time > 0, "more than 0")
     _require("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
@@ -79,7 +79,7 @@ def check(
     text = None
     if isinstance(spec, type):
         spec, text = locate_source(spec, with_twins=variant is not None)
-    answer = check_in_child(
+    response = check_in_child(
         WorkerRequest(
             spec=os.fspath(spec),
             text=text,
@@ -102,9 +102,9 @@ def check(
             memory=memory,
         )
     )
-    if isinstance(answer, CheckError):
-        raise answer
-    return answer
+    if isinstance(response, CheckError):
+        raise response
+    return response
 
 
 def _require(name: str, value: object, is_valid: bool, expected: str) -> None:
@@ -118,17 +118,17 @@ def _is_a(value: object, *types: type) -> bool:
     return isinstance(value, types) and not isinstance(value, bool)
 
 
-def _names(argument: str, given: Iterable[str]) -> tuple[str, ...]:
-    """Give the names; one alone may be given as it is."""
+def _names(argument: str, names: Iterable[str]) -> tuple[str, ...]:
+    """Return `normalised` as a tuple; a single string counts as one name."""
     expected = "a name or a list of names"
-    _require(argument, given, _is_a(given, Iterable), expected)
-    names = (given,) if isinstance(given, str) else tuple(given)
-    _require(argument, given, all(_is_a(each, str) for each in names), expected)
-    return names
+    _require(argument, names, _is_a(names, Iterable), expected)
+    normalised = (names,) if isinstance(names, str) else tuple(names)
+    _require(argument, names, all(_is_a(each, str) for each in normalised), expected)
+    return normalised
 
 
 def _serialize_parameter(value: object) -> object:
-    """Give what another process understands: numbers and texts, others as they stand after `-p`."""
+    """Return bools, ints and strings unchanged, and other values in `-p` syntax."""
     if isinstance(value, bool | int | str):
         return value
 

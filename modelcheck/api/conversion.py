@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, Trace
 
 
-def to_check_result(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckResult:
-    """Give the result of a spec, with those of the twins that were checked beside it."""
+def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> CheckResult:
+    """Convert the outcome of a spec, and those of its variants, to a `CheckResult`."""
     result, module = outcome.result, outcome.module
     figures = result.figures
     vacuous = (each for each in result.untested if each.is_vacuous_liveness)
@@ -53,16 +53,16 @@ def to_check_result(outcome: Outcome, twins: Iterable[Outcome] = ()) -> CheckRes
         note=result.note,
         untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
         breaks=None if outcome.declared is None else outcome.declared.breaks,
-        twins=tuple(to_check_result(each) for each in twins),
+        twins=tuple(to_check_result(each) for each in variants),
         seconds=outcome.seconds.total,
         _outcome=pickle.dumps(outcome),
         vacuous=tuple(vacuity_line(each, module, outcome.sources) for each in vacuous),
     )
 
 
-def _claim(outcome: Outcome, found: PropertyResult) -> Claim:
-    name, kind = found.name, found.kind.value
-    match found.verdict:
+def _claim(outcome: Outcome, result: PropertyResult) -> Claim:
+    name, kind = result.name, result.kind.value
+    match result.verdict:
         case Holds(within=within):
             return Claim(name, kind, "holds within" if within else "holds")
         case Inconclusive(reason):
@@ -72,7 +72,7 @@ def _claim(outcome: Outcome, found: PropertyResult) -> Claim:
             run = _run(trace, fields, None if loop is None else loop.start)
             return Claim(name, kind, "violated", None, _binding(binding), run, message)
         case _:
-            assert_never(found.verdict)
+            assert_never(result.verdict)
 
 
 def _witness(outcome: Outcome, trace: Trace | None) -> Run | None:
@@ -99,11 +99,11 @@ def _binding(binding: Binding) -> Map[str, Value]:
     return Map((name, value(each)) for name, each in binding)
 
 
-def value(inner: Inner) -> Value:
-    """Give a value as Python has it: elements and members by their names."""
-    match inner:
+def value(ir_value: Inner) -> Value:
+    """Convert an IR value to a public one; sort elements and enum members become their names."""
+    match ir_value:
         case None | bool() | int():
-            return inner
+            return ir_value
         case Atom(_, name, _):
             return name
         case RecordValue(kind, _, values) if is_tuple(kind):
@@ -111,10 +111,10 @@ def value(inner: Inner) -> Value:
         case RecordValue(kind, names, values):
             return Record(kind, Map(zip(names, map(value, values), strict=True)))
         case frozenset():
-            return frozenset(map(value, inner))
+            return frozenset(map(value, ir_value))
         case tuple():
-            return tuple(map(value, inner))
+            return tuple(map(value, ir_value))
         case MapValue(items) | BagValue(items):
             return Map((value(key), value(each)) for key, each in items)
         case _:
-            assert_never(inner)
+            assert_never(ir_value)

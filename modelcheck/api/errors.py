@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Finding:
-    """What is wrong with a spec or a call, with its place if it has one.
+    """A diagnostic about a spec or a call, with its source location if it has one.
 
-    `mc explain CODE` says more.  Lines and columns are counted from 1.
+    Lines and columns start at 1.  `mc explain CODE` describes the code.
     """
 
     code: str
@@ -21,42 +21,42 @@ class Finding:
 
 
 class CheckError(Exception):
-    """There is no result: the spec, a parameter or a name is wrong, or the check has ended early.
+    """A check has no result: the spec, a parameter or a name is invalid, or the process died.
 
-    The text is what `mc check` prints, with the lines of source.
+    `str(error)` is what `mc check` would print, including source lines.
     """
 
     def __init__(self, text: str, findings: tuple[Finding, ...], exit_code: int) -> None:
-        """Carry what is wrong: at least one finding."""
+        """Store the rendered text and at least one diagnostic."""
         super().__init__(text, findings, exit_code)
         self.findings = findings
         self.exit_code = exit_code
 
     def __str__(self) -> str:
-        """Give the text."""
+        """Return the rendered diagnostics."""
         return str(self.args[0])
 
     @property
     def code(self) -> str:
-        """The code of the first finding."""
+        """The error code of the first diagnostic."""
         return self.findings[0].code
 
     @property
     def help(self) -> str:
-        """What to write instead, by the first finding."""
+        """The suggested fix of the first diagnostic."""
         return self.findings[0].help
 
     @property
     def path(self) -> str | None:
-        """The file that the first finding is in."""
+        """The file of the first diagnostic."""
         return self.findings[0].path
 
     @property
     def line(self) -> int | None:
-        """The line of the first finding."""
+        """The line of the first diagnostic."""
         return self.findings[0].line
 
     @property
     def column(self) -> int | None:
-        """The column of the first finding."""
+        """The column of the first diagnostic."""
         return self.findings[0].column

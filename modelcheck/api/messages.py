@@ -12,10 +12,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class WorkerRequest:
-    """A check, in the words of `mc check`: each field is what the option of that name takes.
+    """The arguments of a check; fields match the `mc check` options of the same name.
 
-    `text` is what the file `spec` would have, where there is none: that of a notebook.  A
-    broken twin that is `alone` is checked without the spec that it stands beside.
+    `text` is the source of `spec` if it has no file, as in a notebook.  With `alone`, only the
+    variant is checked, not its base spec.
     """
 
     spec: str

@@ -26,10 +26,10 @@ _FUTURE: Final = "from __future__ import annotations\n\n"
 
 @dataclass(frozen=True)
 class _Statement:
-    """A statement of a cell: the names that it gives a value, and those that it needs.
+    """A top-level statement of a cell, with the names that it defines and uses.
 
-    Those in `at_once` it needs when it is run, the others once a function in it is called.  One
-    that `changes` a value needs the one before.
+    `eager_uses` are needed when it runs, `deferred_uses` when one of its functions is called.  An
+    augmented assignment also depends on the previous definition.
     """
 
     text: str
@@ -41,94 +41,95 @@ class _Statement:
 
 
 def assemble_module(name: str, cells: Sequence[str], *, with_twins: bool = False) -> str:
-    """Give the text of a module that defines `name` as the cells do, which were run in this order.
+    """Return the source of a module that defines `name` as the cells, run in this order, do.
 
-    It defines the broken twins of that class as well, if it is to be `with_twins`.
-
-    Raises: `ValueError` where something was defined anew after what was made from it.
+    With `with_variants`, it also defines the variants of that class.
+    Raises: `ValueError` if a name was redefined after something that depends on it.
     """
-    __tracebackhide__ = True  # notebooks then show the message alone
+    __tracebackhide__ = True  # # Notebooks show only the message.
     statements = [each for cell in cells for each in _statements(cell)]
-    everywhere = [number for number, each in enumerate(statements) if "*" in each.gives]
-    kept = {*everywhere}
-    twins = _variants(name, statements) if with_twins else ()
-    waiting = [(each, len(statements)) for each in (name, *twins)]
-    seen = set(waiting)
-    while waiting:
-        wanted, before = waiting.pop()
-        found = _definition(wanted, statements[:before])
-        last = _definition(wanted, statements)
-        is_elsewhere = not found and any(number < before for number in everywhere)
-        if not is_elsewhere and _texts(found, statements) != _texts(last, statements):
+    star_imports = [index for index, each in enumerate(statements) if "*" in each.gives]
+    included = {*star_imports}
+    variants = _variants(name, statements) if with_twins else ()
+    worklist = [(each, len(statements)) for each in (name, *variants)]
+    seen = set(worklist)
+    while worklist:
+        needed, position = worklist.pop()
+        visible = _definition(needed, statements[:position])
+        latest = _definition(needed, statements)
+        may_be_star_imported = not visible and any(index < position for index in star_imports)
+        if not may_be_star_imported and _texts(visible, statements) != _texts(latest, statements):
             message = (
-                f"`{wanted}` was defined anew after what was made from it, on the way to "
-                f"`{name}`: run the cells below that of `{wanted}` again"
+                f"`{needed}` was redefined after its use in the definition of "
+                f"`{name}`: re-run the cells below the one that defines `{needed}`"
             )
             raise ValueError(message)
-        for number in {*found} - kept:
-            kept.add(number)
-            one = statements[number]
-            needs = {(each, number) for each in one.at_once - one.gives}
-            needs |= {(each, len(statements)) for each in one.later}
-            waiting += needs - seen
+        for index in {*visible} - included:
+            included.add(index)
+            statement = statements[index]
+            needs = {(each, index) for each in statement.at_once - statement.gives}
+            needs |= {(each, len(statements)) for each in statement.later}
+            worklist += needs - seen
             seen |= needs
-    return _FUTURE + "\n\n".join(statements[number].text for number in sorted(kept))
+    return _FUTURE + "\n\n".join(statements[index].text for index in sorted(included))
 
 
 def _variants(name: str, statements: Sequence[_Statement]) -> dict[str, None]:
-    """Give the variants of a class, and those of its variants."""
-    found = dict[str, None]()
+    """Return the names of a class's variants, transitively."""
+    variants = dict[str, None]()
     for each in statements:
-        if each.is_twin and each.at_once & {name, *found}:
-            found |= dict.fromkeys(each.gives)
-    return found
+        if each.is_twin and each.at_once & {name, *variants}:
+            variants |= dict.fromkeys(each.gives)
+    return variants
 
 
 def _definition(name: str, statements: Sequence[_Statement]) -> list[int]:
-    """Give the last statement that gives `name` a value, and those that changed it since."""
-    found: list[int] = []
-    for number in range(len(statements) - 1, -1, -1):
-        if name in statements[number].gives:
-            found.append(number)
-            if not statements[number].changes:
+    """Return the indexes of the last definition of `name` and of the updates since."""
+    indexes: list[int] = []
+    for index in range(len(statements) - 1, -1, -1):
+        if name in statements[index].gives:
+            indexes.append(index)
+            if not statements[index].changes:
                 break
-    return found
+    return indexes
 
 
-def _texts(numbers: Sequence[int], statements: Sequence[_Statement]) -> list[str]:
-    return [statements[number].text for number in numbers]
+def _texts(indexes: Sequence[int], statements: Sequence[_Statement]) -> list[str]:
+    return [statements[index].text for index in indexes]
 
 
 def _statements(cell: str) -> Iterator[_Statement]:
-    """Yield the statements of a cell; one that did not run, as it is not Python, has none."""
+    """Yield the top-level statements of a cell, or none if it has a syntax error."""
     try:
         body = ast.parse(cell).body
     except (SyntaxError, ValueError):
         return
     lines = cell.splitlines()
-    for each in body:
-        if isinstance(each, ast.ImportFrom) and each.module == "__future__":
+    for node in body:
+        if isinstance(node, ast.ImportFrom) and node.module == "__future__":
             continue
-        if isinstance(each, ast.Import | ast.ImportFrom):  # each name apart: few are needed
-            for name in each.names:
-                each.names = [name]
-                yield _Statement(ast.unparse(each), frozenset(_bound_names(each)))
+        if isinstance(node, ast.Import | ast.ImportFrom):  # # Split imports, since few are needed.
+            for name in node.names:
+                node.names = [name]
+                yield _Statement(ast.unparse(node), frozenset(_bound_names(node)))
             continue
-        first = min((mark.lineno for mark in getattr(each, "decorator_list", ())), default=0)
-        text = "\n".join(lines[(first or each.lineno) - 1 : each.end_lineno])
-        at_once, later = _free_names(each, text)
+        decorator_line = min(
+            (decorator.lineno for decorator in getattr(node, "decorator_list", ())), default=0
+        )
+        text = "\n".join(lines[(decorator_line or node.lineno) - 1 : node.end_lineno])
+        eager, deferred = _free_names(node, text)
         yield _Statement(
             text,
-            frozenset(_bound_names(each)),
-            at_once,
-            later - at_once,
-            isinstance(each, ast.AugAssign),
-            "variant" in decorator_names(each),
+            frozenset(_bound_names(node)),
+            eager,
+            deferred - eager,
+            isinstance(node, ast.AugAssign),
+            "variant" in decorator_names(node),
         )
 
 
 def _bound_names(statement: ast.stmt) -> Iterator[str]:
-    """Yield the names that a statement gives a value; `*` for those that nobody knows."""
+    """Yield the names that a statement binds; `*` stands for a star import."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
             yield name
@@ -144,14 +145,11 @@ def _bound_names(statement: ast.stmt) -> Iterator[str]:
 
 
 def _free_names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozenset[str]]:
-    """Give the names that a statement takes from its module: when it is run, and in its functions.
-
-    Those of parameters and other locals are not among them.
-    """
-    at_once, later = set[str](), set(_names_in_string_annotations(statement))
-    waiting: list[tuple[SymbolTable, set[str]]] = [(symtable(text, "a cell", "exec"), at_once)]
-    while waiting:
-        table, names = waiting.pop()
+    """Return the globals that a statement reads when it runs, and those that its functions read."""
+    eager, deferred = set[str](), set(_names_in_string_annotations(statement))
+    worklist: list[tuple[SymbolTable, set[str]]] = [(symtable(text, "a cell", "exec"), eager)]
+    while worklist:
+        table, names = worklist.pop()
         is_top = table.get_type() == "module"
         names |= {
             each.get_name()
@@ -159,13 +157,12 @@ def _free_names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozens
             if each.is_referenced() and (is_top or each.is_global())
         }
         for inner in table.get_children():
-            is_called = inner.get_type() == "function" and inner.get_name() not in _COMPREHENSIONS
-            waiting.append((inner, later if is_called else names))
-    return frozenset(at_once), frozenset(later)
+            is_deferred = inner.get_type() == "function" and inner.get_name() not in _COMPREHENSIONS
+            worklist.append((inner, deferred if is_deferred else names))
+    return frozenset(eager), frozenset(deferred)
 
 
 def _names_in_string_annotations(statement: ast.stmt) -> Iterator[str]:
-    """Yield the names in annotations that are written as texts."""
     for node in ast.walk(statement):
         for part in (getattr(node, "annotation", None), getattr(node, "returns", None)):
             for each in ast.walk(part) if isinstance(part, ast.expr) else ():

@@ -27,7 +27,7 @@ def check_in_child(request: WorkerRequest) -> WorkerResponse:
     """
     if _IN_WORKER_ENV_VAR in os.environ:
         message = (
-            "`check` is called while the file of a spec is read: "
+            "`check` was called while a spec file was being imported: "
             'call it in a function, or below `if __name__ == "__main__":`'
         )
         raise RuntimeError(message)

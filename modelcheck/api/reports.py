@@ -15,6 +15,6 @@ if TYPE_CHECKING:
 
 
 def report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
-    """Give the report on a spec as a file has it; maybe only of the claims and covers `names`."""
-    told = outcome if names is None else filter_outcome(outcome, names)
-    return join_reports([render_outcome(told, form, RenderOptions())], form, outcome.spec)
+    """Render `outcome` as a report file; `names` selects claims and covers."""
+    selected = outcome if names is None else filter_outcome(outcome, names)
+    return join_reports([render_outcome(selected, form, RenderOptions())], form, outcome.spec)

@@ -21,9 +21,9 @@ Form: TypeAlias = Literal["text", "json", "html", "itf", "mermaid", "dot"]
 Value: TypeAlias = (
     "None | bool | int | str | tuple[Value, ...] | frozenset[Value] | Map[Value, Value] | Record"
 )
-"""A value of a spec: an element of a sort or enum is its name, a list a tuple, a dict a `Map`.
+"""A value in a state: sort elements and enum members are names, lists tuples, dicts `Map`s.
 
-A `Counter` is a `Map` from its elements to how often each is there.
+A `Counter` is a `Map` from elements to their counts.
 """
 
 _IFRAME_TEMPLATE: Final = (
@@ -31,29 +31,29 @@ _IFRAME_TEMPLATE: Final = (
     'style="width: 100%; height: {}px; border: 0"></iframe>'
 )
 _HEADER_HEIGHT_PX: Final = 420
-"""How high a page is without the steps of its first run, in pixels."""
+"""The height of the HTML report without any trace steps."""
 _ROW_HEIGHT_PX: Final = 44
 _MAX_HEIGHT_PX: Final = 900
 
 
 @dataclass(frozen=True)
 class Record:
-    """A record of a spec: the name of its class, and its fields."""
+    """A record value: its class name and its fields."""
 
     kind: str
     fields: Map[str, Value]
 
     def __getitem__(self, name: str) -> Value:
-        """Give the field `name`."""
+        """Return the field `name`."""
         return self.fields[name]
 
 
 @dataclass(frozen=True)
 class Step:
-    """A step of a run, and the state that it leads to.
+    """One step of a trace, and the resulting state.
 
-    The first has no `action`: its state is the initial one.  A step that raises has an `error`, and
-    maybe no state.
+    The first step has no `action` and holds the initial state.  A step that raises has an `error`,
+    and may have no state.
     """
 
     action: str | None
@@ -65,10 +65,10 @@ class Step:
 
 @dataclass(frozen=True)
 class Run:
-    """A run from an initial state.
+    """A trace from an initial state.
 
-    Of one that goes on for ever, the steps after number `loop` are taken again and again; of one
-    that ends, `loop` is the number of its last step.  Other runs have none.
+    In a lasso, the steps after index `loop` repeat forever; if the behaviour terminates instead,
+    `loop` is the index of the last step.  For a finite trace it is `None`.
     """
 
     steps: tuple[Step, ...]
@@ -76,16 +76,16 @@ class Run:
 
     @property
     def depth(self) -> int:
-        """How many steps it has after the initial state."""
+        """The number of steps after the initial state."""
         return len(self.steps) - 1
 
 
 @dataclass(frozen=True)
 class Claim:
-    """A claim, and what is known of it.
+    """The verdict on one claim.
 
-    If it is violated, `run` breaks it, for the values in `binding` of its parameters; `message`
-    is there if something was raised.  If it is inconclusive, `reason` says why.
+    If it is violated, `run` is the counterexample, `binding` holds the claim's arguments, and
+    `message` describes the exception, if there was one.  If it is inconclusive, `reason` says why.
     """
 
     name: str
@@ -99,7 +99,7 @@ class Claim:
 
 @dataclass(frozen=True)
 class Cover:
-    """A cover, and the shortest run to it; `None` if none was found."""
+    """A cover, and a shortest trace that reaches it, if one was found."""
 
     name: str
     binding: Map[str, Value]
@@ -107,13 +107,13 @@ class Cover:
 
     @property
     def reached(self) -> bool:
-        """Whether there is a run to it."""
+        """Whether a trace reaches the cover."""
         return self.run is not None
 
 
 @dataclass(frozen=True)
 class Figures:
-    """How much was seen: distinct and generated states, and the steps to the farthest one."""
+    """Search statistics: distinct states, generated states and the depth reached."""
 
     distinct: int
     generated: int
@@ -122,13 +122,13 @@ class Figures:
 
 @dataclass(frozen=True)
 class CheckResult:
-    """A spec, checked.  It is true if all is well: then `mc check` ends with 0 as well.
+    """The result of a check; true exactly when `mc check` would exit with 0.
 
-    `claims` and `covers` are found by their names.  `reason` says why the verdict is inconclusive,
-    or why `holds` is not enough.  Of a broken twin that was checked as declared, `breaks` has the
-    claims that it declares.  `complete` says whether every reachable state was seen, and `untested`
-    of which claims none of them says anything.  `vacuous` has those lines of `untested` that are
-    about fairness: no fair behaviour exercises the claim, or fairness forces a fault.
+    `claims` and `covers` are keyed by name.  `reason` explains an inconclusive verdict, or a
+    `holds` that still fails.  For a variant, `breaks` lists the claims that it is declared to
+    violate.  `complete` means that every reachable state was explored.  `untested` describes the
+    claims that hold vacuously, and `vacuous` is the part of it that concerns fairness: no fair
+    behaviour exercises the claim, or fairness forces a fault.
     """
 
     spec: str
@@ -151,40 +151,42 @@ class CheckResult:
     vacuous: tuple[str, ...] = ()
 
     def __bool__(self) -> bool:
-        """Tell whether all is well, with the spec and the twins that were checked beside it."""
+        """Return whether the spec and all checked variants passed."""
         return self.exit_code == 0 and all(self.twins)
 
     def must_hold(self) -> None:
-        """Raise an `AssertionError` with the report, unless all is well."""
-        __tracebackhide__ = True  # pytest then shows the report alone
-        bad = [each for each in (self, *self.twins) if each.exit_code]
-        if bad:
-            raise AssertionError("\n\n".join(f"{each.spec}\n{each.report()}" for each in bad))
+        """Raise an `AssertionError` with the report, unless the check passed."""
+        __tracebackhide__ = True  # # pytest shows only the report.
+        failed = [each for each in (self, *self.twins) if each.exit_code]
+        if failed:
+            raise AssertionError("\n\n".join(f"{each.spec}\n{each.report()}" for each in failed))
 
     def report(self, form: Form = "text", *, only: Collection[str] | None = None) -> str:
-        """Give the report in a form of `mc check --report`, without twins.
+        """Return the report, without variants, in a format of `mc check --report`.
 
-        `only` names the claims and covers that it is to have.
+        `only` restricts it to the named claims and covers.
         """
         return report(self._read(), form, only)
 
     def _read(self) -> Outcome:
 
-        outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # our own process made it
+        outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # # from our own child
         return outcome
 
     def __repr__(self) -> str:
-        """Say the verdict in a line."""
-        broken = ", ".join(each.name for each in self.claims.values() if each.verdict == "violated")
-        word, why = self.verdict, self.reason or broken
+        """Summarise the verdict in one line."""
+        violated = ", ".join(
+            each.name for each in self.claims.values() if each.verdict == "violated"
+        )
+        verdict, detail = self.verdict, self.reason or violated
         if self.breaks is not None and self.exit_code == 0:
-            word, why = "as declared", ", ".join(self.breaks)
+            verdict, detail = "as declared", ", ".join(self.breaks)
         count = len(self.twins)
-        beside = f", and {count} twin{'' if count == 1 else 's'}" if count else ""
-        return f"<{self.spec}: {word}{f' ({why})' if why else ''}{beside}>"
+        variants = f", and {count} variant{'' if count == 1 else 's'}" if count else ""
+        return f"<{self.spec}: {verdict}{f' ({detail})' if detail else ''}{variants}>"
 
     def _repr_html_(self) -> str:
-        """Give the report with its diagram, for a notebook."""
+        """Return the HTML report in an iframe, for notebooks."""
         runs = [each.run for each in (*self.claims.values(), *self.covers.values()) if each.run]
         height = min(
             _HEADER_HEIGHT_PX + _ROW_HEIGHT_PX * max((each.depth for each in runs), default=0),

@@ -14,36 +14,36 @@ if TYPE_CHECKING:
     from types import ModuleType
 
 _NOTEBOOK: Final = "notebook.py"
-"""What findings call the cells of a notebook."""
+"""The file name that diagnostics use for notebook cells."""
 _REPL_FILENAME_PREFIX: Final = "<python-input-"
-"""How the files begin that stand for what was typed."""
+"""The prefix of the pseudo-files in which the REPL keeps its input."""
 
 
 def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
-    """Give `path.py::Class`, and the text of the file where there is none: that of a notebook.
+    """Return `path.py::Class`, and the source text if the class has no file, as in a notebook.
 
-    That has the broken twins of the class too, if it is to be `with_twins`.
-    Raises: `ValueError` where the source cannot be had, which says what to do.
+    With `with_variants`, that text includes the variants of the class.
+    Raises: `ValueError` if the source is unavailable.
     """
-    __tracebackhide__ = True  # notebooks then show the message alone
+    __tracebackhide__ = True  # # Notebooks show only the message.
     name = spec.__qualname__
     if "." in name:
-        inside = name.removesuffix(f".{spec.__name__}").removesuffix(".<locals>")
+        enclosing = name.removesuffix(f".{spec.__name__}").removesuffix(".<locals>")
         message = (
-            f"`{spec.__name__}` is defined in `{inside}`, and a spec's file is read from the top: "
-            "define the class at the left margin of its file"
+            f"`{spec.__name__}` is defined in `{enclosing}`: "
+            "define the spec class at the top level of its file"
         )
         raise ValueError(message)
     module = sys.modules.get(spec.__module__)
-    cells, written = _session_history(module), _file_of_methods(spec)
-    if not (written and _is_source(written)):
-        is_typed = cells is not None or (written or "").startswith("<")
-        written = None if is_typed else getattr(module, "__file__", None)
-    if written and _is_source(written):
-        return f"{os.path.relpath(written)}::{name}", None
+    cells, path = _session_history(module), _file_of_methods(spec)
+    if not (path and _is_source(path)):
+        is_interactive = cells is not None or (path or "").startswith("<")
+        path = None if is_interactive else getattr(module, "__file__", None)
+    if path and _is_source(path):
+        return f"{os.path.relpath(path)}::{name}", None
     if cells is None:
         message = (
-            f"`{name}` has no file from which to read it, and was not defined in a notebook: "
+            f"`{name}` has no source file, and was not defined in a notebook: "
             "write it to a file, and import it from there"
         )
         raise ValueError(message)
@@ -52,25 +52,25 @@ def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | N
 
 
 def _file_of_methods(spec: type) -> str | None:
-    """Give what the methods of a class say that they were compiled from; `<stdin>` for a prompt."""
+    """Return the file that a class's methods were compiled from, such as `<stdin>`."""
     codes = (getattr(each, "__code__", None) for each in vars(spec).values())
     return next((str(each.co_filename) for each in codes if each is not None), None)
 
 
 def _is_source(path: str) -> bool:
-    return path.endswith(".py") and os.path.isfile(path)  # noqa: PTH113  # pathlib is slow to load
+    return path.endswith(".py") and os.path.isfile(path)  # noqa: PTH113  # never raises
 
 
 def _session_history(module: ModuleType | None) -> Sequence[str] | None:
-    """Give what was run in a notebook, or typed at Python's prompt, in that order.
+    """Return the inputs of a notebook or REPL session, in order.
 
-    IPython keeps it in `In`, and Python since 3.13 where tracebacks look for lines.
+    IPython keeps them in `In`, and Python 3.13 and later in `linecache`.
     """
     cells: object = getattr(module, "In", None)
     if isinstance(cells, list):
         return cast("Sequence[str]", cells)
-    typed = [each for each in linecache.cache if each.startswith(_REPL_FILENAME_PREFIX)]
-    if module is not sys.modules["__main__"] or not typed:
+    filenames = [each for each in linecache.cache if each.startswith(_REPL_FILENAME_PREFIX)]
+    if module is not sys.modules["__main__"] or not filenames:
         return None
-    typed.sort(key=lambda each: int(each.removeprefix(_REPL_FILENAME_PREFIX).rstrip(">")))
-    return ["".join(linecache.getlines(each)) for each in typed]
+    filenames.sort(key=lambda each: int(each.removeprefix(_REPL_FILENAME_PREFIX).rstrip(">")))
+    return ["".join(linecache.getlines(each)) for each in filenames]

@@ -29,60 +29,60 @@ if TYPE_CHECKING:
     from modelcheck.api.messages import WorkerRequest, WorkerResponse
 
 
-def handle_request(question: WorkerRequest) -> WorkerResponse:
+def handle_request(request: WorkerRequest) -> WorkerResponse:
     """Run the check; a request with source text runs in a temporary folder that holds it."""
-    if question.text is None:
-        return _check_or_error(question)
+    if request.text is None:
+        return _check_or_error(request)
     sys.path[:] = [str(Path(each).absolute()) for each in sys.path]
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        Path(question.spec.partition("::")[0]).write_text(question.text, encoding="utf-8")
-        return _check_or_error(question)
+        Path(request.spec.partition("::")[0]).write_text(request.text, encoding="utf-8")
+        return _check_or_error(request)
 
 
-def _check_or_error(question: WorkerRequest) -> WorkerResponse:
+def _check_or_error(request: WorkerRequest) -> WorkerResponse:
     try:
-        return _run_check(question)
+        return _run_check(request)
     except (SpecError, ConfigError) as error:
         return _to_check_error(error.diagnostics, exit_of(error))
-    except BaseException as error:  # noqa: BLE001  # whatever it is, it is told
+    except BaseException as error:  # noqa: BLE001  # # Reported as a bug.
         traceback.print_exc()
-        why = f"the checker has a bug, {type(error).__name__}: {error}"
-        advice = "report it, with what was printed on standard error"
-        return _to_check_error((NoResult(why, advice),), ExitCode.BUG)
+        reason = f"the checker has a bug, {type(error).__name__}: {error}"
+        hint = "report it, with what was printed on standard error"
+        return _to_check_error((NoResult(reason, hint),), ExitCode.BUG)
 
 
-def _run_check(question: WorkerRequest) -> WorkerResponse:
-    one_target(question.spec)
-    engine = Engine(question.engine)
-    request = CheckRequest(
-        spec=question.spec,
-        given=tuple((name, format_override(each)) for name, each in question.parameters),
-        limits=Limits(question.max_states, question.max_depth, question.time, question.memory),
-        keep_going=question.keep_going,
-        properties=question.claims,
-        variant=question.variant,
-        means=EngineOptions(engine, question.symmetry, question.workers),
-        model=question.model,
-        regardless=question.regardless,
-        needs_fairness=question.needs_fairness,
-        within=question.within,
-        is_alone=question.alone,
+def _run_check(request: WorkerRequest) -> WorkerResponse:
+    one_target(request.spec)
+    engine = Engine(request.engine)
+    check_request = CheckRequest(
+        spec=request.spec,
+        given=tuple((name, format_override(each)) for name, each in request.parameters),
+        limits=Limits(request.max_states, request.max_depth, request.time, request.memory),
+        keep_going=request.keep_going,
+        properties=request.claims,
+        variant=request.variant,
+        means=EngineOptions(engine, request.symmetry, request.workers),
+        model=request.model,
+        regardless=request.regardless,
+        needs_fairness=request.needs_fairness,
+        within=request.within,
+        is_alone=request.alone,
     )
-    found: list[Outcome] = []
-    for each in check(request):
+    outcomes: list[Outcome] = []
+    for each in check(check_request):
         if isinstance(each, RejectedSpec):
             return _to_check_error(each.error.diagnostics, each.exit_code)
-        found.append(each)
-    return to_check_result(found[0], found[1:])
+        outcomes.append(each)
+    return to_check_result(outcomes[0], outcomes[1:])
 
 
-def _to_check_error(findings: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
-    """Say what is wrong, and show it in the source."""
-    said = tuple(_finding(each) for each in findings)
-    return CheckError(render(findings, sources_of(findings)), said, int(exit_code))
+def _to_check_error(diagnostics: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
+    """Render diagnostics, with source lines, into a `CheckError`."""
+    public = tuple(_finding(each) for each in diagnostics)
+    return CheckError(render(diagnostics, sources_of(diagnostics)), public, int(exit_code))
 
 
-def _finding(found: Diagnostic) -> Finding:
-    span = found.span
-    place = span.path or None, span.line or None, span.column or None
-    return Finding(found.code, found.message, found.help, *place)
+def _finding(diagnostic: Diagnostic) -> Finding:
+    span = diagnostic.span
+    location = span.path or None, span.line or None, span.column or None
+    return Finding(diagnostic.code, diagnostic.message, diagnostic.help, *location)

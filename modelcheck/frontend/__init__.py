@@ -1,1 +1,1 @@
-"""From the source of a spec to its typed IR; no body is run."""
+"""The front end: load a spec file, and lower it to typed IR without running any method."""

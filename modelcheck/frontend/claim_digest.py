@@ -3,10 +3,10 @@
     return len(self.holders) <= 1      4f1d09c2
     return len(self.holders) <= 5      a07b33e8
 
-The digest is of all marked methods but steps, of the fields, and of whatever these name: helpers,
-constants, types, from which module they come, the abstract spec with its steps.  What the spec's
-own steps do is seen in what a run finds.  Comments, docstrings, the order of definitions and
-their layout make no difference.
+The digest covers the fields, all decorated methods except actions and `@init`, and whatever they
+refer to: helpers, constants, types, their modules, and an abstract spec including its actions.  A
+change to the spec's own actions shows in the search results instead.  Comments, docstrings, layout
+and the order of definitions do not matter.
 """
 
 from __future__ import annotations
@@ -28,111 +28,110 @@ _LENGTH: Final = 8
 _STEPS: Final = frozenset({"action", "init"})
 
 _Text: TypeAlias = tuple[str, ...]
-"""A tree as text: each name in it is a part of its own."""
+"""A serialised syntax tree, in which each name is a token of its own."""
 
 _Named: TypeAlias = dict[str, list[_Text]]
-"""By name, what defines it."""
+"""The serialised definitions of each name."""
 
 
 def claim_digest(file: LoadedFile, spec: type) -> str:
-    """Give the digest for a spec class of an executed file.
+    """Return the digest of a spec class's claims.
 
-    It depends on the author's text alone, and neither on parameters nor on versions.
+    It depends only on the user's source, not on parameters or versions.
     """
     lineage = {(each.__module__, each.__name__) for each in spec.__mro__}
-    asked: list[_Text] = []
-    named: _Named = {}
+    roots: list[_Text] = []
+    definitions: _Named = {}
     modules = user_modules(file)
     for module in modules.values():
-        words = find_api_imports(module.tree)
-        _name_conditions(module.tree, words, named)
+        api = find_api_imports(module.tree)
+        _name_conditions(module.tree, api, definitions)
         for each in scope_statements(module.tree.body):
             if isinstance(each, ast.Import | ast.ImportFrom):
-                _name_imports(each, modules, named)
+                _name_imports(each, modules, definitions)
             elif not isinstance(each, ast.ClassDef) or (module.name, each.name) not in lineage:
-                _name(each, words, named, with_steps=_is_spec(each, module))
+                _name(each, api, definitions, with_steps=_is_spec(each, module))
             else:
-                _collect_class(each, words, asked, named)
-    found = {"\0".join(each) for each in _dependency_closure(asked, named)}
-    return hashlib.sha256("\n".join(sorted(found)).encode()).hexdigest()[:_LENGTH]
+                _collect_class(each, api, roots, definitions)
+    serialised = {"\0".join(each) for each in _dependency_closure(roots, definitions)}
+    return hashlib.sha256("\n".join(sorted(serialised)).encode()).hexdigest()[:_LENGTH]
 
 
 def user_modules(file: LoadedFile) -> dict[str, UserModule]:
-    """Give the modules that a file is made of, by name: its folder's, and those from elsewhere."""
+    """Return the file's own module and the user modules that it imports, by name."""
     names = [file.name, *file.imported, *file.executed.outside]
-    found = {name: file.authored(name) for name in names if not is_library(name)}
-    return {name: each for name, each in found.items() if each is not None}
+    modules = {name: file.authored(name) for name in names if not is_library(name)}
+    return {name: each for name, each in modules.items() if each is not None}
 
 
 def _is_spec(statement: ast.stmt, module: UserModule) -> bool:
-    """Tell whether this defines a spec: of one that is refined, the steps are what is asked."""
+    """Return whether `statement` defines a spec, whose actions count if it is refined."""
     value = module.namespace.get(statement.name) if isinstance(statement, ast.ClassDef) else None
     return isinstance(value, type) and issubclass(value, Spec)
 
 
 def _collect_class(
-    node: ast.ClassDef, words: ApiImports, asked: list[_Text], named: _Named
+    node: ast.ClassDef, api: ApiImports, roots: list[_Text], definitions: _Named
 ) -> None:
-    """Take what a class of the spec asks; its helpers count where something names them."""
+    """Add a class's fields and claims to `roots`, and its helpers to `definitions`."""
     for member in scope_statements(node.body):
-        if _is_ignored(member) or _is_step(member, words):
+        if _is_ignored(member) or _is_step(member, api):
             continue
-        if isinstance(member, ast.AnnAssign) or _marks(member, words):
-            asked.append(tuple(_tokens(member, words)))
+        if isinstance(member, ast.AnnAssign) or _marks(member, api):
+            roots.append(tuple(_tokens(member, api)))
         else:
-            _name(member, words, named)
+            _name(member, api, definitions)
 
 
-def _dependency_closure(asked: list[_Text], named: _Named) -> Iterator[_Text]:
-    waiting, seen = [*asked], set[str]()
-    while waiting:
-        parts = waiting.pop()
+def _dependency_closure(roots: list[_Text], definitions: _Named) -> Iterator[_Text]:
+    worklist, seen = [*roots], set[str]()
+    while worklist:
+        parts = worklist.pop()
         yield parts
-        for name in {*parts} & named.keys() - seen:
+        for name in {*parts} & definitions.keys() - seen:
             seen.add(name)
-            waiting += named[name]
+            worklist += definitions[name]
 
 
 def _name(
-    statement: ast.stmt, words: ApiImports, named: _Named, *, with_steps: bool = False
+    statement: ast.stmt, api: ApiImports, definitions: _Named, *, with_steps: bool = False
 ) -> None:
-    """Keep what a statement defines or changes under its name.
-
-    A broken twin is asked nothing of its own.
-    """
-    if "variant" in _marks(statement, words):
+    """Record a statement under each name that it defines or mutates; variants are skipped."""
+    if "variant" in _marks(statement, api):
         return
     for name in _defined(statement):
-        named.setdefault(name, []).append(tuple(_tokens(statement, words, with_steps=with_steps)))
+        definitions.setdefault(name, []).append(
+            tuple(_tokens(statement, api, with_steps=with_steps))
+        )
 
 
 def _name_imports(
-    statement: ast.Import | ast.ImportFrom, modules: Mapping[str, UserModule], named: _Named
+    statement: ast.Import | ast.ImportFrom, modules: Mapping[str, UserModule], definitions: _Named
 ) -> None:
-    """Keep from which of the author's modules a name comes; where the line stands is all one."""
+    """Record which user module each imported name comes from, wherever the import stands."""
     origin, level = "", 0
     if isinstance(statement, ast.ImportFrom):
         origin, level = statement.module or "", statement.level
     for alias in statement.names:
         if level or (origin or alias.name) in modules:
             text = ("import", "." * level + origin, alias.name)
-            named.setdefault(alias.asname or alias.name, []).append(text)
+            definitions.setdefault(alias.asname or alias.name, []).append(text)
 
 
-def _name_conditions(tree: ast.Module, words: ApiImports, named: _Named) -> None:
-    """Keep under each name the conditions on which it is defined so and not otherwise."""
+def _name_conditions(tree: ast.Module, api: ApiImports, definitions: _Named) -> None:
+    """Record, for each name defined under an `if`, the condition and the branch."""
     for each in scope_statements(tree.body):
         if isinstance(each, ast.If):
-            condition = tuple(_tokens(each.test, words))
+            condition = tuple(_tokens(each.test, api))
             for branch, body in (("if", each.body), ("else", each.orelse)):
                 for inner in scope_statements(body):
                     for name in _defined(inner):
-                        text = (branch, *condition, *_tokens(inner, words))
-                        named.setdefault(name, []).append(text)
+                        text = (branch, *condition, *_tokens(inner, api))
+                        definitions.setdefault(name, []).append(text)
 
 
 def _defined(statement: ast.stmt) -> set[str]:
-    """Give the names that a simple statement, a function or a class defines or changes."""
+    """Return the names that a simple statement, function or class defines or mutates."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
             return {name}
@@ -150,29 +149,29 @@ def _defined(statement: ast.stmt) -> set[str]:
     return {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
-def _tokens(node: ast.AST, words: ApiImports, *, with_steps: bool = False) -> Iterator[str]:
-    """Yield the tree as text, each name a part of its own."""
+def _tokens(node: ast.AST, api: ApiImports, *, with_steps: bool = False) -> Iterator[str]:
+    """Serialise a tree, without docstrings and, unless `with_steps`, without actions."""
     yield f"{type(node).__name__}("
     for field, value in ast.iter_fields(node):
-        # What `ast` gives for a field has no type.
+        # # `ast` field values are untyped.
         items = cast("list[object]", value if isinstance(value, list) else [value])
         kept = [
             each
             for each in items
-            if not (each is None or _is_ignored(each) or (_is_step(each, words) and not with_steps))
+            if not (each is None or _is_ignored(each) or (_is_step(each, api) and not with_steps))
         ]
         if kept:
             yield f"{field}="
         for each in kept:
             if isinstance(each, ast.AST):
-                yield from _tokens(each, words)
+                yield from _tokens(each, api)
             else:
                 yield from (type(each).__name__, str(each))
     yield ")"
 
 
 def _is_ignored(item: object) -> bool:
-    """Tell whether this is a docstring, or stands where something has to."""
+    """Return whether `item` is a docstring, `...` or `pass`."""
     match item:
         case ast.Pass() | ast.Expr(value=ast.Constant()):
             return True
@@ -180,14 +179,14 @@ def _is_ignored(item: object) -> bool:
             return False
 
 
-def _is_step(item: object, words: ApiImports) -> bool:
-    return isinstance(item, ast.FunctionDef) and not _STEPS.isdisjoint(_marks(item, words))
+def _is_step(item: object, api: ApiImports) -> bool:
+    return isinstance(item, ast.FunctionDef) and not _STEPS.isdisjoint(_marks(item, api))
 
 
-def _marks(statement: ast.stmt, words: ApiImports) -> set[str]:
-    """Give the words of the language that decorate a class or method."""
-    marks = (
+def _marks(statement: ast.stmt, api: ApiImports) -> set[str]:
+    """Return the names of the language's decorators on a class or method."""
+    decorators = (
         statement.decorator_list if isinstance(statement, ast.ClassDef | ast.FunctionDef) else []
     )
-    called = [each.func if isinstance(each, ast.Call) else each for each in marks]
-    return {word for each in called if (word := words.resolve(each)) is not None}
+    called = [each.func if isinstance(each, ast.Call) else each for each in decorators]
+    return {name for each in called if (name := api.resolve(each)) is not None}

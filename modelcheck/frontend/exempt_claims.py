@@ -7,14 +7,14 @@ from modelcheck.lang.marks import MARK, Mark, Role
 
 
 def exempt_claims(cls: type[Spec]) -> frozenset[str]:
-    """Name the lemmas of `cls`, and its mapping, those of its bases included.
+    """Return the names of the lemmas and refinement mappings of `cls`, inherited ones included.
 
-    Lemmas are there to help proofs; a protocol that is changed mostly refines nothing.  Those of
-    components are left out.
+    Lemmas only support proofs, and a changed protocol rarely still refines anything.  The lemmas of
+    components are not included.
     """
     marks: dict[str, object] = {}
     for each in reversed(cls.__mro__):
-        marks |= {name: getattr(thing, MARK, None) for name, thing in vars(each).items()}
+        marks |= {name: getattr(member, MARK, None) for name, member in vars(each).items()}
     return frozenset(
         name
         for name, mark in marks.items()

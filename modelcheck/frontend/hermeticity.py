@@ -1,13 +1,12 @@
 """Check statically that a module is hermetic: its source determines its definitions.
 
-    QUORUM: Final = N // 2 + 1                       it does
-    LIMIT: Final = int(os.environ["LIMIT"])          it does not
+    QUORUM: Final = N // 2 + 1                       hermetic
+    LIMIT: Final = int(os.environ["LIMIT"])          not hermetic
 
-What runs when the file is read may be made of literals, of names of this file and of its local
-modules, of operators, and of calls that give the same for the same: words of the language, types,
-and functions such as `len`.  Whatever else stands there may depend on the machine, the time, other
-files or packages, and is not looked into.  Bodies do not run then, and in the language they read
-nothing that the file does not define; types that they write out are looked at.
+Code that runs on import may use literals, operators, names from this file and its local modules,
+and pure calls: the language API, types, and functions such as `len`.  Anything else might depend on
+the machine, the time or other files.  Method bodies do not run on import and may only read what the
+file defines, so only their annotations are checked.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from modelcheck.frontend.syntax.parser import parse
 from modelcheck.frontend.syntax.traversal import walk
 
 ALLOWED_PACKAGES: Final = frozenset({"annotated_types"})
-"""The packages whose names may be used; which release is installed is not in any text."""
+"""Third-party packages that may be imported; the source does not fix their versions."""
 
 _MODULES: Final = ALLOWED_PACKAGES | {
     "__future__",
@@ -49,22 +48,22 @@ _PURE_NODES: Final = (
     *(ast.GeneratorExp, ast.ListComp, ast.comprehension),
     *(ast.operator, ast.unaryop, ast.boolop, ast.cmpop, ast.expr_context),
 )
-"""What an expression may be made of.  No sets: their order is another in each process."""
+"""The nodes allowed in an expression.  Sets are not: their order differs between processes."""
 
 
 def is_hermetic(modules: Iterable[UserModule]) -> bool:
-    """Tell whether what the author's modules define follows from their texts, wherever they stand.
+    """Return whether the user modules' sources alone determine what they define.
 
-    They import no others, under any parameters.  Components are those of the checker.
+    If so, they import no other user module under any parameters.  Bundled components are trusted.
     """
-    found = tuple(modules)
-    own = [each for each in found if not is_library(each.name)]
-    local = {each.name for each in found}
+    all_modules = tuple(modules)
+    own = [each for each in all_modules if not is_library(each.name)]
+    local = {each.name for each in all_modules}
     return all(_HermeticityChecker(local).is_closed(each) for each in own)
 
 
 def _defined(body: list[ast.stmt]) -> Iterator[str]:
-    """Give the names of classes and values.  Functions are called, or handed to what calls them."""
+    """Yield the names of classes and values; functions are left out, since they could be called."""
     for node in body:
         match node:
             case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
@@ -77,29 +76,28 @@ def _defined(body: list[ast.stmt]) -> Iterator[str]:
 
 
 class _HermeticityChecker:
-    """Looks at one file; `local` are the names of the modules that are looked at as well."""
+    """Checks one module; `local` names the modules that are checked along with it."""
 
     def __init__(self, local: AbstractSet[str]) -> None:
         self._local = local
         self._called = set(_FUNCTIONS)
-        """The names of what may be called."""
+        """The names that may be called."""
         self._named = {*_FUNCTIONS, *_TYPES}
 
     def is_closed(self, module: UserModule) -> bool:
-        """Tell whether all that the file defines follows from its text."""
+        """Return whether the module's source determines all of its definitions."""
         tree = normalise_annotations(parse(module.source))
         self._know(_defined(tree.body))
         self._called -= {each.name for each in tree.body if isinstance(each, ast.FunctionDef)}
         return self._run(tree.body)
 
     def _know(self, names: Iterable[str]) -> None:
-        """Take names for those of values, that are not to be called."""
+        """Declare names that may be read but not called."""
         names = {*names}
         self._named |= names
         self._called -= names
 
     def _run(self, body: list[ast.stmt], *, is_component: bool = False) -> bool:
-        """Look at statements that run when the file is read."""
         return all(self._statement(each, is_component=is_component) for each in body)
 
     def _statement(self, node: ast.stmt, *, is_component: bool) -> bool:
@@ -138,10 +136,10 @@ class _HermeticityChecker:
                 return False
 
     def _function(self, node: ast.FunctionDef, *, is_component: bool) -> bool:
-        """Look at the head of a function, and at the types in it."""
-        by_python = node.name.startswith("_") and node.name.endswith("_")
-        if by_python and not (is_component and node.name == "__init__"):
-            return False  # Python may call it while the file is read
+        """Check decorators, defaults and annotations; the body does not run on import."""
+        is_special_method = node.name.startswith("_") and node.name.endswith("_")
+        if is_special_method and not (is_component and node.name == "__init__"):
+            return False  # # Python may call it during the import.
         defaults = [*node.args.defaults, *(each for each in node.args.kw_defaults if each)]
         types = [
             each.annotation
@@ -155,22 +153,20 @@ class _HermeticityChecker:
         )
 
     def _is_mark(self, node: ast.expr) -> bool:
-        """Tell whether a decorator is known: it is called."""
         if isinstance(node, ast.Name):
             return node.id in self._called | _DECORATORS
         return self._is_known(node)
 
     def _is_known(self, root: ast.expr) -> bool:
-        """Tell whether the value of an expression follows from the text."""
         nodes = walk(root)
         names = [each for each in nodes if isinstance(each, ast.Name)]
-        inner = {each.id for each in names if isinstance(each.ctx, ast.Store)}
-        return all(self._is_plain(each, inner) for each in nodes)
+        bound = {each.id for each in names if isinstance(each.ctx, ast.Store)}
+        return all(self._is_plain(each, bound) for each in nodes)
 
-    def _is_plain(self, node: ast.AST, inner: AbstractSet[str]) -> bool:
+    def _is_plain(self, node: ast.AST, bound: AbstractSet[str]) -> bool:
         match node:
             case ast.Name(id=name):
-                return name in self._named or name in inner
+                return name in self._named or name in bound
             case ast.Attribute(attr=name):
                 return not name.startswith("_")
             case ast.Call(func=ast.Name(id=name)):

@@ -44,7 +44,7 @@ from modelcheck.source.span import SourceFile
 
 @dataclass(frozen=True)
 class LoadedSpec:
-    """A spec under its parameters: the typed IR, and the class that it was read from."""
+    """A spec with its parameters fixed: the typed IR and the Python class."""
 
     module: Typed
     spec_class: type[Spec]
@@ -54,17 +54,16 @@ class LoadedSpec:
     sources: Mapping[str, SourceFile] = field(repr=False)
     hash: str
     file: LoadedFile = field(repr=False)
-    """What it was read from."""
     abstract: Mapping[str, LoadedSpec] = field(default_factory=dict[str, "LoadedSpec"], repr=False)
-    """The specs that this one refines, by the names of the mappings."""
+    """The specs that this one refines, by the name of the refinement mapping."""
 
 
 def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedSpec:
-    """Give the spec class `name` of an executed file as typed IR; no body is run.
+    """Lower the spec class `name` of a loaded file to typed IR, without running any method.
 
-    Of one that `is_refined` by another, what it refines itself is left out.
-
-    Raises: `SpecError` with every finding; `ConfigError` when there is no such class.
+    With `is_refined`, the class is another spec's abstract spec, and its own refinements are
+    skipped.
+    Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     spec = loaded.named(name)
     context = LoweringContext(
@@ -82,8 +81,8 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
     uncalled = find_unused_methods(members, context)
     if context.findings or init is None:
         raise SpecError(*context.findings, *uncalled)
-    found = parameter_usage(loaded, spec.cls)
-    parameters = [(each.name, each.value) for each in (*loaded.parameters, *found.imported)]
+    usage = parameter_usage(loaded, spec.cls)
+    parameters = [(each.name, each.value) for each in (*loaded.parameters, *usage.imported)]
     module = Typed(
         Module(
             name=name,
@@ -99,8 +98,8 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
             refinements=tuple(refinement for refinement, _ in refined),
             temporal=temporal,
             fair=fair,
-            idle=found.idle,
-            fixed=named_constants(found.fixed, context),
+            idle=usage.idle,
+            fixed=named_constants(usage.fixed, context),
             span=spec.span,
         )
     )
@@ -120,16 +119,15 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
 
 
 def _with_all_claim_bodies(module: Typed) -> Typed:
-    """Give the spec with all that is judged among its claims, whose rules it keeps."""
+    """Add temporal, fairness and refinement bodies as claims, so that the same checks apply."""
     bodies = [each for claim in module.temporal for each in claim.bodies]
     bodies += [each.function for each in module.fair]
-    found = [Claim(ClaimKind.STEP_INVARIANT, each, over_steps=True) for each in bodies]
-    found += map(as_claim, module.refinements)
-    return Typed(replace(module, claims=(*module.claims, *found))) if found else module
+    claims = [Claim(ClaimKind.STEP_INVARIANT, each, over_steps=True) for each in bodies]
+    claims += map(as_claim, module.refinements)
+    return Typed(replace(module, claims=(*module.claims, *claims))) if claims else module
 
 
 def _sources(loaded: LoadedFile) -> dict[str, SourceFile]:
-    """Give the source files that a spec comes from, by their paths."""
     files = [loaded.source, *(each.source for each in loaded.imported.values())]
     return {each.path: each for each in files}
 
@@ -137,11 +135,11 @@ def _sources(loaded: LoadedFile) -> dict[str, SourceFile]:
 def _lower_refinements(
     members: Members, context: LoweringContext
 ) -> list[tuple[Refinement, LoadedSpec]]:
-    """Give the mappings of the spec, and the specs that they lead to, under the same parameters."""
-    found = (
+    """Lower each refinement mapping and its abstract spec, under the same parameters."""
+    lowered = (
         _lower_refinement(method, mark, context) for method, mark in members.with_role(Role.REFINES)
     )
-    return [each for each in found if each is not None]
+    return [each for each in lowered if each is not None]
 
 
 def _lower_refinement(
@@ -149,16 +147,18 @@ def _lower_refinement(
 ) -> tuple[Refinement, LoadedSpec] | None:
     span = decorator_span(method)
     try:
-        named, module = resolve_abstract_spec(method, mark, context)
+        abstract_class, module = resolve_abstract_spec(method, mark, context)
         file = load_abstract_module(context.loaded, module)
-        different = [*check_parameters_match(context.loaded, file, named.__name__, span)]
-        for each in different:
+        mismatches = [*check_parameters_match(context.loaded, file, abstract_class.__name__, span)]
+        for each in mismatches:
             context.report(each)
-        if different:
+        if mismatches:
             return None
-        abstract = lower(file, named.__name__, is_refined=True)
-        refinement = lower_refinement_mapping(method, mark, named, abstract.module, context)
-    except LoweringError as found:
-        context.keep(found)
+        abstract = lower(file, abstract_class.__name__, is_refined=True)
+        refinement = lower_refinement_mapping(
+            method, mark, abstract_class, abstract.module, context
+        )
+    except LoweringError as error:
+        context.keep(error)
         return None
     return refinement, abstract

@@ -1,1 +1,1 @@
-"""The process that everything runs in: how it ends, and what code of others may do to it."""
+"""Operating-system services: child processes, signals, threads, resource limits and files."""

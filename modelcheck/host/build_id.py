@@ -14,28 +14,25 @@ _PACKAGE: Final = str(Path(__file__).parents[1])
 
 @cache
 def build_id() -> str:
-    """Name the package as this process has found it, under this Python.
+    """Return a string that identifies the package's files and the Python version.
 
-    A change of any file makes another name, but only for processes that begin after it.
+    It is computed once per process.
     """
     return _compute_build_id()
 
 
 def package_changed() -> bool:
-    """Tell whether a file of the package is another one since `build_id` was asked."""
+    """Return whether a file of the package has changed since the first call of `build_id`."""
     return _compute_build_id() != build_id()
 
 
 def _compute_build_id() -> str:
-    """Name this very state of the package.
-
-    Images are built with one time for all files; that of the change of an inode is never set.
-    """
+    """Include each file's ctime, because container images give all files the same mtime."""
     return "\n".join([sys.version, _PACKAGE, *sorted(_file_stamps(_PACKAGE))])
 
 
 def _file_stamps(folder: str) -> Iterator[str]:
-    """Give a line for each file of code; `pathlib` would take ten times as long."""
+    """Yield the path, size and times of each Python file; `pathlib` is ten times slower."""
     with os.scandir(folder) as entries:
         for each in entries:
             if each.name.endswith(".py"):

@@ -7,12 +7,12 @@ from collections.abc import Generator
 
 
 def start_daemon_thread(work: Generator[None]) -> None:
-    """Run a generator, which yields at its end, in a thread that ends with the process.
+    """Run a generator, whose only `yield` is at its end, on a daemon thread.
 
-    A thread makes the frame of a function that it runs.  Where there is no memory for that, no
-    code of the function hears of it: Python complains on standard error, and `Thread.start` waits
-    for ever.  A generator brings its frame along, and can catch the `MemoryError` of what it calls.
-    Raises: `RuntimeError` if there can be no more threads.
+    A new thread must allocate the frame of an ordinary function.  If that fails, the function
+    cannot handle it: Python prints an error and `Thread.start` waits forever.  A generator's frame
+    already exists, so it can catch the `MemoryError` of whatever it calls.
+    Raises: `RuntimeError` if no thread can be started.
     """
     thread = _ignore_stray_exception(work)
     next(thread)
@@ -20,15 +20,15 @@ def start_daemon_thread(work: Generator[None]) -> None:
 
 
 def _ignore_stray_exception(work: Generator[None]) -> Generator[None]:
-    """Run `work` from the second `next` on, without an exception meant for the thread before.
+    """Run `work` from the second `next` on, discarding an exception meant for the parent thread.
 
-    Until a thread runs, Python 3.11 takes it for the one that began it, and may raise in it what
-    was to end that one.  It comes as soon as the generator goes on: here.
+    Until a thread runs, Python 3.11 gives it the id of the thread that started it, so an
+    asynchronous exception can hit the wrong one.  It arrives when this generator resumes.
     """
     try:
         yield
-    except GeneratorExit:  # there is no thread
+    except GeneratorExit:  # # The thread never started.
         raise
-    except BaseException:  # noqa: BLE001, S110  # there may be no memory to call `suppress`
+    except BaseException:  # noqa: BLE001, S110  # # `suppress` needs memory.
         pass
     yield from work

@@ -1,8 +1,8 @@
 """Latch SIGINT in a flag, so that a swallowed `KeyboardInterrupt` is not lost.
 
-Python raises `KeyboardInterrupt` wherever it happens to be.  While an object is freed, or in a
-callback of an import, the exception is dropped; a library in C may make another one of it.  What
-was noted stays, and long work asks for it between its pieces.
+Python raises `KeyboardInterrupt` at an arbitrary point.  In a finaliser or an import callback it is
+dropped, and a C library may convert it to another exception.  The flag stays set, and long-running
+code polls it.
 """
 
 from __future__ import annotations
@@ -39,17 +39,17 @@ class InterruptLatch:
             signal.default_int_handler(number, frame)
 
     def are_noted(self) -> bool:
-        """Tell whether there was one."""
+        """Return whether SIGINT has arrived."""
         return self.noted
 
     def heed(self) -> None:
-        """Raise `KeyboardInterrupt` if there was one, though its own exception may be lost."""
+        """Raise `KeyboardInterrupt` if SIGINT has arrived, in case the original was swallowed."""
         if self.noted:
             raise KeyboardInterrupt
 
     @contextmanager
     def held(self) -> Generator[None]:
-        """Only note them meanwhile: for work that is to be put in order before it ends."""
+        """Record SIGINT without raising, for code that must clean up before it stops."""
         self._holders += 1
         try:
             yield
@@ -59,43 +59,43 @@ class InterruptLatch:
 
 @contextmanager
 def latch_interrupts() -> Generator[InterruptLatch]:
-    """Note Ctrl-C, if nobody does so already.
+    """Install a latch as the SIGINT handler, unless one is installed already.
 
-    Where it means something else than in Python, or in another thread, nothing is noted.
+    With a custom handler, or outside the main thread, the yielded latch is never set.
     """
-    before = signal.getsignal(signal.SIGINT)
-    if before is not signal.default_int_handler or current_thread() is not main_thread():
+    previous = signal.getsignal(signal.SIGINT)
+    if previous is not signal.default_int_handler or current_thread() is not main_thread():
         yield current_latch()
         return
-    noting = InterruptLatch()
-    signal.signal(signal.SIGINT, noting)
+    latch = InterruptLatch()
+    signal.signal(signal.SIGINT, latch)
     try:
-        yield noting
+        yield latch
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous)
 
 
 @contextmanager
 def sigterm_as_interrupt() -> Generator[None]:
-    """Answer a call to end the process as Ctrl-C is answered: what was found is told first."""
-    before = signal.getsignal(signal.SIGTERM)
-    if before is not signal.SIG_DFL or current_thread() is not main_thread():
+    """Treat SIGTERM like Ctrl-C, so that partial results are reported."""
+    previous = signal.getsignal(signal.SIGTERM)
+    if previous is not signal.SIG_DFL or current_thread() is not main_thread():
         yield
         return
     signal.signal(signal.SIGTERM, _handle_as_interrupt)
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, before)
+        signal.signal(signal.SIGTERM, previous)
 
 
 def _handle_as_interrupt(number: int, frame: FrameType | None) -> None:
-    """Do what Ctrl-C does; where that is ignored, as in the background of a shell, end as well."""
-    answer = signal.getsignal(signal.SIGINT)
-    (answer if callable(answer) else signal.default_int_handler)(number, frame)
+    """Call the SIGINT handler; raise even if SIGINT is ignored, as in a background job."""
+    handler = signal.getsignal(signal.SIGINT)
+    (handler if callable(handler) else signal.default_int_handler)(number, frame)
 
 
 def current_latch() -> InterruptLatch:
-    """Give what notes Ctrl-C at present; where nothing does, one that stays empty."""
-    found = signal.getsignal(signal.SIGINT)
-    return found if isinstance(found, InterruptLatch) else InterruptLatch()
+    """Return the installed latch, or else one that is never set."""
+    handler = signal.getsignal(signal.SIGINT)
+    return handler if isinstance(handler, InterruptLatch) else InterruptLatch()

@@ -1,19 +1,17 @@
 """Memory and CPU limits of this process, from `/proc`, cgroups v1 and v2, or psutil.
 
-A container, a service or a job runs in a control group, which may be inside of others: each of
-them may have a limit, and the least counts.  The kernel tells all of it in files:
+Cgroups nest, each may have a limit, and the lowest applies.
 
-| file | says |
+| file | content |
 | --- | --- |
-| `/proc/meminfo` | the memory of the machine, and what of it can be had |
+| `/proc/meminfo` | total and available memory |
 | `/proc/self/statm` | the memory of this process |
-| `/proc/self/cgroup`, `/proc/self/mountinfo` | in which groups it is, and where their files are |
+| `/proc/self/cgroup`, `/proc/self/mountinfo` | its cgroups and their mount points |
 | `memory.max`, `memory.current`, `cpu.max` | the limits of a group, version 2 |
 | `memory.limit_in_bytes`, `cpu.cfs_quota_us`, ... | the same, version 1 |
 
-What a group holds of files that were read or written (the page cache) is free: the kernel gives
-it up where memory is asked for.  Where there is no `/proc`, `psutil` is asked.  On Linux it needs
-`/proc` as well, which is missing where a folder was made the root: then Python tells a little.
+The page cache counts as free, since the kernel reclaims it on demand.  Without `/proc`, psutil is
+used.  In a Linux chroot psutil fails too, and `sysconf` and `getrusage` give estimates.
 """
 
 from __future__ import annotations
@@ -27,29 +25,29 @@ if TYPE_CHECKING:
     from types import ModuleType
 
 _ROOT: Final = ""
-"""What the paths of `proc` and of the folders of control groups begin with."""
+"""The prefix of `/proc` and cgroup paths; tests pass another."""
 
 _KIB: Final = 1024
 _CACHED: Final = ("inactive_file", "active_file")
 """The lines of `memory.stat` that count the page cache."""
 
 _Group: TypeAlias = tuple[str, bool]
-"""The folder of a control group, and whether it is one of version 2."""
+"""A cgroup's directory, and whether it is cgroup v2."""
 
 
 def total_bytes(root: Path | str = _ROOT) -> int:
-    """Give the memory of the machine, or the least limit of a group."""
-    return min([_meminfo(root, "MemTotal"), *(most for most, _ in _memory_limits(root))])
+    """Return the machine's memory, or the lowest cgroup limit."""
+    return min([_meminfo(root, "MemTotal"), *(limit for limit, _ in _memory_limits(root))])
 
 
 def available_bytes(root: Path | str = _ROOT) -> int:
-    """Give how many bytes can be had."""
-    left = [most - used for most, used in _memory_limits(root)]
-    return max(0, min([_meminfo(root, "MemAvailable"), *left]))
+    """Return how much more memory this process can allocate."""
+    headroom = [limit - used for limit, used in _memory_limits(root)]
+    return max(0, min([_meminfo(root, "MemAvailable"), *headroom]))
 
 
 def resident_bytes(root: Path | str = _ROOT) -> int:
-    """Give how many bytes of memory this process has."""
+    """Return the resident set size of this process."""
     pages = _read(f"{root}/proc/self/statm").split()
     if len(pages) > 1:
         return int(pages[1]) * os.sysconf("SC_PAGE_SIZE")
@@ -57,13 +55,13 @@ def resident_bytes(root: Path | str = _ROOT) -> int:
     try:
         return psutil.Process().memory_info().rss
     except psutil.Error:
-        import resource  # only Linux comes here
+        import resource  # # Reached only on Linux.
 
         return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB
 
 
 def usable_cpus(root: Path | str = _ROOT) -> int:
-    """Give how many processors this process can keep busy; part of one counts as one."""
+    """Return the number of CPUs that affinity and cgroup quotas allow, rounded up."""
     if hasattr(os, "sched_getaffinity"):
         allowed = len(os.sched_getaffinity(0))
     else:
@@ -73,95 +71,94 @@ def usable_cpus(root: Path | str = _ROOT) -> int:
 
 
 def _meminfo(root: Path | str, name: str) -> int:
-    """Give a figure of the machine's memory, by its name in `/proc/meminfo`."""
-    said = _read_counters(_read(f"{root}/proc/meminfo"))
-    if name in said:
-        return said[name] * _KIB
+    """Return a field of `/proc/meminfo` in bytes, or psutil's equivalent."""
+    counters = _read_counters(_read(f"{root}/proc/meminfo"))
+    if name in counters:
+        return counters[name] * _KIB
     try:
         memory = _psutil().virtual_memory()
-    except OSError:  # nobody tells what is free: half of it may be
+    except OSError:  # # Free memory is unknown, so assume half.
         total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
         return total if name == "MemTotal" else total // 2
     return memory.total if name == "MemTotal" else memory.available
 
 
 def _memory_limits(root: Path | str) -> Iterator[tuple[int, int]]:
-    """Give the limits on memory, and what is used of each, without the page cache."""
-    for group, is_new in _cgroups(root, "memory"):
-        most = _number(f"{group}/memory.{'max' if is_new else 'limit_in_bytes'}")
-        used = _number(f"{group}/memory.{'current' if is_new else 'usage_in_bytes'}")
-        if most is not None and used is not None:
-            said = _read_counters(_read(f"{group}/memory.stat"))
-            # Those of version 1 count the groups inside in lines of their own.
-            cached = sum(said.get(f"total_{each}", said.get(each, 0)) for each in _CACHED)
-            yield most, max(0, used - cached)
+    """Yield each cgroup's memory limit and its usage without the page cache."""
+    for group, is_v2 in _cgroups(root, "memory"):
+        limit = _number(f"{group}/memory.{'max' if is_v2 else 'limit_in_bytes'}")
+        used = _number(f"{group}/memory.{'current' if is_v2 else 'usage_in_bytes'}")
+        if limit is not None and used is not None:
+            counters = _read_counters(_read(f"{group}/memory.stat"))
+            # # In cgroup v1, the `total_` lines include descendants.
+            cached = sum(counters.get(f"total_{each}", counters.get(each, 0)) for each in _CACHED)
+            yield limit, max(0, used - cached)
 
 
 def _cpu_quotas(root: Path | str) -> Iterator[tuple[int, int]]:
-    """Give the limits on processor time: so much of it in each period."""
-    for group, is_new in _cgroups(root, "cpu"):
-        if is_new:
-            said = _read(f"{group}/cpu.max").split()
+    """Yield each cgroup's CPU quota and period."""
+    for group, is_v2 in _cgroups(root, "cpu"):
+        if is_v2:
+            fields = _read(f"{group}/cpu.max").split()
         else:
-            said = [_read(f"{group}/cpu.cfs_{each}_us").strip() for each in ("quota", "period")]
-        if len(said) == 2 and all(each.isdecimal() and int(each) for each in said):  # noqa: PLR2004
-            yield int(said[0]), int(said[1])
+            fields = [_read(f"{group}/cpu.cfs_{each}_us").strip() for each in ("quota", "period")]
+        if len(fields) == 2 and all(each.isdecimal() and int(each) for each in fields):  # noqa: PLR2004
+            yield int(fields[0]), int(fields[1])
 
 
 def _cgroups(root: Path | str, controller: str) -> Iterator[_Group]:
-    """Give the groups of this process that limit what `controller` counts, the inner ones first."""
+    """Yield this process's cgroups for `controller`, innermost first."""
     paths = _paths(_read(f"{root}/proc/self/cgroup").splitlines())
     for line in _read(f"{root}/proc/self/mountinfo").splitlines():
-        place, _, kind = line.partition(" - cgroup")
-        is_new = kind.startswith("2 ")
-        path = paths.get("" if is_new else controller)
-        if path is None or not (is_new or controller in kind.rpartition(" ")[2].split(",")):
+        mount, _, kind = line.partition(" - cgroup")
+        is_v2 = kind.startswith("2 ")
+        path = paths.get("" if is_v2 else controller)
+        if path is None or not (is_v2 or controller in kind.rpartition(" ")[2].split(",")):
             continue
-        above, mounted = map(_unescaped, place.split()[3:5])
-        # In a container, the folder may show only the groups below that of the container.
-        above = above.rstrip("/")
-        inside = f"{path}/".startswith(f"{above}/") and "/.." not in path
-        inner = path[len(above) :].strip("/") if inside else ""
+        mount_root, mount_point = map(_unescaped, mount.split()[3:5])
+        # # In a container, the mount may show only a subtree of the hierarchy.
+        mount_root = mount_root.rstrip("/")
+        is_under_mount = f"{path}/".startswith(f"{mount_root}/") and "/.." not in path
+        inner = path[len(mount_root) :].strip("/") if is_under_mount else ""
         while inner:
-            yield f"{root}{mounted}/{inner}", is_new
+            yield f"{root}{mount_point}/{inner}", is_v2
             inner = inner.rpartition("/")[0]
-        yield f"{root}{mounted}", is_new
+        yield f"{root}{mount_point}", is_v2
 
 
 def _paths(lines: Iterable[str]) -> dict[str, str]:
-    """Give the group of this process by controller; that of version 2 by the empty name."""
+    """Parse `/proc/self/cgroup` into paths by controller; the v2 path has the empty name."""
     rows = (line.split(":", 2) for line in lines)
     return {name: row[2] for row in rows if len(row) == 3 for name in row[1].split(",")}  # noqa: PLR2004
 
 
 def _unescaped(path: str) -> str:
-    """Give a path of `mountinfo`, where blanks and backslashes are written as octal numbers."""
+    """Undo the octal escapes of spaces and backslashes in `mountinfo`."""
     return path.replace("\\040", " ").replace("\\134", "\\")
 
 
 def _read_counters(text: str) -> dict[str, int]:
-    """Read lines of a name and a number."""
+    """Parse lines of a name and a number."""
     rows = (line.replace(":", " ").split() for line in text.splitlines())
     return {row[0]: int(row[1]) for row in rows if len(row) > 1 and row[1].isdecimal()}
 
 
 def _number(path: str) -> int | None:
-    """Read a number; `None` where there is none, as for `max`."""
-    said = _read(path).strip()
-    return int(said) if said.isdecimal() else None
+    """Return the number in a file, or `None` if it holds something else, such as `max`."""
+    text = _read(path).strip()
+    return int(text) if text.isdecimal() else None
 
 
 def _read(path: str) -> str:
-    """Read a file of the kernel; one that cannot be read says nothing."""
+    """Return the content of a file, or `""` if it is unreadable."""
     try:
-        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # in a fifth of the time
+        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # # five times faster
             return file.readall().decode(errors="replace")
     except OSError:
         return ""
 
 
 def _psutil() -> ModuleType:
-    """Load `psutil`, which most systems can do without."""
-    import psutil  # slow to load
+    import psutil  # # Slow to import, and rarely needed.
 
     return psutil

@@ -7,19 +7,15 @@ import sys
 from typing import Final
 
 _GC_THRESHOLD: Final = 100_000
-"""After how many new objects there is a search for garbage among them.
+"""Allocations between young-generation collections.
 
-Most of what a short check makes stays, or goes by itself: to look through it again and again takes
-a tenth of the time.
+A short check creates little cyclic garbage, and the default threshold costs a tenth of its time.
 """
 _GIL_SWITCH_INTERVAL_S: Final = 0.0002
-"""How long a thread runs Python code while another waits to.
-
-LLVM is called many times for each module, and would wait for so long each time.
-"""
+"""Short, because each of the many calls into LLVM waits this long to retake the GIL."""
 
 
 def tune_runtime() -> None:
-    """Let a process that does nothing else check as fast as it can, to its end."""
-    gc.set_threshold(_GC_THRESHOLD, *gc.get_threshold()[1:])  # to set it back would start a search
+    """Tune the interpreter for the rest of a process that only checks specs."""
+    gc.set_threshold(_GC_THRESHOLD, *gc.get_threshold()[1:])  # # Restoring it would trigger a GC.
     sys.setswitchinterval(_GIL_SWITCH_INTERVAL_S)

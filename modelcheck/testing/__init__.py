@@ -1,1 +1,1 @@
-"""Specs as tests: the plugin that pytest finds by itself where the checker is installed."""
+"""The pytest plugin, which collects specs as tests."""

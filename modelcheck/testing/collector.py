@@ -1,7 +1,4 @@
-"""pytest collector for spec files; parses them without importing them.
-
-A file of specs is read as a text: only the process that checks it executes it.
-"""
+"""pytest collector for spec files; parses them without importing them."""
 
 from __future__ import annotations
 
@@ -32,9 +29,9 @@ _PATTERNS_CHECKED = pytest.StashKey[bool]()
 
 
 def is_spec(path: Path) -> bool:
-    """Tell whether the text of a file defines a spec, or may do so once it is Python.
+    """Return whether a file's source defines a spec; an unparsable file counts as one.
 
-    Nothing is executed: where only that would tell, the file is left alone.
+    Nothing is executed, so a spec that only an import would reveal is not collected.
     """
     try:
         return BaseClassResolver().of_file(path) is Classification.SPEC
@@ -54,33 +51,30 @@ def _python_files(root: Path) -> Iterator[Path]:
 
 
 class SpecFile(pytest.File):
-    """A file with specs."""
+    """A file that defines specs."""
 
     def collect(self) -> Iterator[SpecTest]:
-        """Yield a test for each spec, each of its claims and each of its broken twins.
-
-        There are as many of each as there are models: parameters in marks or the configuration.
-        """
+        """Yield a test for each spec, claim and variant, once for each set of parameters."""
         try:
             tree = parse(read_source(self.path, str(self.path)))
-        except (SpecError, ConfigError):  # its check says what is wrong
+        except (SpecError, ConfigError):  # # The check reports the error.
             tree = ast.Module([], [])
         try:
             marks = parse_marks(tree)
             lines: list[str] = self.config.getini("spec_parameters")
             models = [*parameters_from_marks(marks), *parameters_from_config(lines, self.path)]
             if _PATTERNS_CHECKED not in self.config.stash:
-                self.config.stash[_PATTERNS_CHECKED] = True  # One error fails the whole run.
+                self.config.stash[_PATTERNS_CHECKED] = True  # One error fails the session.
                 check_patterns(lines, self._project_specs())
         except ValueError as error:
             raise self.CollectError(str(error)) from None
         for parameters in models or [{}]:
-            words = " ".join(f"{name}={value}" for name, value in parameters.items())
+            label = " ".join(f"{name}={value}" for name, value in parameters.items())
             search = SharedCheck(self.path, tuple(parameters.items()))
-            for each in self._tests(tree, search, f"[{words}]" if words else ""):
+            for each in self._tests(tree, search, f"[{label}]" if label else ""):
                 for mark in marks:
                     each.add_marker(mark)
-                if each.twin is None and self.config.pluginmanager.hasplugin("xdist"):
+                if each.variant is None and self.config.pluginmanager.hasplugin("xdist"):
                     group = each.spec or each.name  # for `--dist loadgroup`
                     each.add_marker(pytest.mark.xdist_group(group))
                 yield each
@@ -99,15 +93,15 @@ class SpecFile(pytest.File):
                         yield path
 
     def _tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
-        found = outlines(tree)
-        for spec in found:
+        specs = outlines(tree)
+        for spec in specs:
             name = spec.name
             yield self._test(f"{name}{model}", search, spec.line, name)
             for claim, line in spec.claims:
                 yield self._test(f"{name}.{claim}{model}", search, line, name, claim=claim)
-            for twin, line in spec.twins:
-                yield self._test(f"{twin}{model}", search, line, name, twin=twin)
-        if not found:  # what its text hides, or what is wrong with it, its check tells
+            for variant, line in spec.twins:
+                yield self._test(f"{variant}{model}", search, line, name, variant=variant)
+        if not specs:  # # Only running the check can find the spec, or the error.
             yield self._test(f"{self.path.stem}{model}", search, 1, None)
 
     def _test(
@@ -117,8 +111,8 @@ class SpecFile(pytest.File):
         line: int,
         spec: str | None,
         claim: str | None = None,
-        twin: str | None = None,
+        variant: str | None = None,
     ) -> SpecTest:
-        return SpecTest.from_parent(  # pyright: ignore[reportUnknownMemberType]  # pytest's own
-            self, name=name, search=search, line=line, spec=spec, claim=claim, twin=twin
+        return SpecTest.from_parent(  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest
+            self, name=name, search=search, line=line, spec=spec, claim=claim, variant=variant
         )

@@ -22,15 +22,15 @@ if TYPE_CHECKING:
 
 
 class SpecFailure(Exception):
-    """What a test is about is not as it should be; the text says why."""
+    """A spec, claim or variant failed; the message is the report."""
 
 
 class UntestedWarning(pytest.PytestWarning):
-    """A claim holds, and says nothing."""
+    """A claim holds vacuously."""
 
 
 class SharedCheck:
-    """Checks the specs of a file under its parameters, each of them and of their twins once."""
+    """Checks each spec and variant of a file once under one set of parameters, and caches that."""
 
     def __init__(self, path: Path, parameters: tuple[tuple[str, object], ...]) -> None:
         """Start without any result."""
@@ -38,34 +38,34 @@ class SharedCheck:
         self._parameters = parameters
         self._answers: dict[tuple[str | None, str | None], WorkerResponse] = {}
 
-    def result(self, spec: str | None, twin: str | None) -> CheckResult:
-        """Give the result of a spec, or of a twin of it as declared; `None` is the only spec.
+    def result(self, spec: str | None, variant: str | None) -> CheckResult:
+        """Return the result of a spec or of its variant; `spec=None` means the file's only spec.
 
         Raises: `CheckError`.
         """
-        if (spec, twin) not in self._answers:
+        if (spec, variant) not in self._answers:
             path = os.path.relpath(self._path)
-            question = WorkerRequest(
+            request = WorkerRequest(
                 spec=path if spec is None else f"{path}::{spec}",
                 parameters=self._parameters,
-                variant=twin,
-                alone=twin is not None,
+                variant=variant,
+                alone=variant is not None,
                 keep_going=True,
             )
-            self._answers[spec, twin] = check_in_child(question)
-        answer = self._answers[spec, twin]
-        if isinstance(answer, CheckError):
-            raise answer
-        return answer
+            self._answers[spec, variant] = check_in_child(request)
+        response = self._answers[spec, variant]
+        if isinstance(response, CheckError):
+            raise response
+        return response
 
     def findings(self, spec: str | None) -> tuple[Finding, ...]:
-        """Give what is wrong with a spec, if it was checked and refused."""
-        answer = self._answers.get((spec, None))
-        return answer.findings if isinstance(answer, CheckError) else ()
+        """Return the diagnostics of a spec that has been checked and rejected."""
+        response = self._answers.get((spec, None))
+        return response.findings if isinstance(response, CheckError) else ()
 
 
 class SpecTest(pytest.Item):
-    """A test of a whole spec, of a `claim`, or of a `twin`, which must break what it declares."""
+    """A test of a whole spec, of one `claim`, or of a variant against its declaration."""
 
     def __init__(
         self,
@@ -74,46 +74,46 @@ class SpecTest(pytest.Item):
         line: int,
         spec: str | None,
         claim: str | None,
-        twin: str | None,
-        **node: Any,  # noqa: ANN401  # pytest's own
+        variant: str | None,
+        **node: Any,  # noqa: ANN401  # # as in pytest
     ) -> None:
-        """Make a test as pytest does."""
-        super().__init__(**node)  # pyright: ignore[reportUnknownMemberType]  # pytest's own
+        """Store what to test; `node` is passed on to pytest."""
+        super().__init__(**node)  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest
         self.search = search
         self.line = line
         self.spec = spec
         self.claim = claim
-        self.twin = twin
+        self.variant = variant
 
     def runtest(self) -> None:
-        """Check the spec, or look at what its check has told.
+        """Check the spec, or use the cached result.
 
-        Raises: `SpecFailure` or `CheckError`, whose texts are the report.
+        Raises: `SpecFailure` or `CheckError`, whose message is the report.
         """
         try:
-            result = self.search.result(self.spec, self.twin)
+            result = self.search.result(self.spec, self.variant)
         except CheckError as error:
             if not self._is_told(error):
                 raise
-            message = f"{error.code}: `{self.spec}` cannot be checked, and its own test says why"
+            message = f"{error.code}: `{self.spec}` cannot be checked; see its own test"
             raise SpecFailure(message) from error
         if self.claim is None:
             # A variant is broken on purpose, so a vacuous clause says nothing about the spec.
-            if self.twin is None and result.breaks is None:
+            if self.variant is None and result.breaks is None:
                 for each in result.untested:
                     if each in result.vacuous:
                         self._warn_without_failing(UntestedWarning(f"vacuous liveness: {each}"))
                     else:
-                        self.warn(UntestedWarning(f"no state puts this to the test: {each}"))
+                        self.warn(UntestedWarning(f"vacuous claim: {each}"))
             if not result:
-                apart = (
+                excluded = (
                     set[str]()
-                    if self.twin
+                    if self.variant
                     else {each.claim for each in self._beside() if each.claim}
                 )
-                raise SpecFailure(_report_excluding(result, apart))
+                raise SpecFailure(_report_excluding(result, excluded))
         elif self.claim not in result.claims:
-            message = f"nothing was established of `{self.claim}`: {result!r}"
+            message = f"no verdict for `{self.claim}`: {result!r}"
             raise SpecFailure(message)
         elif result.claims[self.claim].verdict not in {"holds", "holds within"}:
             raise SpecFailure(result.report(only={self.claim}))
@@ -127,41 +127,43 @@ class SpecTest(pytest.Item):
                 self.warn(warning)
 
     def _beside(self) -> list[SpecTest]:
-        """Give the other tests in this run of the spec and its claims, under its parameters."""
+        """Return this session's other tests of the same spec and parameters, except variants."""
         return [
             each
             for each in self.session.items
             if isinstance(each, SpecTest)
             and each is not self
-            and (each.search, each.spec, each.twin) == (self.search, self.spec, None)
+            and (each.search, each.spec, each.variant) == (self.search, self.spec, None)
         ]
 
     def _is_told(self, error: CheckError) -> bool:
-        """Tell whether the test of the spec has said the same."""
+        """Return whether the test of the whole spec reports the same error."""
         is_tested = any(each.claim is None for each in self._beside())
         return is_tested and self.search.findings(self.spec) == error.findings
 
     def repr_failure(
         self,
         excinfo: ExceptionInfo[BaseException],
-        style: Any = None,  # noqa: ANN401  # pytest's own
+        style: Any = None,  # noqa: ANN401  # # as in pytest
     ) -> Any:  # noqa: ANN401
-        """Give the report alone, where it is one."""
+        """Show the report without a Python traceback."""
         if isinstance(excinfo.value, SpecFailure | CheckError):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
     def reportinfo(self) -> tuple[os.PathLike[str] | str, int | None, str]:
-        """Say where the spec, claim or twin stands, and what is tested."""
-        what = self.name if self.claim is None else f"{self.claim} of {self.spec}"
-        return self.path, self.line - 1, what
+        """Return the location and description of the test."""
+        description = self.name if self.claim is None else f"{self.claim} of {self.spec}"
+        return self.path, self.line - 1, description
 
 
-def _report_excluding(result: CheckResult, apart: set[str]) -> str:
-    """Give the report without the claims `apart`, which have tests of their own in this run."""
+def _report_excluding(result: CheckResult, excluded: set[str]) -> str:
+    """Return the report without the `excluded` claims, which have their own tests."""
     claims = result.claims.values()
-    told = [each.name for each in claims if each.verdict == "violated" and each.name in apart]
-    head = [f"violated, as their own tests tell: {', '.join(told)}"] if told else []
+    violated = [
+        each.name for each in claims if each.verdict == "violated" and each.name in excluded
+    ]
+    head = [f"violated (see their own tests): {', '.join(violated)}"] if violated else []
     if result.breaks is not None and result.reason is not None:
         head = [f"not as declared: {result.reason}"]
-    return "\n\n".join([*head, result.report(only={*result.claims, *result.covers} - apart)])
+    return "\n\n".join([*head, result.report(only={*result.claims, *result.covers} - excluded)])

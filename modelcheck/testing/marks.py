@@ -86,9 +86,9 @@ def _marks(value: ast.expr, generators: set[str]) -> Iterator[pytest.MarkDecorat
         case ast.Call(func=func, args=args, keywords=keywords) if (
             name := _mark_name(func, generators)
         ) and all(each.arg for each in keywords):
-            given = [_literal(each) for each in args]
+            positional = [_literal(each) for each in args]
             named = {str(each.arg): _literal(each.value) for each in keywords}
-            yield getattr(pytest.mark, name).with_args(*given, **named)
+            yield getattr(pytest.mark, name).with_args(*positional, **named)
         case _:
             raise ValueError(_non_literal_message(value))
 
@@ -103,6 +103,6 @@ def _literal(value: ast.expr) -> object:
 
 def _non_literal_message(value: ast.expr) -> str:
     return (
-        f"line {value.lineno}: `{ast.unparse(value)}` in `{_MARKS}` is not a literal, and the file "
-        "of a spec is not executed to see: write the value itself"
+        f"line {value.lineno}: `{ast.unparse(value)}` in `{_MARKS}` is not a literal, and pytest "
+        "does not execute a spec file: write the value itself"
     )

@@ -25,9 +25,9 @@ Parameters: TypeAlias = dict[str, object]
 
 
 def parameters_from_marks(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Parameters]:
-    """Yield the parameters that marks have.
+    """Yield one set of parameters for each `parameters` mark.
 
-    Raises: `ValueError` for a mark of another form.
+    Raises: `ValueError` for a malformed or misspelt mark.
     """
     for mark in marks:
         if mark.name == _MARK:
@@ -41,9 +41,9 @@ def parameters_from_marks(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Par
 
 
 def parameters_from_config(lines: Iterable[str], path: Path) -> Iterator[Parameters]:
-    """Yield the parameters that the configuration has for a file.
+    """Yield the sets of parameters that `spec_parameters` lists for `path`.
 
-    Raises: `ValueError` for a line of another form.
+    Raises: `ValueError` for a malformed line.
     """
     for line in lines:
         pattern, colon, words = line.partition(":")
@@ -66,10 +66,10 @@ def check_patterns(lines: Iterable[str], specs: Iterable[Path]) -> None:
     while unmatched:
         path = next(remaining, None)
         if path is None:
-            advice = did_you_mean(unmatched[0].rpartition("/")[2], names) or (
+            hint = did_you_mean(unmatched[0].rpartition("/")[2], names) or (
                 "write the end of a spec's path, as in `specs/raft*.py`, or remove the line"
             )
-            message = f"spec_parameters: `{unmatched[0]}` matches no spec file; {advice}"
+            message = f"spec_parameters: `{unmatched[0]}` matches no spec file; {hint}"
             raise ValueError(message)
         names.append(path.name)
         unmatched = [each for each in unmatched if not _matches(path, each)]
@@ -79,15 +79,15 @@ def _matches(path: Path, pattern: str) -> bool:
     return fnmatch(path.as_posix(), f"*/{pattern.strip()}")
 
 
-def _pairs(words: Iterable[str], place: str, keywords: Mapping[str, object]) -> Parameters:
-    found: Parameters = {}
+def _pairs(words: Iterable[str], origin: str, keywords: Mapping[str, object]) -> Parameters:
+    parameters: Parameters = {}
     for word in words:
         name, equals, text = word.partition("=")
         if not (name and equals and text):
-            message = f"{place}: {word!r} is not of the form NAME=VALUE, as in `Node=3`"
+            message = f"{origin}: {word!r} is not of the form NAME=VALUE, as in `Node=3`"
             raise ValueError(message)
-        if name in found or name in keywords:
-            message = f"{place}: `{name}` is given twice; each model needs its own mark or line"
+        if name in parameters or name in keywords:
+            message = f"{origin}: `{name}` is given twice; each model needs its own mark or line"
             raise ValueError(message)
-        found[name] = text
-    return {**found, **keywords}
+        parameters[name] = text
+    return {**parameters, **keywords}

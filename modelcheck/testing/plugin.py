@@ -1,6 +1,6 @@
 """pytest plugin entry point: hooks that collect spec files as tests.
 
-Every run of pytest loads this, and most have no specs: the rest is loaded for those that do.
+Every pytest run loads this module, so it imports the rest only when it meets a spec.
 """
 
 from __future__ import annotations
@@ -17,30 +17,30 @@ if TYPE_CHECKING:
 
 _PARAMETERS = "spec_parameters"
 _SPEC_MARKER = b"modelcheck"
-"""What the text of a spec has in it, and few other texts."""
+"""Every spec file contains this, and few other files do."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Take the parameters of specs from the configuration."""
-    about = "parameters of specs, a line for each model: `raft*.py: Node=3 Term=2`"
-    parser.addini(_PARAMETERS, about, type="linelist", default=[])
+    """Register the `spec_parameters` option."""
+    help_text = "parameters of specs, a line for each model: `raft*.py: Node=3 Term=2`"
+    parser.addini(_PARAMETERS, help_text, type="linelist", default=[])
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Make the mark known."""
-    about = "parameters(NAME=VALUE, ...): check the specs of the file under these parameters."
-    config.addinivalue_line("markers", about)
+    """Register the `parameters` mark."""
+    help_text = "parameters(NAME=VALUE, ...): check the specs of the file under these parameters."
+    config.addinivalue_line("markers", help_text)
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> SpecFile | None:
-    """Take a spec; a file of tests is left alone, and so is one that pytest itself will ask for."""
+    """Collect a spec file from a folder; the next hook takes those named as arguments."""
     if file_path.suffix != ".py" or parent.session.isinitpath(file_path):
         return None
     return _spec_file(file_path, parent)
 
 
 def pytest_pycollect_makemodule(module_path: Path, parent: pytest.Collector) -> SpecFile | None:
-    """Take a spec that the call names, which pytest would otherwise import."""
+    """Collect a spec file named on the command line, which pytest would otherwise import."""
     return _spec_file(module_path, parent)
 
 
@@ -49,7 +49,7 @@ def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
     if any(fnmatch(str(path) if "/" in each else path.name, each) for each in patterns):
         return None
     try:
-        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # in a third of the time
+        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # # three times faster
             if _SPEC_MARKER not in file.readall():
                 return None
     except OSError:
@@ -58,4 +58,4 @@ def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
 
     if not is_spec(path):
         return None
-    return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # pytest's own
+    return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest

@@ -150,7 +150,7 @@ def test_specs_claims_and_variants_are_tests_with_one_search_per_class(
         "room.py::Dark[Lamp=3]",
     ]
     whole, claim, variant = recorder.failed.values()
-    assert whole.startswith("violated, as their own tests tell: never\n")
+    assert whole.startswith("violated (see their own tests): never\n")
     assert "because    this is false:" not in whole
     assert "model      Lamp=3" in claim
     assert "1  Lamp1  switch_on  on: + Lamp1" in claim
@@ -187,7 +187,7 @@ def test_a_rejected_spec_shows_its_diagnostic_once(
     recorder = run(tmp_path, "room.py", "-k", "Room")
     first, *rest = recorder.failed.values()
     assert "return self.on" in first
-    assert all("its own test says why" in each for each in rest)
+    assert all("see its own test" in each for each in rest)
 
 
 def test_pytest_modules_are_not_collected_as_specs(

@@ -218,18 +218,14 @@ def test_ctrl_c_keeps_the_cells_that_are_done(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    started: list[str] = []
-
     def interrupting_check(request: CheckRequest, _: object = None) -> Iterator[SpecResult]:
-        started.append(request.spec)
-        if len(started) == 3:
+        if ("N", "5") in request.given:
             raise KeyboardInterrupt
         return check(request)
 
     monkeypatch.setattr(sweeping, "check", interrupting_check)
     assert poll == "poll.py"
     cells = swept(capsys, "-p", "N=3..7")
-    assert len(started) == 3
     verdicts = [(each["verdict"], each["reason"]) for each in cells.values()]
     cut = ("inconclusive", "interrupted")
     assert verdicts == [("holds", None), ("holds", None), cut, cut, cut]

@@ -31,7 +31,7 @@ from modelcheck.source.spelling import did_you_mean
 
 @dataclass(frozen=True)
 class Target:
-    """A file, the class in it that is meant, and whether any number of specs will do."""
+    """A spec file and optionally a class; a file from a folder may define several specs."""
 
     path: Path
     class_name: str | None
@@ -40,7 +40,7 @@ class Target:
 
 @dataclass(frozen=True)
 class PreparedSpec:
-    """A spec that can be run, the way to it, and the seconds that it took to get it."""
+    """A lowered spec with its `path::Class` name, its overrides and the time taken to load it."""
 
     spec: str
     loaded: LoadedSpec = field(repr=False)
@@ -49,11 +49,11 @@ class PreparedSpec:
 
     @property
     def program(self) -> Program:
-        """What the reference engine runs."""
+        """The program for the Python engine."""
         return program_of(self.loaded)
 
     def with_lemmas(self, names: Collection[str]) -> PreparedSpec:
-        """Give the spec as one that has no lemmas but these."""
+        """Return the spec without any lemma that is not in `names`."""
         module = self.loaded.module
         claims = tuple(each for each in module.claims if not each.lemma or each.name in names)
         module = Typed(replace(module, claims=claims))
@@ -61,7 +61,7 @@ class PreparedSpec:
 
 
 def program_of(loaded: LoadedSpec) -> Program:
-    """Give what the reference engine runs of a spec."""
+    """Build the Python engine's program for a spec."""
     return Program(
         loaded.module,
         loaded.spec_class,
@@ -73,23 +73,23 @@ def program_of(loaded: LoadedSpec) -> Program:
 
 
 def sources_of(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
-    """Read the files that the findings point into; one that cannot be read is left out."""
-    found: dict[str, SourceFile] = {}
+    """Read the source files that the diagnostics point into, skipping unreadable ones."""
+    sources: dict[str, SourceFile] = {}
     for path in sorted({each.span.path for each in diagnostics if each.span.line}):
         try:
             if path.endswith(".toml"):
-                found[path] = manifest_source(Path(path)) or SourceFile(path, "")
+                sources[path] = manifest_source(Path(path)) or SourceFile(path, "")
             else:
-                found[path] = read_source(Path(path), path)
+                sources[path] = read_source(Path(path), path)
         except (ConfigError, SpecError):
             continue
-    return found
+    return sources
 
 
-def targets(spec: str, tell: NoteCallback = ignore_note) -> list[Target]:
-    """Give what `path.py`, `path.py::Class` or a folder means.
+def targets(spec: str, on_note: NoteCallback = ignore_note) -> list[Target]:
+    """Resolve `path.py`, `path.py::Class` or a folder to spec files.
 
-    Raises: `ConfigError` when a folder has no spec (MC102), or its manifest is wrong.
+    Raises: `ConfigError` if a folder has no spec (MC102) or an invalid manifest.
     """
     path, separator, name = spec.rpartition("::")
     if separator:
@@ -97,122 +97,123 @@ def targets(spec: str, tell: NoteCallback = ignore_note) -> list[Target]:
     if Path(spec).is_dir():
         folder = discover(Path(spec))
         for note in folder.notes:
-            tell(note)
+            on_note(note)
         return [Target(each, None, of_folder=True) for each in folder.specs]
     return [Target(Path(spec), None)]
 
 
 def one_target(spec: str) -> Target:
-    """Give what `path.py` or `path.py::Class` means, where a folder will not do (MC311)."""
+    """Resolve `path.py` or `path.py::Class`.  Raises: `ConfigError` (MC311) for a folder."""
     if Path(spec).is_dir():
         raise ConfigError(ExpectedSingleSpec(spec))
     return targets(spec)[0]
 
 
 def load_target(
-    target: Target, given: RawParameters, called: RawParameters | None = None
+    target: Target, overrides: RawParameters, command_line: RawParameters | None = None
 ) -> tuple[LoadedFile, tuple[SpecClass, ...]]:
-    """Execute the file of `target`, and give the classes that are meant.
+    """Load the file of `target`, and return it with the selected spec classes.
 
-    Of a file in a folder, that is every spec that is not a variant.  Where not all that is `given`
-    stands in one place, `called` has what the call says, over the rest.
-    Raises: `SpecError` and `ConfigError`, as `load_spec_file` does; also where one parameter is set
-    by two names (MC117).
+    For a file from a folder, those are all specs that are not variants.  If `overrides` merges
+    several sources, `command_line` is the part that comes from the command line.
+    Raises: `SpecError` and `ConfigError` as `load_spec_file` does, and MC117 if one parameter is
+    set under two names.
     """
-    file = load_spec_file(target.path, index_overrides(given))
-    _check_names(file, given if called is None else called)
+    file = load_spec_file(target.path, index_overrides(overrides))
+    _check_names(file, overrides if command_line is None else command_line)
     if target.class_name is not None:
         return file, (file.named(target.class_name),)
     specs = tuple(each for each in file.specs if each.variant is None)
     return file, specs if target.of_folder and specs else (file.main(),)
 
 
-def _check_names(file: LoadedFile, given: RawParameters) -> None:
-    """Make sure that no parameter is set twice, as `N` and as `switches.N`."""
-    known: dict[str, str] = {}
-    for name, text in given:
-        meant, here = file.given.get(name, name), f"{name}={text}"
-        if known.setdefault(meant, here) != here:
-            raise ConfigError(RepeatedParameter(meant, known[meant], here))
+def _check_names(file: LoadedFile, overrides: RawParameters) -> None:
+    """Check that no parameter is set twice, as both `N` and `switches.N`."""
+    seen: dict[str, str] = {}
+    for name, text in overrides:
+        parameter, assignment = file.given.get(name, name), f"{name}={text}"
+        if seen.setdefault(parameter, assignment) != assignment:
+            raise ConfigError(RepeatedParameter(parameter, seen[parameter], assignment))
 
 
 def prepare_spec(
-    target: Target, given: RawParameters, file: LoadedFile, spec: SpecClass
+    target: Target, overrides: RawParameters, file: LoadedFile, spec: SpecClass
 ) -> PreparedSpec:
-    """Give the class `spec` of `file`, typed; a variant under the parameters of its own.
+    """Lower the class `spec`; for a variant with its own parameters, reload the file first.
 
-    Raises: `SpecError` when it is outside of the language; `ConfigError` (MC339) when `given`
-    has another value for a parameter that a variant sets itself.
+    Raises: `SpecError` if the spec is invalid; `ConfigError` (MC339) if `overrides` contradicts a
+    parameter that the variant sets.
     """
     start = time.perf_counter()
     own = own_parameters(spec)
     if own:
-        findings = [
+        diagnostics = [
             ParameterFixedByVariant(spec.name, name, own[name], text)
-            for name, text in given
+            for name, text in overrides
             if own.get(name, text) != text
         ]
-        if findings:
-            raise ConfigError(*findings)
-        given = tuple({**dict(given), **own}.items())
-        file = load_spec_file(target.path, dict(given))
+        if diagnostics:
+            raise ConfigError(*diagnostics)
+        overrides = tuple({**dict(overrides), **own}.items())
+        file = load_spec_file(target.path, dict(overrides))
     loaded = lower(file, spec.name)
-    return PreparedSpec(f"{target.path}::{spec.name}", loaded, given, time.perf_counter() - start)
+    return PreparedSpec(
+        f"{target.path}::{spec.name}", loaded, overrides, time.perf_counter() - start
+    )
 
 
 def lemmas_shown_first(spec: SpecClass) -> tuple[str, ...] | None:
-    """Name the lemmas that matter to a search which ends with the first violation; `None` is all.
+    """Return the lemmas to check in a search that stops at the first violation; `None` is all.
 
-    A twin mostly breaks a lemma of the protocol before the claim that it is there to break, which
-    says more.
+    A variant usually violates a lemma before the more informative claim that it declares.
     """
     return None if spec.variant is None else spec.breaks
 
 
 def own_parameters(spec: SpecClass) -> dict[str, str]:
-    """Give the parameters that a variant sets itself, as they are typed."""
+    """Return the parameters that a variant sets itself, in `-p` syntax."""
     own = () if spec.variant is None else spec.variant.parameters
     return {name: format_override(value) for name, value in own}
 
 
 def applicable_parameters(
-    given: RawParameters, spec: SpecClass, called: RawParameters = ()
+    overrides: RawParameters, spec: SpecClass, command_line: RawParameters = ()
 ) -> RawParameters:
-    """Give the parameters without those that a variant sets itself, but for `called` ones.
+    """Drop the overrides that a variant sets itself, unless they are in `command_line`.
 
-    So those of a model, or of the spec beside it, leave a variant what makes it one.
+    The parameters of a model or of the base spec thus never undo a variant's own.
     """
-    own, kept = own_parameters(spec), dict(called)
-    return tuple((name, text) for name, text in given if name not in own or name in kept)
+    own, explicit = own_parameters(spec), dict(command_line)
+    return tuple((name, text) for name, text in overrides if name not in own or name in explicit)
 
 
-def with_model(target: Target, called: RawParameters, model: str | None) -> RawParameters:
-    """Give the parameters of a model of the manifest, and over them those of the call.
+def with_model(target: Target, command_line: RawParameters, model: str | None) -> RawParameters:
+    """Return the parameters of a manifest's model, overridden by `command_line`.
 
-    Raises: `ConfigError` when the manifest has faults, or no such model (MC305, MC313 to MC317).
+    Raises: `ConfigError` for an invalid manifest or an unknown model (MC305, MC313 to MC317).
     """
     if model is None:
-        return called
+        return command_line
 
-    named = get_model(read_manifest(target.path), model)
-    return tuple({**dict(named.parameters), **index_overrides(called)}.items())
+    entry = get_model(read_manifest(target.path), model)
+    return tuple({**dict(entry.parameters), **index_overrides(command_line)}.items())
 
 
-def prepare_single_spec(spec: str, given: RawParameters) -> PreparedSpec:
-    """Give the one spec that `path.py` or `path.py::Class` means, ready to be run.
+def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
+    """Load and lower the one spec that `path.py` or `path.py::Class` names.
 
     Raises: `SpecError` and `ConfigError`.
     """
     target = one_target(spec)
     start = time.perf_counter()
-    file, (found,) = load_target(target, given)
+    file, (spec_class,) = load_target(target, overrides)
     seconds = time.perf_counter() - start
-    made = prepare_spec(target, given, file, found)
-    return PreparedSpec(made.spec, made.loaded, made.given, made.seconds + seconds)
+    prepared = prepare_spec(target, overrides, file, spec_class)
+    return PreparedSpec(prepared.spec, prepared.loaded, prepared.given, prepared.seconds + seconds)
 
 
 def twins(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
-    """Give the variants of `base` in `file`, in the order of the source."""
+    """Yield the variants of `base` in `file`, in source order."""
     for each in file.specs:
         if each.variant is None:
             continue
@@ -224,21 +225,21 @@ def twins(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
 def select_variants(
     path: Path, file: LoadedFile, base: SpecClass, wanted: str | None
 ) -> list[SpecClass]:
-    """Give the variants of `base` that are `wanted` beside it: none, one by its name, or `all`.
+    """Return the variants of `base` that `wanted` selects: none, one by name, or `all`.
 
-    Raises: `ConfigError` when there is no such twin (MC302), or the spec is one (MC338).
+    Raises: `ConfigError` for an unknown variant (MC302), or if `base` is a variant itself (MC338).
     """
     if wanted is None:
         return []
     if base.variant is not None:
         raise ConfigError(VariantOfVariant(str(path), base.name))
-    known = {each.name: each for each in twins(file, base)}
+    variants = {each.name: each for each in twins(file, base)}
     if wanted == "all":
-        return list(known.values())
-    if wanted not in known:
-        present = ", ".join(f"`{name}`" for name in known) or "none"
-        advice = did_you_mean(wanted, [*known]) or "name one of these, or `all`"
-        if not known:
-            advice = f"`{base.name}` declares no variant: a twin is a subclass with @variant"
-        raise ConfigError(UnknownVariant(base.name, wanted, present, advice))
-    return [known[wanted]]
+        return list(variants.values())
+    if wanted not in variants:
+        present = ", ".join(f"`{name}`" for name in variants) or "none"
+        hint = did_you_mean(wanted, [*variants]) or "name one of these, or `all`"
+        if not variants:
+            hint = f"`{base.name}` declares no variant: declare a subclass with @variant"
+        raise ConfigError(UnknownVariant(base.name, wanted, present, hint))
+    return [variants[wanted]]

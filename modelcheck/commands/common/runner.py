@@ -1,7 +1,4 @@
-"""Shared driver: load each requested spec, run an engine on it and build the outcome.
-
-The one place that joins the front end, an engine and what the reports are made from.
-"""
+"""Shared driver: load each requested spec, run an engine on it and build the outcome."""
 
 from __future__ import annotations
 
@@ -61,36 +58,36 @@ _T = TypeVar("_T")
 SpecResult: TypeAlias = Outcome | RejectedSpec
 
 Engine: TypeAlias = Callable[[PreparedSpec], Result]
-"""Looks at a spec whose assumptions hold, or at a variant."""
+"""Checks a spec whose assumptions hold, or a variant."""
 
 
 class Request(Protocol):
-    """What every call has that names specs."""
+    """The fields common to all requests that name specs."""
 
     @property
     def spec(self) -> str:
-        """The file, class or folder."""
+        """A file, `file::Class` or folder."""
         ...
 
     @property
     def given(self) -> RawParameters:
-        """The parameters."""
+        """The parameter overrides."""
         ...
 
     @property
     def limits(self) -> Limits:
-        """Where the work ends."""
+        """The limits on states, depth, time and memory."""
         ...
 
     @property
     def tell(self) -> NoteCallback:
-        """Hears what of a folder is passed over."""
+        """Receives a note for each skipped file of a folder."""
         ...
 
 
 @dataclass(frozen=True)
 class SpecContext:
-    """A class in an executed file, and when the work on it began."""
+    """A spec class in a loaded file, with its limits and the time when work on it started."""
 
     target: Target
     given: RawParameters
@@ -119,29 +116,31 @@ def for_each_spec(
             if target.of_folder
             else run(on_progress)
         )
-        for found in results:
-            yield found
-            if isinstance(found, Outcome) and found.result.stopped is Reason.INTERRUPTED:
+        for result in results:
+            yield result
+            if isinstance(result, Outcome) and result.result.stopped is Reason.INTERRUPTED:
                 return
 
 
 def run_engine(
     request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result]
 ) -> Iterator[SpecResult]:
-    """Let an engine of another kind look at what the request names, twins aside.
+    """Run `engine` on each requested spec, without its variants.
 
-    It is given the spec and its file; where an assumption is false it is asked only if the
-    request says so, or of a variant.
+    A spec with a false assumption is skipped, unless it is a variant or `request.regardless` is
+    set.
     """
     return for_each_spec(request, partial(_run_engine_on_spec, request, engine), request.model)
 
 
 def _run_engine_on_spec(
-    request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result], one: SpecContext
+    request: CheckRequest,
+    engine: Callable[[PreparedSpec, LoadedFile], Result],
+    context: SpecContext,
 ) -> Iterator[SpecResult]:
-    regardless = request.regardless or one.spec.variant is not None
-    found = outcome_of(one, lambda spec: engine(spec, one.file), regardless=regardless)
-    yield replace(found, model=request.model)
+    regardless = request.regardless or context.spec.variant is not None
+    outcome = outcome_of(context, lambda spec: engine(spec, context.file), regardless=regardless)
+    yield replace(outcome, model=request.model)
 
 
 def _of_target(
@@ -151,30 +150,30 @@ def _of_target(
     model: str | None,
     on_progress: ProgressCallback | None,
 ) -> Iterator[SpecResult]:
-    """Do `work` on the classes that `target` means; what is wrong with one spoils no other."""
+    """Run `work` on each spec class of `target`; an error in one does not stop the others."""
     start = time.perf_counter()
     try:
-        given = with_model(target, request.given, model)
+        parameters = with_model(target, request.given, model)
         file, specs = _within(
-            request.limits, _shown(target), lambda: load_target(target, given, request.given)
+            request.limits, _shown(target), lambda: load_target(target, parameters, request.given)
         )
     except (SpecError, ConfigError) as error:
         yield RejectedSpec(_shown(target), error)
         return
     for spec in specs:
         try:
-            fits = applicable_parameters(given, spec, request.given)
+            applicable = applicable_parameters(parameters, spec, request.given)
             limits = request.limits
-            yield from work(SpecContext(target, fits, file, spec, limits, start, on_progress))
+            yield from work(SpecContext(target, applicable, file, spec, limits, start, on_progress))
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()
 
 
 def _within(limits: Limits, spec: str, work: Callable[[], _T]) -> _T:
-    """Give what `work` gives, which has to be done before anything can be said of a spec.
+    """Run a loading step under the time limit.
 
-    Raises: `InconclusiveError` (MC385) where the time is over first; what `work` raises.
+    Raises: `InconclusiveError` (MC385) on timeout; whatever `work` raises.
     """
     try:
         return LimitMonitor(limits, None).in_time(work)
@@ -187,7 +186,7 @@ def _shown(target: Target) -> str:
 
 
 def check_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
-    """Make sure that `names` are claims or covers of `spec`.
+    """Check that `names` are claims or covers of `spec`.
 
     Raises: `ConfigError` (MC301) for those that are not.
     """
@@ -197,63 +196,65 @@ def check_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
     known += [*(each.name for each in module.temporal), *mapping, *IMPLICIT_CLAIMS]
     unknown = [name for name in names if name not in known]
     present = ", ".join(f"`{name}`" for name in known)
-    findings = [
+    diagnostics = [
         UnknownProperty(
             module.name, name, present, did_you_mean(name, known) or "name one of these"
         )
         for name in unknown
     ]
-    if findings:
-        raise ConfigError(*findings)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
 
 
 def check_constraints(spec: PreparedSpec, names: tuple[str, ...]) -> None:
-    """Make sure that `names` are constraints of `spec`.
+    """Check that `names` are constraints of `spec`.
 
     Raises: `ConfigError` (MC386) for those that are not.
     """
     module = spec.loaded.module
     known = [each.name for each in module.of_kind(ClaimKind.CONSTRAINT)]
     present = ", ".join(f"`{name}`" for name in known) or "none"
-    otherwise = "name one of these" if known else "leave `--within` out: no state is cut off"
-    findings = [
+    otherwise = "name one of these" if known else "remove `--within`: the spec has no constraint"
+    diagnostics = [
         UnknownConstraint(module.name, name, present, did_you_mean(name, known) or otherwise)
         for name in names
         if name not in known
     ]
-    if findings:
-        raise ConfigError(*findings)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
 
 
 def outcome_of(
-    opened: SpecContext,
+    context: SpecContext,
     engine: Engine,
     *,
     regardless: bool,
     lemmas: Collection[str] | None = None,
     lists_lemmas: bool = False,
 ) -> Outcome:
-    """Run `engine` on the class, or say that nothing was explored since an assumption is false.
+    """Lower a spec, run `engine` on it and build the outcome.
 
-    `regardless` runs it all the same.  Where `lemmas` are named, the class is looked at as one that
-    has no others; with `lists_lemmas`, a second search checks these.
+    If an assumption is false, the search is skipped unless `regardless` is set.  If `lemmas` is
+    given, all other lemmas are left out; with `lists_lemmas`, a second search checks them.
     """
-    before = time.perf_counter() - opened.start
+    load_s = time.perf_counter() - context.start
 
-    def prepared() -> tuple[PreparedSpec, tuple[AssumptionResult, ...]]:
-        spec = prepare_spec(opened.target, opened.given, opened.file, opened.spec)
+    def prepare() -> tuple[PreparedSpec, tuple[AssumptionResult, ...]]:
+        spec = prepare_spec(context.target, context.given, context.file, context.spec)
         return spec, check_assumptions(spec.program)
 
-    name = f"{opened.target.path}::{opened.spec.name}"
-    spec, assumed = _within(opened.limits.after(before), name, prepared)
+    name = f"{context.target.path}::{context.spec.name}"
+    spec, assumptions = _within(context.limits.after(load_s), name, prepare)
     skipped: list[str] = []
-    whole = spec
+    with_all_lemmas = spec
     if lemmas is not None:
-        skipped = [c.name for c in whole.loaded.module.claims if c.lemma and c.name not in lemmas]
-        spec = whole.with_lemmas(lemmas)
+        skipped = [
+            c.name for c in with_all_lemmas.loaded.module.claims if c.lemma and c.name not in lemmas
+        ]
+        spec = with_all_lemmas.with_lemmas(lemmas)
     module = spec.loaded.module
     start = time.perf_counter()
-    if regardless or all(each.holds for each in assumed):
+    if regardless or all(each.holds for each in assumptions):
         result = engine(spec)
         result = replace(result, note=result.note or _false_abstract_assumptions(spec, result))
         if result.unread:
@@ -261,11 +262,13 @@ def outcome_of(
                 result, note=result.note or unused_ghost_warning(spec.spec, module, result)
             )
     else:
-        result = _skipped_result(spec.loaded.module, assumed)
+        result = _skipped_result(spec.loaded.module, assumptions)
     skipped_results: tuple[PropertyResult, ...] = ()
     if skipped and lists_lemmas:
         # With more claims to violate, this search ends no later than the first.
-        skipped_results = tuple(each for each in engine(whole).properties if each.name in skipped)
+        skipped_results = tuple(
+            each for each in engine(with_all_lemmas).properties if each.name in skipped
+        )
     end = time.perf_counter()
     verdict, reason, exit_code = spec_status(result)
     return Outcome(
@@ -277,7 +280,7 @@ def outcome_of(
         verdict=verdict,
         reason=reason,
         exit_code=exit_code,
-        seconds=Timings(before + spec.seconds, end - start, end - opened.start),
+        seconds=Timings(load_s + spec.seconds, end - start, end - context.start),
         engine=result.engine,
         given=spec.given,
         skipped_lemmas=skipped_results,
@@ -285,32 +288,32 @@ def outcome_of(
 
 
 def _false_abstract_assumptions(spec: PreparedSpec, result: Result) -> str | None:
-    """Say which assumptions of refined specs are false where this one's hold."""
+    """Return a note on the assumptions of abstract specs that are false in this model."""
     if not all(each.holds for each in result.assumptions):
         return None
-    said: list[str] = []
+    notes: list[str] = []
     for each in result.matched:
-        assumed = check_assumptions(spec.program.abstract[each.name])
-        false = [assumption.name for assumption in assumed if not assumption.holds]
+        assumptions = check_assumptions(spec.program.abstract[each.name])
+        false = [assumption.name for assumption in assumptions if not assumption.holds]
         if false:
             claimed = f"what is claimed of {each.abstract} may be false here"
-            said.append(f"{claimed}: it assumes {', '.join(false)}")
-    return "; ".join(said) or None
+            notes.append(f"{claimed}: it assumes {', '.join(false)}")
+    return "; ".join(notes) or None
 
 
-def _skipped_result(module: Module, assumed: tuple[AssumptionResult, ...]) -> Result:
-    """Give the result of not looking, since an assumption is false."""
+def _skipped_result(module: Module, assumptions: tuple[AssumptionResult, ...]) -> Result:
+    """Return the result of a search that a false assumption has prevented."""
     reason = Reason.ASSUMPTION
-    wanted = [(each.name, each.kind) for each in module.claims if each.kind.has_counterexamples]
-    wanted += [(each.name, ClaimKind.TEMPORAL) for each in module.temporal]
-    wanted += [(each.name, ClaimKind.REFINEMENT) for each in module.refinements]
+    claims = [(each.name, each.kind) for each in module.claims if each.kind.has_counterexamples]
+    claims += [(each.name, ClaimKind.TEMPORAL) for each in module.temporal]
+    claims += [(each.name, ClaimKind.REFINEMENT) for each in module.refinements]
     return Result(
         method=Method.EXHAUSTIVE,
         figures=Statistics(0, 0, 0),
         complete=False,
         stopped=reason,
-        properties=tuple(PropertyResult(name, kind, Inconclusive(reason)) for name, kind in wanted),
+        properties=tuple(PropertyResult(name, kind, Inconclusive(reason)) for name, kind in claims),
         covers=tuple(CoverResult(each.name, None, ()) for each in module.of_kind(ClaimKind.COVER)),
         actions=(),
-        assumptions=assumed,
+        assumptions=assumptions,
     )

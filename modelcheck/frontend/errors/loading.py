@@ -258,9 +258,7 @@ class ExecutedOnce(Diagnostic):
 
     code: ClassVar[str] = "MC285"
     says: ClassVar[str] = "`{module}` cannot be executed a second time: it raises {error}"
-    advises: ClassVar[str] = (
-        "keep the parameters in another module, or check the specs that import it one by one"
-    )
+    advises: ClassVar[str] = "move the parameters to a module that can be executed more than once"
 
     module: str
     error: str

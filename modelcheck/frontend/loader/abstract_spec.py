@@ -17,7 +17,7 @@ from modelcheck.source.span import Span
 
 
 def load_abstract_module(loaded: LoadedFile, module: UserModule) -> LoadedFile:
-    """Give the `module` that `loaded` has imported as if it had been opened by itself."""
+    """Return a module that `loaded` imports as a `LoadedFile` of its own."""
     if module.name == loaded.name:
         return loaded
     return LoadedFile(
@@ -35,7 +35,7 @@ def load_abstract_module(loaded: LoadedFile, module: UserModule) -> LoadedFile:
 
 
 def parameters_of(module: UserModule) -> tuple[ParameterValue, ...]:
-    """Give the parameters of an executed module, with the values that they have there."""
+    """Return the parameters of an executed module with their current values."""
     declarations = find_parameters(module.tree, module.source)
     return tuple(
         ParameterValue(name, value, value, declared.of, declared.span)
@@ -44,48 +44,49 @@ def parameters_of(module: UserModule) -> tuple[ParameterValue, ...]:
     )
 
 
-def _value(thing: object) -> object:
-    """Give the value of a parameter: of a sort, its size; `None` of what is none."""
-    if isinstance(thing, bool | int | Enum):
-        return thing
-    if isinstance(thing, type) and issubclass(thing, Sort):
-        return len(thing)
-    is_several = isinstance(thing, (tuple, Map))
-    return _parts(cast("object", thing)) if is_several else None
+def _value(value: object) -> object:
+    """Return a global's value as a parameter (a sort's size), or `None` if it is none."""
+    if isinstance(value, bool | int | Enum):
+        return value
+    if isinstance(value, type) and issubclass(value, Sort):
+        return len(value)
+    is_collection = isinstance(value, (tuple, Map))
+    return _parts(cast("object", value)) if is_collection else None
 
 
-def _parts(thing: object) -> object:
-    """Give what is in a constant: numbers, and the names of elements, at any depth."""
-    if isinstance(thing, (tuple, Map)):
-        parts = cast("Iterable[object]", thing.values() if isinstance(thing, Map) else thing)
+def _parts(value: object) -> object:
+    """Convert a constant to nested tuples of numbers, enum members and element names."""
+    if isinstance(value, (tuple, Map)):
+        parts = cast("Iterable[object]", value.values() if isinstance(value, Map) else value)
         return tuple(map(_parts, parts))
-    return thing if isinstance(thing, int | Enum) else str(thing)
+    return value if isinstance(value, int | Enum) else str(value)
 
 
 def check_parameters_match(
     loaded: LoadedFile, abstract: LoadedFile, name: str, span: Span
 ) -> Iterator[Diagnostic]:
-    """Find the parameters of the file of the spec `name` that the file `loaded` does not share.
+    """Yield a diagnostic for each parameter of the abstract spec that `loaded` does not share.
 
-    It has none of that name (MC274), or one with another value (MC275): what is known of that
-    spec would be known of another model.
+    A missing parameter (MC274) or a different value (MC275) would relate two different models.
     """
     for each in abstract.parameters:
-        here = loaded.namespace.get(each.name)
-        if here is abstract.namespace[each.name]:
+        concrete = loaded.namespace.get(each.name)
+        if concrete is abstract.namespace[each.name]:
             continue
         if each.name not in loaded.namespace:
             yield MissingParameter(name, each.name, abstract.name, span=span)
-        elif (value := _value(here)) is None or _format_value(value) != _format_value(each.value):
+        elif (value := _value(concrete)) is None or _format_value(value) != _format_value(
+            each.value
+        ):
             shown = "something else" if value is None else _format_value(value)
-            instead = _hint(loaded, abstract, each.name, name)
+            hint = _hint(loaded, abstract, each.name, name)
             yield ParameterMismatch(
-                each.name, shown, _format_value(each.value), name, instead, span=span
+                each.name, shown, _format_value(each.value), name, hint, span=span
             )
 
 
 def _hint(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str) -> str:
-    """Say why the parameter could not be given to the abstract file."""
+    """Suggest how to let the abstract spec's file receive the parameter."""
     own = {each.name: each.value for each in loaded.parameters}
     if parameter not in own:
         literal = f"make it a literal, `{parameter}: Final = ...`"

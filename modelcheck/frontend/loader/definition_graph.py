@@ -4,8 +4,8 @@
     class Process(Symmetric, size=N): ...      (switches, Process)
     class Switches(Spec): on: set[Process]     (switches, Switches)
 
-Names are followed from definition to definition.  What cannot be told apart counts: more may be
-reached than the spec depends on, never less, unless names are put together while it runs.
+Ambiguous references count, so the result contains everything that the spec depends on, unless it
+builds names at run time.
 """
 
 from __future__ import annotations
@@ -22,74 +22,74 @@ from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.syntax.traversal import child_nodes
 
 _CACHE_SIZE: Final = 512
-"""Of how many parts of texts the names are kept: the specs of a file have most in common."""
+"""Syntax nodes whose references are cached; the specs of a file share most of them."""
 
 Name: TypeAlias = tuple[str, str]
-"""The name of a module, and one that it defines."""
+"""A module name, and a global of that module."""
 
 
 def overridden(cls: type) -> frozenset[tuple[str, str, str]]:
-    """Give the methods of the bases of `cls` that are not run: module, class and name."""
-    found: set[tuple[str, str, str]] = set()
+    """Return the base-class members that `cls` overrides without `super()`: module, class, name."""
+    methods: set[tuple[str, str, str]] = set()
     for depth, base in enumerate(cls.__mro__):
         for name in vars(base):
-            above = [vars(each)[name] for each in cls.__mro__[:depth] if name in vars(each)]
-            if above and not any(_calls_super(each) for each in above):
-                found.add((base.__module__, base.__name__, name))
-    return frozenset(found)
+            overrides = [vars(each)[name] for each in cls.__mro__[:depth] if name in vars(each)]
+            if overrides and not any(_calls_super(each) for each in overrides):
+                methods.add((base.__module__, base.__name__, name))
+    return frozenset(methods)
 
 
-def _calls_super(thing: object) -> bool:
-    return isinstance(thing, FunctionType) and "__class__" in thing.__code__.co_freevars
+def _calls_super(member: object) -> bool:
+    return isinstance(member, FunctionType) and "__class__" in member.__code__.co_freevars
 
 
 @dataclass(frozen=True)
 class _ModuleIndex:
-    """The statements that define or change each name of a module, and what it imports as which."""
+    """A module's imports, and the statements that define or mutate each of its globals."""
 
     defined: dict[str, list[ast.stmt]]
     changed: dict[str, list[ast.stmt]]
     imported: dict[str, tuple[str, str | None]]
-    """By a name, the module and what it is called there; `None` is the module itself."""
+    """By local name, the source module and the name there; `None` means the module itself."""
     everything_of: list[str]
-    """The modules of which all names are imported."""
+    """The modules imported with `*`."""
 
 
 class DefinitionGraph:
-    """The way from definition to definition, over `modules`, which gives the author's by name.
+    """The reference graph of top-level definitions; `modules` looks up user modules by name.
 
-    The methods of classes that are `left_out` are not looked at.
+    References from `excluded_methods` are ignored.
     """
 
     def __init__(
         self,
         modules: Callable[[str], UserModule | None],
-        left_out: frozenset[tuple[str, str, str]] = frozenset(),
+        excluded_methods: frozenset[tuple[str, str, str]] = frozenset(),
     ) -> None:
-        """Begin with no text read."""
+        """Modules are indexed on demand."""
         self._modules = modules
-        self._left_out = left_out
+        self._left_out = excluded_methods
         self._texts: dict[str, _ModuleIndex | None] = {}
 
     def reachable(self, start: Iterable[Name]) -> set[Name]:
-        """Give all names that are reached from `start`, those of what is only imported too."""
-        pending, found = [*start], set[Name]()
+        """Return all names reachable from `start`, including those that are only imported."""
+        pending, reached = [*start], set[Name]()
         while pending:
-            here = pending.pop()
-            text = self._text(here[0])
-            if here in found or text is None:
+            current = pending.pop()
+            index = self._text(current[0])
+            if current in reached or index is None:
                 continue
-            found.add(here)
-            module, name = here
-            for statement in (*text.defined.get(name, ()), *text.changed.get(name, ())):
+            reached.add(current)
+            module, name = current
+            for statement in (*index.defined.get(name, ()), *index.changed.get(name, ())):
                 for part in self._parts(module, statement):
                     for chain in _names(part):
                         pending += self._meant(module, chain)
-            pending += self._imported(here)
-        return found
+            pending += self._imported(current)
+        return reached
 
     def defining_module(self, name: Name) -> Name:
-        """Follow imports to where a name is defined."""
+        """Follow imports to the definition of `name`."""
         seen = set[Name]()
         while name not in seen:
             seen.add(name)
@@ -97,41 +97,41 @@ class DefinitionGraph:
         return name
 
     def defines(self, name: Name) -> bool:
-        """Tell whether a module defines a name, and does not only import it."""
-        text = self._text(name[0])
-        return text is not None and name[1] in text.defined
+        """Return whether the module defines the name itself, and does not just import it."""
+        index = self._text(name[0])
+        return index is not None and name[1] in index.defined
 
     def _imported(self, name: Name) -> Iterator[Name]:
-        """Give what a name is in the module that it is imported from, if it is."""
-        text = self._text(name[0])
-        if text is None or name[1] in text.defined:
+        """Yield what `name` is imported from, if it is imported."""
+        index = self._text(name[0])
+        if index is None or name[1] in index.defined:
             return
-        if name[1] in text.imported:
-            module, original = text.imported[name[1]]
+        if name[1] in index.imported:
+            module, original = index.imported[name[1]]
             if original is not None:
                 yield module, original
             return
-        for each in text.everything_of:
-            there = self._modules(each)
-            if there is not None and name[1] in there.namespace:
+        for each in index.everything_of:
+            source = self._modules(each)
+            if source is not None and name[1] in source.namespace:
                 yield each, name[1]
 
     def _meant(self, module: str, chain: tuple[str, ...]) -> Iterator[Name]:
-        """Give what `a.b.c` names in a module: `a`, and what is asked of it if that is a module."""
+        """Yield the globals that `a.b.c` refers to: `a`, and its attribute if `a` is a module."""
         first, *rest = chain
         yield module, first
-        text = self._text(module)
-        if text is None or first not in text.imported:
+        index = self._text(module)
+        if index is None or first not in index.imported:
             return
-        there, original = text.imported[first]
-        place = there if original is None else f"{there}.{original}"
-        while len(rest) > 1 and self._modules(f"{place}.{rest[0]}") is not None:
-            place = f"{place}.{rest.pop(0)}"
+        source, original = index.imported[first]
+        target = source if original is None else f"{source}.{original}"
+        while len(rest) > 1 and self._modules(f"{target}.{rest[0]}") is not None:
+            target = f"{target}.{rest.pop(0)}"
         if rest:
-            yield place, rest[0]
+            yield target, rest[0]
 
     def _parts(self, module: str, statement: ast.stmt) -> Iterator[ast.AST]:
-        """Give what counts of a definition: not the marks of a class, nor methods never run."""
+        """Yield the parts of a definition that count: no class decorators or excluded methods."""
         if not isinstance(statement, ast.ClassDef):
             yield statement
             return
@@ -144,20 +144,19 @@ class DefinitionGraph:
 
     def _text(self, module: str) -> _ModuleIndex | None:
         if module not in self._texts:
-            found = self._modules(module)
-            self._texts[module] = None if found is None else _read(found)
+            user_module = self._modules(module)
+            self._texts[module] = None if user_module is None else _read(user_module)
         return self._texts[module]
 
 
 def _read(module: UserModule) -> _ModuleIndex:
-    """Sort the top level of a module by the names that it defines."""
-    text = _ModuleIndex({}, {}, {}, [])
+    index = _ModuleIndex({}, {}, {}, [])
     package = str(module.namespace.get("__package__") or "")
     for statement in module.tree.body:
         for name in _bound(statement):
-            text.defined.setdefault(name, []).append(statement)
+            index.defined.setdefault(name, []).append(statement)
         for name in _changed(statement):
-            text.changed.setdefault(name, []).append(statement)
+            index.changed.setdefault(name, []).append(statement)
         if isinstance(statement, ast.ClassDef | ast.FunctionDef):
             continue
         for node in ast.walk(statement):
@@ -165,20 +164,19 @@ def _read(module: UserModule) -> _ModuleIndex:
                 for alias in node.names:
                     first = alias.name.partition(".")[0]
                     whole = alias.name if alias.asname else first
-                    text.imported[alias.asname or first] = (whole, None)
+                    index.imported[alias.asname or first] = (whole, None)
             elif isinstance(node, ast.ImportFrom):
                 source = f"{'.' * node.level}{node.module or ''}"
                 source = resolve_name(source, package) if node.level and package else source
                 for alias in node.names:
                     if alias.name == "*":
-                        text.everything_of.append(source)
+                        index.everything_of.append(source)
                     else:
-                        text.imported[alias.asname or alias.name] = (source, alias.name)
-    return text
+                        index.imported[alias.asname or alias.name] = (source, alias.name)
+    return index
 
 
 def _bound(statement: ast.stmt) -> Iterator[str]:
-    """Give the names that a statement defines."""
     if isinstance(statement, ast.ClassDef | ast.FunctionDef):
         yield statement.name
         return
@@ -193,7 +191,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 
 
 def _changed(statement: ast.stmt) -> Iterator[str]:
-    """Give the names of what a statement may change: `RULES["tries"] = N`, `RULES.update(...)`."""
+    """Yield the names that a statement may mutate, as in `RULES["tries"] = N`."""
     if isinstance(statement, ast.ClassDef | ast.FunctionDef):
         return
     for node in ast.walk(statement):
@@ -209,15 +207,15 @@ def _changed(statement: ast.stmt) -> Iterator[str]:
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
-def _names(part: ast.AST) -> frozenset[tuple[str, ...]]:
-    """Give the names that are read, each with the attributes that are asked of it."""
-    found: set[tuple[str, ...]] = set()
-    pending = [part]
+def _names(root: ast.AST) -> frozenset[tuple[str, ...]]:
+    """Return the names that are read under `root`, each with its chain of attributes."""
+    chains: set[tuple[str, ...]] = set()
+    pending = [root]
     while pending:
         node = pending.pop()
         chain = _chain(node)
         if chain is not None:
-            found.add(chain)
+            chains.add(chain)
             continue
         match node:
             case ast.AnnAssign(annotation=quoted):
@@ -230,7 +228,7 @@ def _names(part: ast.AST) -> frozenset[tuple[str, ...]]:
             case _:
                 pass
         pending += child_nodes(node)
-    return frozenset(found)
+    return frozenset(chains)
 
 
 def _chain(node: ast.AST) -> tuple[str, ...] | None:
@@ -238,14 +236,14 @@ def _chain(node: ast.AST) -> tuple[str, ...] | None:
         case ast.Name(id=name, ctx=ast.Load()):
             return (name,)
         case ast.Attribute(value=value, attr=attribute):
-            before = _chain(value)
-            return None if before is None else (*before, attribute)
+            prefix = _chain(value)
+            return None if prefix is None else (*prefix, attribute)
         case _:
             return None
 
 
 def _unquoted(annotation: ast.expr) -> Iterator[ast.expr]:
-    """Give the annotations that stand in quotes."""
+    """Yield the parsed form of each string inside an annotation."""
     for node in ast.walk(annotation):
         if isinstance(node, ast.Constant) and isinstance(node.value, str):
             try:

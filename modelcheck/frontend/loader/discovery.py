@@ -21,7 +21,7 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 @dataclass(frozen=True)
 class Undetermined:
-    """A file may be a spec, and nothing of it points to that."""
+    """A file might define a spec, but nothing in it suggests so."""
 
     why: str
 
@@ -29,31 +29,29 @@ class Undetermined:
 Answer: TypeAlias = bool | Undetermined
 
 
-def defines_spec(path: Path, ancestry: BaseClassResolver) -> Answer:
-    """Tell whether the file at `path` defines a class that derives from `Spec`.
+def defines_spec(path: Path, resolver: BaseClassResolver) -> Answer:
+    """Return whether the file at `path` defines a subclass of `Spec`.
 
-    One that cannot be read is taken for a spec: to check it says what is wrong.  A file is run
-    only if it imports the language, and a base of a class is made in a way that its text hides.
+    An unreadable file counts as a spec, so that checking it reports the error.  A file is executed
+    only if it imports the language and has a base class that cannot be resolved statically.
     """
     try:
-        kind = ancestry.of_file(path)
+        kind = resolver.of_file(path)
     except ConfigError:
         return True
     except SpecError:
         return _imports_language(path) or Undetermined(
-            "no Python, and `modelcheck` is not imported"
+            "not valid Python, and `modelcheck` is not imported"
         )
     if isinstance(kind, UnresolvedBase):
-        return Undetermined(
-            f"a class derives from something of `{kind.module}`, which is not found"
-        )
+        return Undetermined(f"a base class comes from `{kind.module}`, which is not found")
     if kind is Classification.UNKNOWN:
         return _imports_language(path) and _probe_in_child(path)
     return kind is Classification.SPEC
 
 
 def _imports_language(path: Path) -> bool:
-    """Tell whether a file imports the language; one whose bytes are not text may do so."""
+    """Return whether a file imports the language; an undecodable file might."""
     try:
         source = read_source(path, str(path))
     except (ConfigError, SpecError):
@@ -69,7 +67,7 @@ def _probe_in_child(path: Path) -> bool:
 
 
 def _probe_by_import(path: Path) -> bool:
-    """Run the file to see; what goes wrong then is for its check to say."""
+    """Execute the file; on any error but "no spec", leave the report to its check."""
     try:
         load_spec_file(path, {})
     except SpecError as error:

@@ -44,14 +44,12 @@ from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.render import render
 from modelcheck.source.span import SourceFile, Span
 
-_UNHEARD: Final = (
-    "it cannot be interrupted, so that `mc` ends here: leave out what waits for the system"
-)
+_UNHEARD: Final = "it cannot be interrupted, so its process exits here: remove the blocking call"
 
 
 @dataclass(frozen=True, eq=False)
 class UserModule:
-    """A module of the author: its name as classes and functions know it (`__module__`)."""
+    """An executed user module; `name` is the `__module__` of its classes and functions."""
 
     name: str
     source: SourceFile
@@ -59,16 +57,16 @@ class UserModule:
 
     @cached_property
     def tree(self) -> ast.Module:
-        """The syntax tree of the text as written."""
+        """The syntax tree of the source, without parameter overrides."""
         return cached_ast(self.source)
 
 
 @dataclass(frozen=True, eq=False)
 class ExecutedModule:
-    """The globals of an executed file, and the author's modules that it has imported, by name.
+    """The globals of an executed file, and the user modules that it imported.
 
-    `imported` are those in its folder, and the components, which are read as the file itself is;
-    of those `outside`, only constants and types are known.
+    `imported` has the modules in its folder and the bundled components, which are lowered like the
+    file itself.  From the `external` ones, only constants and types are used.
     """
 
     namespace: Mapping[str, object] = field(repr=False)
@@ -76,7 +74,7 @@ class ExecutedModule:
     outside: Mapping[str, Mapping[str, object]] = field(repr=False)
 
     def user_modules(self, name: str) -> UserModule | None:
-        """Give an imported module that is not a component; `None` if there is none to be read."""
+        """Return an imported user module, or `None` for a component or an unreadable one."""
         if name in self.imported and not is_library(name):
             return self.imported[name]
         file = self.outside.get(name, {}).get("__file__")
@@ -91,11 +89,10 @@ class ExecutedModule:
 
 @dataclass(frozen=True)
 class ModuleRunner:
-    """One execution of a file; `path` is the real one, which debuggers and tracebacks read.
+    """Executes a spec file; `path` is the real path, for debuggers and tracebacks.
 
-    `given` tells whether the call set parameters: sizes and lengths that do not fit are then
-    the call's fault, not the file's.  `shared` has values for the parameters of modules
-    that the file imports.
+    With `has_overrides`, an invalid size or length is a usage error, not an error in the spec.
+    `module_overrides` has parameter values for the modules that the file imports.
     """
 
     path: Path
@@ -106,13 +103,13 @@ class ModuleRunner:
 
     @property
     def name(self) -> str:
-        """The module's name: the file's, as an import would have it; never `__main__`."""
+        """The module name, as an import would choose it, but never `__main__`."""
         return self.path.stem if self.path.stem != "__main__" else "spec"
 
     def run(self, values: Mapping[str, LiteralValue] | None, limit_s: float) -> ExecutedModule:
-        """Execute the file, with `values` for its parameters, or as it is written.
+        """Execute the file with `values` for its parameters, or with the defaults.
 
-        Raises: `SpecError` when that fails or takes longer than `limit_s` seconds.
+        Raises: `SpecError` if that fails or takes longer than `limit_s` seconds.
         """
         code = self._code(values)
         module = ModuleType(self.name)
@@ -131,32 +128,36 @@ class ModuleRunner:
             )
         except (KeyboardInterrupt, LimitExceeded):
             raise
-        except BaseException as error:  # noqa: BLE001  # whatever the author's module raises
+        except BaseException as error:  # noqa: BLE001  # # User code can raise anything.
             raise self._rejected(error, limit_s) from None
         imported = {
             name: UserModule(name, local, vars(each))
             for name, each in sorted(modules.items())
             if (local := self._source_of(vars(each).get("__file__"))) is not None
         }
-        outside = {name: vars(each) for name, each in modules.items() if name not in imported}
-        authored = {name: each.namespace for name, each in imported.items() if not is_library(name)}
-        qualify_colliding_names(vars(module), authored)
-        return ExecutedModule(vars(module), imported, outside)
+        external = {name: vars(each) for name, each in modules.items() if name not in imported}
+        namespaces = {
+            name: each.namespace for name, each in imported.items() if not is_library(name)
+        }
+        qualify_colliding_names(vars(module), namespaces)
+        return ExecutedModule(vars(module), imported, external)
 
     def _code(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
         if values is None:
             return cached_code(self.source, str(self.path))
-        placed = substitute_parameters(parse(self.source), self.source, values)
-        return compile_tree(canonicalise_iteration(placed), str(self.path), self.source)
+        substituted = substitute_parameters(parse(self.source), self.source, values)
+        return compile_tree(canonicalise_iteration(substituted), str(self.path), self.source)
 
     def _rejected(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
-        findings = self._misfits(error) or diagnose_exception(error, self._source_of, limit_s)
-        if self.given and all(isinstance(each, InvalidSortSize | WrongLength) for each in findings):
-            return ConfigError(*findings)
-        return SpecError(*findings)
+        diagnostics = self._misfits(error) or diagnose_exception(error, self._source_of, limit_s)
+        if self.given and all(
+            isinstance(each, InvalidSortSize | WrongLength) for each in diagnostics
+        ):
+            return ConfigError(*diagnostics)
+        return SpecError(*diagnostics)
 
     def _misfits(self, error: BaseException) -> list[Diagnostic]:
-        """Find the sizes and lengths in the file itself that `error` is about."""
+        """Diagnose a bad size, bad length or replaced builtin at its place in this file."""
         line = innermost_line(error, str(self.path))
         sizes: dict[str, Computed | ParameterDeclaration] = {
             **self.declarations.computed,
@@ -177,21 +178,21 @@ class ModuleRunner:
                 return []
 
     def _change_of(self, name: str) -> Span:
-        """Give the place where the file sets an attribute of this name, or the file."""
+        """Return the span of the first attribute called `name`, or else of the file."""
         for node in ast.walk(parse(self.source)):
             if isinstance(node, ast.Attribute) and node.attr == name:
                 return self.source.span(node)
         return Span(self.source.path, 0, 0, 0, 0)
 
     def _give_up(self, frame: FrameType | None, limit_s: float) -> None:
-        """Say that nothing ends the module but the end of the process, and end that."""
-        place = top_level_span(traceback.extract_stack(frame), self._source_of)
-        finding = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=place)
-        print(render((finding,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
+        """Report an import that cannot be interrupted, and exit the process."""
+        span = top_level_span(traceback.extract_stack(frame), self._source_of)
+        diagnostic = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=span)
+        print(render((diagnostic,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
         flush_and_exit(ExitCode.REJECTED)
 
     def _source_of(self, filename: object) -> SourceFile | None:
-        """Give the source of a file in the spec's folder, its path shown beside the spec's."""
+        """Return the source of a component or a file in the spec's folder, else `None`."""
         if filename == str(self.path):
             return self.source
         if not isinstance(filename, str) or not filename.endswith(".py"):
@@ -201,8 +202,8 @@ class ModuleRunner:
             return read_source(Path(filename), shown.as_posix())
         if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
             return None
-        beside = Path(self.source.path).parent / Path(filename).relative_to(self.path.parent)
+        shown_path = Path(self.source.path).parent / Path(filename).relative_to(self.path.parent)
         try:
-            return read_source(Path(filename), str(beside))
+            return read_source(Path(filename), str(shown_path))
         except (ConfigError, SpecError):
             return None

@@ -1,7 +1,6 @@
 """Resolve qualified parameter names, such as `switches.N`, in imported modules.
 
-A name that the spec's file imports stands for what it means there, and a size that is nothing but a
-parameter, `size=N`, for that parameter.
+An imported name resolves to its definition, and a sort declared with `size=N` to the parameter `N`.
 """
 
 from __future__ import annotations
@@ -21,56 +20,56 @@ from modelcheck.frontend.syntax.parameters import (
 
 
 def with_imported_parameters(own: Declarations, modules: Iterable[UserModule]) -> Declarations:
-    """Give what `-p` can name in a file and in the modules that it imports."""
+    """Return `own` extended by the declarations of `modules`, under qualified names."""
     parameters, computed, enums = dict(own.parameters), dict(own.computed), dict(own.enums)
     for module in modules:
-        there, before = find_parameters(module.tree, module.source), f"{module.name}."
-        for name, each in there.parameters.items():
+        declarations, prefix = find_parameters(module.tree, module.source), f"{module.name}."
+        for name, each in declarations.parameters.items():
             default = each.default
             if isinstance(default, EnumLiteral):
-                default = EnumLiteral(before + default.enum, default.name)
-            sort = None if each.sort is None else before + each.sort
-            parameters[before + name] = replace(
-                each, name=before + name, default=default, sort=sort
+                default = EnumLiteral(prefix + default.enum, default.name)
+            sort = None if each.sort is None else prefix + each.sort
+            parameters[prefix + name] = replace(
+                each, name=prefix + name, default=default, sort=sort
             )
-        for name, constant in there.computed.items():
-            computed[before + name] = replace(constant, name=before + name)
-        enums |= {before + name: members for name, members in there.enums.items()}
+        for name, constant in declarations.computed.items():
+            computed[prefix + name] = replace(constant, name=prefix + name)
+        enums |= {prefix + name: members for name, members in declarations.enums.items()}
     return replace(own, parameters=parameters, computed=computed, enums=enums)
 
 
 def resolve_parameter(
-    given: str, known: Declarations, name: str, modules: Callable[[str], UserModule | None]
+    name: str,
+    declarations: Declarations,
+    spec_module: str,
+    modules: Callable[[str], UserModule | None],
 ) -> str:
-    """Give the parameter that a name stands for; the name itself where there is none.
-
-    `name` is that of the spec's own module.
-    """
-    walk, seen, now = DefinitionGraph(modules), set[str](), given
-    while now not in known.parameters and now not in seen:
-        seen.add(now)
-        before, _, last = now.rpartition(".")
-        module, there = walk.defining_module((before or name, last))
-        now = there if module == name else f"{module}.{there}"
-        constant = known.computed.get(now)
-        if "." in now and constant is not None and isinstance(constant.expression, ast.Name):
-            now = f"{now.rpartition('.')[0]}.{constant.expression.id}".removeprefix(".")
-    return now if now in known.parameters else given
+    """Return the parameter that `name` refers to, or `name` itself if there is none."""
+    graph, seen, current = DefinitionGraph(modules), set[str](), name
+    while current not in declarations.parameters and current not in seen:
+        seen.add(current)
+        qualifier, _, last = current.rpartition(".")
+        module, defined_name = graph.defining_module((qualifier or spec_module, last))
+        current = defined_name if module == spec_module else f"{module}.{defined_name}"
+        constant = declarations.computed.get(current)
+        if "." in current and constant is not None and isinstance(constant.expression, ast.Name):
+            current = f"{current.rpartition('.')[0]}.{constant.expression.id}".removeprefix(".")
+    return current if current in declarations.parameters else name
 
 
 def group_by_module(
-    values: Mapping[str, LiteralValue], given: Mapping[str, str]
+    values: Mapping[str, LiteralValue], overrides: Mapping[str, str]
 ) -> dict[str, dict[str, LiteralValue]]:
-    """Sort values by the module of their parameters, each as this knows it.
+    """Group values by module, under their unqualified names.
 
-    Those of the spec's own, `""`, are all there; of others only those that are `given`.
+    The spec's own module, `""`, gets all of its values; other modules get only their `overrides`.
     """
-    found: dict[str, dict[str, LiteralValue]] = {"": {}}
+    groups: dict[str, dict[str, LiteralValue]] = {"": {}}
     for name, value in values.items():
         module, _, last = name.rpartition(".")
-        if module and name not in given:
+        if module and name not in overrides:
             continue
         if isinstance(value, EnumLiteral):
             value = EnumLiteral(value.enum.rpartition(".")[2], value.name)  # noqa: PLW2901
-        found.setdefault(module, {})[last] = value
-    return found
+        groups.setdefault(module, {})[last] = value
+    return groups

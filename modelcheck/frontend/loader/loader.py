@@ -39,12 +39,12 @@ from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 
 IMPORT_LIMIT_S: Final = 5.0
-"""How long the execution of a spec's module may take: ours take milliseconds."""
+"""The time limit for executing a spec's module; a typical one takes milliseconds."""
 
 
 @dataclass(frozen=True)
 class SpecClass:
-    """A subclass of `Spec` that a file defines; `variant` is the mark on this very class."""
+    """A `Spec` subclass in a file; `variant` is its own `@variant`, never an inherited one."""
 
     name: str
     cls: type[Spec]
@@ -54,17 +54,17 @@ class SpecClass:
 
     @property
     def breaks(self) -> tuple[str, ...]:
-        """The claims that it declares to break."""
+        """The claims that this variant is declared to violate."""
         return () if self.variant is None else self.variant.breaks
 
 
 @dataclass(frozen=True, eq=False)
 class LoadedFile:
-    """A spec's file, executed under its parameters.
+    """A spec file, executed with its parameters.
 
-    `tree` is that of the text as written; `namespace` has the values under the parameters.
-    None of the modules stays in `sys.modules`, so `typing.get_type_hints` needs the `namespace`
-    of `source_of(cls.__module__)` as its `globalns`, for each class of the MRO.
+    `tree` is the source as written; `namespace` reflects the overrides.  No module stays in
+    `sys.modules`, so `typing.get_type_hints` needs, for each class of the MRO, the `namespace` of
+    `local_module(cls.__module__)` as its `globalns`.
     """
 
     path: str
@@ -75,58 +75,58 @@ class LoadedFile:
     specs: tuple[SpecClass, ...]
     parameters: tuple[ParameterValue, ...]
     imported: Mapping[str, UserModule]
-    """The modules in the spec's folder that were imported, by name."""
+    """The imported modules from the spec's folder, and bundled components, by name."""
     hash: str
     executed: ExecutedModule = field(repr=False)
     shared: tuple[str, ...] = ()
-    """The modules that have their parameters from this file."""
+    """The modules that take their parameter values from this file."""
     given: Mapping[str, str] = field(default_factory=dict[str, str])
-    """By the names that the call has for parameters, those that are meant."""
+    """For each overridden name, the parameter that it resolves to."""
 
     def main(self) -> SpecClass:
-        """Give the one spec that is not a variant.
+        """Return the only spec that is not a variant.
 
-        Raises: `SpecError` when there is none (MC105), or several (MC106).
+        Raises: `SpecError` if there is none (MC105) or more than one (MC106).
         """
         specs = [each for each in self.specs if each.variant is None]
         if not specs:
-            advice = f"name one, as in `{self.path}::{self.specs[0].name}`"
-            raise SpecError(NoSpec(self.path, "has only variants", advice, span=_file(self.path)))
+            hint = f"name one, as in `{self.path}::{self.specs[0].name}`"
+            raise SpecError(NoSpec(self.path, "has only variants", hint, span=_file(self.path)))
         if len(specs) > 1:
             names = ", ".join(f"`{each.name}`" for each in specs)
-            advice = f"name one, as in `{self.path}::{specs[0].name}`"
-            raise SpecError(SeveralSpecs(self.path, names, advice, span=specs[1].span))
+            hint = f"name one, as in `{self.path}::{specs[0].name}`"
+            raise SpecError(SeveralSpecs(self.path, names, hint, span=specs[1].span))
         return specs[0]
 
     def named(self, name: str) -> SpecClass:
-        """Give the spec or variant `name`.
+        """Return the spec or variant `name`.
 
-        Raises: `ConfigError` (MC103) when there is none.
+        Raises: `ConfigError` (MC103) if there is none.
         """
         by_name = {each.name: each for each in self.specs}
         if name not in by_name:
             present = ", ".join(f"`{each}`" for each in by_name)
-            advice = did_you_mean(name, list(by_name)) or "name one of these"
-            raise ConfigError(UnknownClass(self.path, name, present, advice))
+            hint = did_you_mean(name, list(by_name)) or "name one of these"
+            raise ConfigError(UnknownClass(self.path, name, present, hint))
         return by_name[name]
 
     def source_of(self, module: str) -> UserModule | None:
-        """Give the author's module of that name, as in a class's `__module__`, if it is one."""
+        """Return the spec's own module, one from its folder or a component, by name."""
         if module == self.name:
             return self._own
         return self.imported.get(module)
 
     def outside(self, module: str) -> dict[str, object]:
-        """Give the namespace of a module that is not in the spec's folder."""
-        found = self.executed.outside.get(module)
-        return dict(vars(sys.modules[module]) if found is None else found)
+        """Return the globals of a module outside the spec's folder."""
+        namespace = self.executed.outside.get(module)
+        return dict(vars(sys.modules[module]) if namespace is None else namespace)
 
     def authored(self, module: str) -> UserModule | None:
-        """Give a module of the author's, in the spec's folder or elsewhere; no component."""
+        """Return a user module from any folder; components do not count."""
         return self._own if module == self.name else self.executed.user_modules(module)
 
     def modules(self) -> tuple[UserModule, ...]:
-        """Give the module of the file itself, and the author's modules that it imports."""
+        """Return the spec's own module, followed by those in `imported`."""
         return self._own, *self.imported.values()
 
     @cached_property
@@ -142,42 +142,47 @@ def load_spec_file(
     text: str | None = None,
     limit_s: float = IMPORT_LIMIT_S,
 ) -> LoadedFile:
-    """Read and execute the file at `path` with `parameters`, texts by name, in place.
+    """Parse and execute the file at `path`, with `parameters` overriding its defaults.
 
-    Every call executes the file anew, apart from the rest of the process.  Findings name the
-    file as `shown`, by default as `path` reads.  A `text` stands for what is in the file.
-    Raises: `ConfigError` for a file that cannot be read (MC101) and for parameters (MC111 to
-    MC118); `SpecError` for text that is not a spec (MC104 to MC110, MC113, MC114, MC119,
-    MC281, MC282).
+    Every call executes the file again.  Diagnostics call the file `shown`, by default `path`.
+    `text` replaces the file's content.
+    Raises: `ConfigError` for an unreadable file (MC101) or bad parameters (MC111 to MC118);
+    `SpecError` for source that is not a spec (MC104 to MC110, MC113, MC114, MC119, MC281, MC282).
     """
     name = str(path) if shown is None else shown
     source = read_source(path, name) if text is None else SourceFile(name, text)
-    written = parse_module(source)
-    tree, declarations, refined = written.tree, written.declarations, written.refined
-    execution = ModuleRunner(path.resolve(), source, declarations, given=bool(parameters))
-    known, names = declarations, {each: each for each in parameters}
+    parsed = parse_module(source)
+    tree, declarations, refined = parsed.tree, parsed.declarations, parsed.refined
+    runner = ModuleRunner(path.resolve(), source, declarations, given=bool(parameters))
+    all_declarations, names = declarations, {each: each for each in parameters}
     first: _InitialImport | None = None
     if _may_be_imported_parameter(declarations, parameters):
-        first = _initial_import(execution, refined, parameters, limit_s)
-        known, names = _all_parameters(execution, first.executed, parameters)
-    # Of two names for one parameter the later counts, as the call's does over a manifest's.
+        first = _initial_import(runner, refined, parameters, limit_s)
+        all_declarations, names = _all_parameters(runner, first.executed, parameters)
+    # # If two names mean one parameter, the later wins, as `-p` does over a manifest.
     texts = {names[name]: text for name, text in parameters.items()}
-    given = group_by_module(evaluate_overrides(known, texts), texts)
-    values = given.pop("")
-    shared = _propagated_overrides(refined, values, given)
-    if first is not None and (first.values, first.shared) == (values, shared):
+    by_module = group_by_module(evaluate_overrides(all_declarations, texts), texts)
+    values = by_module.pop("")
+    module_overrides = _propagated_overrides(refined, values, by_module)
+    if first is not None and (first.values, first.shared) == (values, module_overrides):
         executed = first.executed
     else:
-        executed = replace(execution, shared=shared).run(values if parameters else None, limit_s)
+        executed = replace(runner, shared=module_overrides).run(
+            values if parameters else None, limit_s
+        )
     namespace, imported = executed.namespace, executed.imported
-    if findings := [each for one in imported.values() for each in declaration_errors(one.source)]:
-        raise SpecError(*findings)
-    own = _parsed(execution.name, source, namespace, tree)
-    if findings := [
-        each for one in (own, *imported.values()) for each in check_unreachable_definitions(one)
+    if diagnostics := [
+        each for module in imported.values() for each in declaration_errors(module.source)
     ]:
-        raise SpecError(*findings)
-    specs = spec_classes(tree, source, namespace, execution.name)
+        raise SpecError(*diagnostics)
+    own = _parsed(runner.name, source, namespace, tree)
+    if diagnostics := [
+        each
+        for module in (own, *imported.values())
+        for each in check_unreachable_definitions(module)
+    ]:
+        raise SpecError(*diagnostics)
+    specs = spec_classes(tree, source, namespace, runner.name)
     if not specs:
         raise SpecError(
             NoSpec(source.path, "has no class that derives from `Spec`", span=_file(source.path))
@@ -186,7 +191,7 @@ def load_spec_file(
         path=source.path,
         source=source,
         tree=tree,
-        name=execution.name,
+        name=runner.name,
         namespace=namespace,
         specs=specs,
         parameters=_parameters(declarations, values, namespace),
@@ -201,24 +206,25 @@ def load_spec_file(
 def _parsed(
     name: str, source: SourceFile, namespace: Mapping[str, object], tree: ast.Module
 ) -> UserModule:
-    """Give a module of which the text need not be parsed again."""
     module = UserModule(name, source, namespace)
-    vars(module)["tree"] = tree  # the cached property
+    vars(module)["tree"] = tree  # # Prime the cached property.
     return module
 
 
-def _may_be_imported_parameter(own: Declarations, given: Mapping[str, str]) -> bool:
-    """Tell whether a parameter may be that of an imported module, or follow one."""
-    elsewhere = own.imported.keys() | given.keys() if "*" in own.imported else own.imported.keys()
+def _may_be_imported_parameter(own: Declarations, overrides: Mapping[str, str]) -> bool:
+    """Return whether an override may name, or refer to, a parameter of an imported module."""
+    imported_names = (
+        own.imported.keys() | overrides.keys() if "*" in own.imported else own.imported.keys()
+    )
     return any(
-        (name not in own.parameters and ("." in name or name in elsewhere)) or "." in text
-        for name, text in given.items()
+        (name not in own.parameters and ("." in name or name in imported_names)) or "." in text
+        for name, text in overrides.items()
     )
 
 
 @dataclass(frozen=True)
 class _InitialImport:
-    """An execution of the file from which its modules are known, and under which parameters."""
+    """A first execution, which discovers the imported modules, and the values that it used."""
 
     executed: ExecutedModule
     values: Mapping[str, LiteralValue]
@@ -226,66 +232,68 @@ class _InitialImport:
 
 
 def _initial_import(
-    execution: ModuleRunner, refined: Iterable[str], given: Mapping[str, str], limit_s: float
+    runner: ModuleRunner, refined: Iterable[str], overrides: Mapping[str, str], limit_s: float
 ) -> _InitialImport:
-    """Execute the file as it stands, but for numbers that are given by the name of a module.
+    """Execute the file with its defaults, except for integer overrides such as `module.N=3`.
 
-    Mostly that is what is asked for, and some modules can be executed only once.
+    That is usually the final configuration, and some modules can be executed only once.
     """
-    values = evaluate_overrides(execution.declarations, {})
+    values = evaluate_overrides(runner.declarations, {})
     numbers: dict[str, dict[str, LiteralValue]] = {}
-    for name, text in given.items():
+    for name, text in overrides.items():
         module, _, last = name.rpartition(".")
         if module and text.isdecimal():
             numbers.setdefault(module, {})[last] = int(text)
 
-    def run(given: ParameterOverrides) -> _InitialImport:
-        shared = _propagated_overrides(refined, values, given)
-        now = replace(execution, given=False, shared=shared)
-        return _InitialImport(now.run(None, limit_s), values, shared)
+    def run(overrides: ParameterOverrides) -> _InitialImport:
+        shared = _propagated_overrides(refined, values, overrides)
+        configured = replace(runner, given=False, shared=shared)
+        return _InitialImport(configured.run(None, limit_s), values, shared)
 
     try:
         return run(numbers)
     except SpecError:
-        return run({})  # what is wrong with a number is said of it, not of the file
+        return run({})  # # Blame a bad number later, on the override.
 
 
 def _propagated_overrides(
-    refined: Iterable[str], values: Mapping[str, LiteralValue], given: ParameterOverrides
+    refined: Iterable[str], values: Mapping[str, LiteralValue], overrides: ParameterOverrides
 ) -> dict[str, Mapping[str, LiteralValue]]:
-    """Give the values for other modules: what is `given`, and those of the file for `refined`."""
-    return {**given, **{name: {**values, **given.get(name, {})} for name in refined}}
+    """Return `overrides`, plus the file's own `values` for each module in `refined`."""
+    return {**overrides, **{name: {**values, **overrides.get(name, {})} for name in refined}}
 
 
 def _all_parameters(
-    execution: ModuleRunner, executed: ExecutedModule, given: Iterable[str]
+    runner: ModuleRunner, executed: ExecutedModule, names: Iterable[str]
 ) -> tuple[Declarations, dict[str, str]]:
-    """Give the parameters of the file and of what it imports, and which are meant by `given`."""
-    own, source = execution.declarations, execution.source
-    itself = UserModule(execution.name, source, executed.namespace)
+    """Return the declarations including imported ones, and what each of `names` resolves to."""
+    own, source = runner.declarations, runner.source
+    own_module = UserModule(runner.name, source, executed.namespace)
 
     @cache
-    def authored(name: str) -> UserModule | None:
-        return itself if name == itself.name else executed.user_modules(name)
+    def find_module(name: str) -> UserModule | None:
+        return own_module if name == own_module.name else executed.user_modules(name)
 
-    modules = map(authored, sorted({*executed.imported, *executed.outside}))
-    known = with_imported_parameters(own, [each for each in modules if each is not None])
-    return known, {each: resolve_parameter(each, known, itself.name, authored) for each in given}
+    modules = map(find_module, sorted({*executed.imported, *executed.outside}))
+    declarations = with_imported_parameters(own, [each for each in modules if each is not None])
+    return declarations, {
+        each: resolve_parameter(each, declarations, own_module.name, find_module) for each in names
+    }
 
 
 def spec_classes(
     tree: ast.Module, source: SourceFile, namespace: Mapping[str, object], module: str
 ) -> tuple[SpecClass, ...]:
-    """Give the subclasses of `Spec` that the module defines, in the order of the source."""
+    """Return the `Spec` subclasses that a module defines, in source order."""
     nodes = {node.name: node for node in module_classes(tree)}
-    found: list[SpecClass] = []
+    specs: list[SpecClass] = []
     for name, node in nodes.items():
         cls = namespace.get(name)
         if isinstance(cls, type) and issubclass(cls, Spec) and cls.__module__ == module:
             mark = vars(cls).get(VARIANT)
             variant = mark if isinstance(mark, VariantMark) else None
-            found.append(SpecClass(name, cls, variant, node, source.name_span(node)))
-    return tuple(found)
+            specs.append(SpecClass(name, cls, variant, node, source.name_span(node)))
+    return tuple(specs)
 
 
 def _parameters(
@@ -312,8 +320,8 @@ def _evaluated(value: LiteralValue, namespace: Mapping[str, object]) -> object:
             return member if isinstance(member, Enum) else int(member)
         case RecordLiteral(name, parts):
             record = namespace[name]
-            made = tuple(_evaluated(each, namespace) for each in parts)
-            return record(*made) if callable(record) else made
+            fields = tuple(_evaluated(each, namespace) for each in parts)
+            return record(*fields) if callable(record) else fields
         case tuple():
             return tuple(_evaluated(each, namespace) for each in value)
         case _:
@@ -321,7 +329,7 @@ def _evaluated(value: LiteralValue, namespace: Mapping[str, object]) -> object:
 
 
 def _hash(source: SourceFile, imported: Mapping[str, UserModule]) -> str:
-    """Hash the texts, with the line ends of all systems alike."""
+    """Hash the sources, ignoring the style of line endings."""
     digest = hashlib.sha256("\n".join(source.lines).encode())
     for name, module in sorted(imported.items()):
         text = "\n".join(module.source.lines)

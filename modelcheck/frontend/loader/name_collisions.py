@@ -1,7 +1,7 @@
 """Qualify imported class names that collide across modules, as in `door.State`.
 
-A type, and each of its values, is known by the name of its class.  Where `door.py` has a `State`,
-and the spec that imports it another one, these are `door.State` and `State`.
+The IR identifies a type by its class name.  If both `door.py` and the spec that imports it define a
+`State`, they become `door.State` and `State`.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from modelcheck.lang.sorts import Sort
 def qualify_colliding_names(
     own: Mapping[str, object], imported: Mapping[str, Mapping[str, object]]
 ) -> None:
-    """Name the classes of imported modules whose instances are values so that none are alike.
+    """Rename the value classes of imported modules so that all names are unique.
 
-    What `own`, the spec's file, defines keeps its name.
+    Classes of the spec's own file, `own`, keep their names.
     """
-    known: dict[str, dict[type, None]] = {}
+    by_name: dict[str, dict[type, None]] = {}
     for namespace in (own, *imported.values()):
-        for thing in namespace.values():
-            if isinstance(thing, type) and _is_value_class(thing):
-                known.setdefault(thing.__qualname__, {})[thing] = None
-    for name, classes in known.items():
+        for value in namespace.values():
+            if isinstance(value, type) and _is_value_class(value):
+                by_name.setdefault(value.__qualname__, {})[value] = None
+    for name, classes in by_name.items():
         for cls in classes:
             if cls.__module__ in imported:
                 cls.__name__ = name if len(classes) == 1 else f"{cls.__module__}.{name}"

@@ -31,32 +31,32 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.spelling import did_you_mean
 
 _LONGEST: Final = 60
-"""How much of a value a message shows."""
+"""The maximum length of a value in a message."""
 
 _WORD: Final = "an integer of at most 64 bits"
 
 
 def index_overrides(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """Give the texts of the parameters by name.
+    """Return the override texts by parameter name.
 
-    Raises: `ConfigError` (MC117) when one is given twice.
+    Raises: `ConfigError` (MC117) if a name is repeated.
     """
-    given: dict[str, str] = {}
-    findings: list[Diagnostic] = []
+    overrides: dict[str, str] = {}
+    diagnostics: list[Diagnostic] = []
     for name, text in pairs:
-        if name in given:
-            findings.append(RepeatedParameter(name, given[name], text))
-        given[name] = text
-    if findings:
-        raise ConfigError(*findings)
-    return given
+        if name in overrides:
+            diagnostics.append(RepeatedParameter(name, overrides[name], text))
+        overrides[name] = text
+    if diagnostics:
+        raise ConfigError(*diagnostics)
+    return overrides
 
 
 def format_override(value: object) -> str:
-    """Give the text with which `-p` sets a parameter to `value`: `3`, `FAST`, `(1,2),(2,3)`."""
+    """Format a value in `-p` syntax: `3`, `FAST`, `(1,2),(2,3)`."""
     if (parts := _parts_of(value)) is not None:
         inner = [(format_override(each), _parts_of(each) is not None) for each in parts]
-        text = ",".join(f"({each})" if is_whole else each for each, is_whole in inner)
+        text = ",".join(f"({each})" if is_compound else each for each, is_compound in inner)
         return f"{text}," if len(parts) == 1 else text
     match value:
         case bool():
@@ -70,7 +70,7 @@ def format_override(value: object) -> str:
 
 
 def _parts_of(value: object) -> tuple[object, ...] | None:
-    """Give the parts of a tuple or record."""
+    """Return the items of a tuple or record, or `None` for a scalar."""
     match value:
         case tuple():
             return cast("tuple[object, ...]", value)
@@ -84,33 +84,36 @@ def _parts_of(value: object) -> tuple[object, ...] | None:
 
 
 def evaluate_overrides(
-    declarations: Declarations, given: Mapping[str, str]
+    declarations: Declarations, overrides: Mapping[str, str]
 ) -> dict[str, LiteralValue]:
-    """Give the value of every parameter: as `given`, or its default.
+    """Return the value of every parameter: its override, or its default.
 
-    Raises: `ConfigError` (MC111 to MC118) with every finding there is.
+    Raises: `ConfigError` (MC111 to MC118) with all diagnostics.
     """
-    reader = _OverrideResolver(declarations, given)
-    findings: list[Diagnostic] = []
+    resolver = _OverrideResolver(declarations, overrides)
+    diagnostics: list[Diagnostic] = []
     values: dict[str, LiteralValue] = {}
-    for name in [*declarations.parameters, *(n for n in given if n not in declarations.parameters)]:
+    for name in [
+        *declarations.parameters,
+        *(n for n in overrides if n not in declarations.parameters),
+    ]:
         try:
-            values[name] = reader.value(name, ())
-        except _OverrideError as found:
-            if found.diagnostic not in findings:
-                findings.append(found.diagnostic)
-    findings = findings or _wrong_lengths(declarations, given, values)
-    if findings:
-        raise ConfigError(*findings)
+            values[name] = resolver.value(name, ())
+        except _OverrideError as error:
+            if error.diagnostic not in diagnostics:
+                diagnostics.append(error.diagnostic)
+    diagnostics = diagnostics or _wrong_lengths(declarations, overrides, values)
+    if diagnostics:
+        raise ConfigError(*diagnostics)
     return values
 
 
 def format_int(value: int) -> str:
-    """Give `value` in digits, unless they would fill the screen."""
+    """Format an integer for a message, unless it is too long to show."""
     return str(value) if abs(value) < 10**_LONGEST else "that many"
 
 
-class _OverrideError(Exception):  # carries a finding up to the parameter it is about
+class _OverrideError(Exception):  # # Aborts the evaluation of one override.
     def __init__(self, diagnostic: Diagnostic) -> None:
         super().__init__(diagnostic)
         self.diagnostic = diagnostic
@@ -123,7 +126,7 @@ class _OverrideResolver:
     done: dict[str, LiteralValue] = field(default_factory=dict[str, LiteralValue])
 
     def value(self, name: str, path: tuple[str, ...]) -> LiteralValue:
-        """Give the value of `name`; `path` has the parameters that wait for it."""
+        """Return the value of `name`; `path` lists the parameters being evaluated."""
         if name in path:
             raise _OverrideError(_cycle(path[path.index(name) :]))
         if name not in self.done:
@@ -150,7 +153,7 @@ class _OverrideResolver:
 
 @dataclass
 class _Expression:
-    """The text of one parameter, being evaluated to the kind of value that its default has."""
+    """Evaluates the text of one override to a value of the same type as the default."""
 
     reader: _OverrideResolver
     declared: ParameterDeclaration
@@ -164,9 +167,9 @@ class _Expression:
         except (SyntaxError, ValueError, MemoryError, RecursionError, ZeroDivisionError):
             raise self.wrong() from None
 
-    def _value(self, tree: ast.expr, like: LiteralValue) -> LiteralValue:
-        """Give the value of a text, which is to be like another one."""
-        match like:
+    def _value(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
+        """Evaluate `tree` to a value of the same type as `template`."""
+        match template:
             case bool():
                 return self._boolean(tree)
             case int():
@@ -176,7 +179,7 @@ class _Expression:
             case RecordLiteral(record, parts):
                 return RecordLiteral(record, self._parts(tree, parts))
             case tuple():
-                return self._tuple(tree, like)
+                return self._tuple(tree, template)
 
     def _integer(self, tree: ast.expr) -> int:
         match tree:
@@ -240,72 +243,80 @@ class _Expression:
                 pass
         raise self.wrong()
 
-    def _tuple(self, tree: ast.expr, like: tuple[LiteralValue, ...]) -> tuple[LiteralValue, ...]:
-        """Give a tuple of any length; of one part, that may stand for it."""
+    def _tuple(
+        self, tree: ast.expr, template: tuple[LiteralValue, ...]
+    ) -> tuple[LiteralValue, ...]:
+        """Evaluate a tuple of any length; a single item stands for a tuple of one."""
         match tree:
-            case ast.Tuple(elts=parts) if not _is_part(tree, like[0]):
-                return tuple(self._part(part, like[0]) for part in parts)
+            case ast.Tuple(elts=parts) if not _is_part(tree, template[0]):
+                return tuple(self._part(part, template[0]) for part in parts)
             case ast.Name() | ast.Attribute():
-                known = self.reader.declarations.parameters
-                value = self._other(ast.unparse(tree)) if ast.unparse(tree) in known else None
-                return value if isinstance(value, tuple) else (self._part(tree, like[0]),)
+                names = self.reader.declarations.parameters
+                value = self._other(ast.unparse(tree)) if ast.unparse(tree) in names else None
+                return value if isinstance(value, tuple) else (self._part(tree, template[0]),)
             case _:
-                return (self._part(tree, like[0]),)
+                return (self._part(tree, template[0]),)
 
-    def _part(self, tree: ast.expr, like: LiteralValue) -> LiteralValue:
-        return self._parts(tree, like) if isinstance(like, tuple) else self._value(tree, like)
+    def _part(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
+        return (
+            self._parts(tree, template)
+            if isinstance(template, tuple)
+            else self._value(tree, template)
+        )
 
-    def _parts(self, tree: ast.expr, like: tuple[LiteralValue, ...]) -> tuple[LiteralValue, ...]:
-        """Give a tuple of as many parts, which are like those."""
+    def _parts(
+        self, tree: ast.expr, template: tuple[LiteralValue, ...]
+    ) -> tuple[LiteralValue, ...]:
+        """Evaluate a tuple with the same length and item types as `template`."""
         match tree:
             case ast.Tuple(elts=parts) | ast.Call(args=parts, keywords=[]) if len(parts) == len(
-                like
+                template
             ):
-                pairs = zip(parts, like, strict=True)
+                pairs = zip(parts, template, strict=True)
                 return tuple(self._part(part, each) for part, each in pairs)
             case _:
                 raise self.wrong()
 
     def _other(self, name: str) -> LiteralValue:
-        """Give the value of the parameter `name`, of which this one's text speaks."""
+        """Return the value of another parameter that this override refers to."""
         if name not in self.reader.declarations.parameters:
             raise self.wrong()
         return self.reader.value(name, self.path)
 
     def wrong(self, wanted: str | None = None) -> _OverrideError:
-        """Say that the text is not a value of the right kind, or not what is `wanted`."""
+        """Return the error for a value of the wrong type, or one that is not as `wanted`."""
         name, default = self.declared.name, self.declared.default
         match default:
             case bool():
-                expected, advice = "a bool", f"write `-p {name}=true` or `-p {name}=false`"
+                expected, hint = "a bool", f"write `-p {name}=true` or `-p {name}=false`"
             case int():
                 expected = "an integer" if self.declared.of == "constant" else "the size of a sort"
-                advice = (
+                hint = (
                     f"write a number, as in `-p {name}={default}`, or + - * // % "
                     "over numbers and integer parameters"
                 )
             case EnumLiteral(enum):
                 members = self.reader.declarations.enums[enum] or ()
                 expected = f"a member of `{enum}`"
-                advice = did_you_mean(self.text, list(members)) or f"write {_listed(members)}"
+                hint = did_you_mean(self.text, list(members)) or f"write {_listed(members)}"
             case tuple((int(), *_)):
                 expected = "a tuple of integers"
-                advice = f"write `-p {name}={format_override(default)}`"
+                hint = f"write `-p {name}={format_override(default)}`"
             case _:
                 expected = "a tuple like this one"
-                advice = f"write `-p {name}={format_override(default)}`"
-        advice = did_you_mean(self.text, list(self.reader.declarations.parameters)) or advice
+                hint = f"write `-p {name}={format_override(default)}`"
+        hint = did_you_mean(self.text, list(self.reader.declarations.parameters)) or hint
         shown = self.text if len(self.text) <= _LONGEST else f"{self.text[:_LONGEST]}..."
         text = f"`{shown}`" if shown else "nothing"
         expected = wanted or expected
         return _OverrideError(
-            ParameterTypeMismatch(name, text, expected, advice, span=self.declared.span)
+            ParameterTypeMismatch(name, text, expected, hint, span=self.declared.span)
         )
 
 
-def _is_part(tree: ast.Tuple, like: LiteralValue) -> bool:
-    """Tell whether a tuple is what is to be in one, as `(1, 2)` is among edges."""
-    inner = like.parts if isinstance(like, RecordLiteral) else like
+def _is_part(tree: ast.Tuple, template: LiteralValue) -> bool:
+    """Return whether a tuple is a single item, as `(1, 2)` is in a tuple of edges."""
+    inner = template.parts if isinstance(template, RecordLiteral) else template
     return isinstance(inner, tuple) and not any(isinstance(each, ast.Tuple) for each in tree.elts)
 
 
@@ -321,39 +332,39 @@ def _fits(value: LiteralValue) -> bool:
 
 def _cycle(names: tuple[str, ...]) -> CyclicParameters:
     first = names.index(min(names))
-    around = (*names[first:], *names[:first])
-    return CyclicParameters(around[0], " = ".join((*around, around[0])))
+    rotated = (*names[first:], *names[:first])
+    return CyclicParameters(rotated[0], " = ".join((*rotated, rotated[0])))
 
 
 def _no_parameter(declarations: Declarations, name: str) -> Diagnostic:
     computed = declarations.computed.get(name)
     if computed is not None:
         sources = _sources(declarations, name, set())
-        advice = (
+        hint = (
             f"set {' or '.join(f'`{each}`' for each in sources)} instead"
             if sources
-            else "what can be set are literals: integers, bools, members of an enum of the same "
+            else "only literals can be set: integers, bools, members of an enum of the same "
             "file, and tuples of these"
         )
-        return ComputedConstant(name, ast.unparse(computed.expression), advice, span=computed.span)
+        return ComputedConstant(name, ast.unparse(computed.expression), hint, span=computed.span)
     if name in declarations.imported:
         return ImportedParameter(name, declarations.imported[name])
-    known = list(declarations.parameters)
-    present = _listed(known) or "none"
+    names = list(declarations.parameters)
+    present = _listed(names) or "none"
     if name in declarations.plain:
-        advice = f"declare it as `{name}: Final = ...` at the top of the file, with a literal"
-        return UnknownParameter(name, present, advice)
-    advice = did_you_mean(name, known) or (
+        hint = f"declare it as `{name}: Final = ...` at the top of the file, with a literal"
+        return UnknownParameter(name, present, hint)
+    hint = did_you_mean(name, names) or (
         "parameters are the sizes of sorts and the literal constants declared `Final`"
     )
-    return UnknownParameter(name, present, advice)
+    return UnknownParameter(name, present, hint)
 
 
 def _sources(declarations: Declarations, name: str, seen: set[str]) -> list[str]:
-    """Give the parameters of which the constant `name` is computed, in the file's order."""
-    before = name.rpartition(".")[0]
+    """Return the parameters that the constant `name` is computed from, in source order."""
+    module = name.rpartition(".")[0]
     used = {
-        f"{before}.{node.id}" if before else node.id
+        f"{module}.{node.id}" if module else node.id
         for node in ast.walk(declarations.computed[name].expression)
         if isinstance(node, ast.Name)
     }
@@ -365,22 +376,22 @@ def _sources(declarations: Declarations, name: str, seen: set[str]) -> list[str]
 
 
 def _wrong_lengths(
-    declarations: Declarations, given: Mapping[str, str], values: Mapping[str, LiteralValue]
+    declarations: Declarations, overrides: Mapping[str, str], values: Mapping[str, LiteralValue]
 ) -> list[Diagnostic]:
-    """Find the constants per element that the call made too long or too short."""
-    findings: list[Diagnostic] = []
+    """Diagnose per-element constants whose length an override has made wrong."""
+    diagnostics: list[Diagnostic] = []
     for name, declared in declarations.parameters.items():
         sort, value = declared.sort, values[name]
         size = values.get(sort) if sort is not None else None
         if sort is None or not isinstance(size, int) or not isinstance(value, tuple):
             continue
-        if len(value) != size and not given.keys().isdisjoint((name, sort)):
-            findings.append(wrong_length(declared, len(value), size))
-    return findings
+        if len(value) != size and not overrides.keys().isdisjoint((name, sort)):
+            diagnostics.append(wrong_length(declared, len(value), size))
+    return diagnostics
 
 
 def wrong_length(declared: ParameterDeclaration, count: int, size: int) -> WrongLength:
-    """Give the finding that the `each` of `declared` has `count` values for `size` elements."""
+    """Return the diagnostic for an `each` with `count` values for `size` elements."""
     default = declared.default if isinstance(declared.default, tuple) else ()
     example = (*default, *[default[-1] if default else 0] * size)[:size]
     return WrongLength(
@@ -393,8 +404,8 @@ def wrong_length(declared: ParameterDeclaration, count: int, size: int) -> Wrong
     )
 
 
-def _counted(number: int, thing: str) -> str:
-    return f"{number} {thing}" if number == 1 else f"{number} {thing}s"
+def _counted(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def _listed(names: Iterable[str]) -> str:

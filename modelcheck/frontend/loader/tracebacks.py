@@ -26,40 +26,44 @@ if TYPE_CHECKING:
 _LONGEST = 200
 
 SourceOf = Callable[[str], SourceFile | None]
-"""Gives the author's source under a real path, or `None` for the files of others."""
+"""Returns the user's source for a real path, or `None` for other files."""
 
 
 def diagnose_exception(
-    error: BaseException, source_of: SourceOf, limit_s: float
+    error: BaseException, find_source: SourceOf, limit_s: float
 ) -> list[Diagnostic]:
-    """Give what to say about `error`, which came out of the execution of a module.
+    """Return the diagnostics for an exception raised by executing a module.
 
-    The place is the innermost one in a file that `source_of` knows; of what took too long,
-    it is the outermost statement, which does not depend on the moment.
+    They point at the innermost frame in user source.  A timeout points at the top-level statement
+    instead, which does not depend on timing.
     """
-    source, span = _place(error, source_of)
+    source, span = _place(error, find_source)
     match error:
         case ModuleTimeout():
-            return [ImportTimeout(f"{limit_s:g}", span=top_level_span(_frames(error), source_of))]
+            return [ImportTimeout(f"{limit_s:g}", span=top_level_span(_frames(error), find_source))]
         case ReimportError():
             return [ExecutedOnce(error.module, _described(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
             return [InvalidSortSize(name, _truncate(str(size)), MAX_SIZE, span=span)]
-        case SyntaxError(filename=str() as filename) if (broken := source_of(filename)) is not None:
-            return _syntax_diagnostic(error, broken)
+        case SyntaxError(filename=str() as filename) if (
+            invalid_source := find_source(filename)
+        ) is not None:
+            return _syntax_diagnostic(error, invalid_source)
         case ImportError():
-            words = _unknown_api_names(source) if source is not None else []
-            return words or [FailedImport(_truncate(_text(error)), _advice(error), span=span)]
+            unknown_names = _unknown_api_names(source) if source is not None else []
+            return unknown_names or [
+                FailedImport(_truncate(_text(error)), _advice(error), span=span)
+            ]
         case SystemExit():
             return [FailedExecution("ends the program", span=span)]
         case _:
             return [FailedExecution(f"raises {_described(error)}", span=span)]
 
 
-def top_level_span(frames: Iterable[FrameSummary], source_of: SourceOf) -> Span:
-    """Give the place of the top-level statement that is being executed, in these frames."""
+def top_level_span(frames: Iterable[FrameSummary], find_source: SourceOf) -> Span:
+    """Return the span of the top-level statement that `frames` are executing."""
     for frame in frames:
-        source = source_of(frame.filename)
+        source = find_source(frame.filename)
         if source is None or frame.lineno is None:
             continue
         for statement in parse(source).body:
@@ -69,14 +73,14 @@ def top_level_span(frames: Iterable[FrameSummary], source_of: SourceOf) -> Span:
 
 
 def innermost_line(error: BaseException, filename: str) -> int | None:
-    """Give the innermost line of the file `filename` that `error` passed, if it did."""
+    """Return the innermost line of `filename` in the traceback of `error`, if any."""
     lines = [each.lineno for each in _frames(error) if each.filename == filename]
     return lines[-1] if lines else None
 
 
-def _place(error: BaseException, source_of: SourceOf) -> tuple[SourceFile | None, Span]:
+def _place(error: BaseException, find_source: SourceOf) -> tuple[SourceFile | None, Span]:
     for frame in reversed(_frames(error)):
-        source = source_of(frame.filename)
+        source = find_source(frame.filename)
         if source is not None and frame.lineno is not None:
             return source, _span(frame, frame.lineno, source)
     return None, NO_SPAN
@@ -86,15 +90,15 @@ def _frames(error: BaseException) -> traceback.StackSummary:
     return traceback.extract_tb(error.__traceback__)
 
 
-def _span(frame: FrameSummary, number: int, source: SourceFile) -> Span:
-    line = source.line(number)
+def _span(frame: FrameSummary, line_number: int, source: SourceFile) -> Span:
+    line = source.line(line_number)
     if frame.colno is None or frame.end_colno is None:
         indent = len(line) - len(line.lstrip())
-        return Span(source.path, number, indent + 1, number, len(line) + 1)
-    end_line = frame.end_lineno or number
+        return Span(source.path, line_number, indent + 1, line_number, len(line) + 1)
+    end_line = frame.end_lineno or line_number
     return Span(
         source.path,
-        number,
+        line_number,
         char_column(line, frame.colno),
         end_line,
         char_column(source.line(end_line), frame.end_colno),
@@ -102,11 +106,11 @@ def _span(frame: FrameSummary, number: int, source: SourceFile) -> Span:
 
 
 def _syntax_diagnostic(error: SyntaxError, source: SourceFile) -> list[Diagnostic]:
-    """Parse again: what the parser accepts, the compiler has refused."""
+    """Parse again; if the parser accepts the source, the error came from the compiler."""
     try:
         parse(source)
-    except SpecError as found:
-        return list(found.diagnostics)
+    except SpecError as parse_error:
+        return list(parse_error.diagnostics)
     return [syntax_diagnostic(error, source, in_bytes=True)]
 
 
@@ -119,7 +123,7 @@ def _advice(error: ImportError) -> str:
 
 
 def _unknown_api_names(source: SourceFile) -> list[Diagnostic]:
-    """Find the unknown words of a local module: they are why its import of the language failed."""
+    """Diagnose unknown API names in a local module, which explain its `ImportError`."""
     try:
         return check_api_names(parse(source), source)
     except SpecError:
@@ -134,7 +138,7 @@ def _described(error: BaseException) -> str:
 def _text(error: BaseException) -> str:
     try:
         return str(error)
-    except Exception:  # noqa: BLE001  # the author's exception may not even have a text
+    except Exception:  # noqa: BLE001  # # A user's `__str__` can raise.
         return ""
 
 

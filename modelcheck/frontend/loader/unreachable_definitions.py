@@ -1,7 +1,6 @@
 """Report shadowed definitions, claims outside a class, and nested specs.
 
-Careless edits and merges leave them behind: two of one name, of which Python keeps the last; a
-claim that slipped out of its class; a spec that no call can name.
+Edits and merges leave these behind, and Python accepts them silently.
 """
 
 from __future__ import annotations
@@ -21,47 +20,49 @@ from modelcheck.source.span import Span
 
 
 def check_unreachable_definitions(module: UserModule) -> list[Diagnostic]:
-    """Find what of an executed module is lost (MC178, MC369, MC370), in the order of the source."""
-    things = [each for each in module.namespace.values() if isinstance(each, type)]
-    bases = {base for each in things for base in each.__mro__}
-    parts = frozenset(each.__name__ for each in bases if issubclass(each, Spec | Component))
-    found = [
-        *find_redefinitions(module.tree, module.source, parts),
+    """Diagnose definitions that would be ignored (MC178, MC369, MC370), in source order."""
+    classes = [each for each in module.namespace.values() if isinstance(each, type)]
+    bases = {base for each in classes for base in each.__mro__}
+    spec_class_names = frozenset(
+        each.__name__ for each in bases if issubclass(each, Spec | Component)
+    )
+    diagnostics = [
+        *find_redefinitions(module.tree, module.source, spec_class_names),
         *_decorated_module_functions(module),
     ]
-    found += _nested_specs(module, things)
-    return sorted(found, key=lambda each: (each.span.line, each.span.column))
+    diagnostics += _nested_specs(module, classes)
+    return sorted(diagnostics, key=lambda each: (each.span.line, each.span.column))
 
 
 def _decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]:
-    """Find functions of the module with a mark that only methods may have."""
-    for thing in module.namespace.values():
-        if not isinstance(thing, FunctionType) or getattr(thing, MARK, None) is None:
+    """Diagnose module-level functions with a decorator that is only valid on methods."""
+    for value in module.namespace.values():
+        if not isinstance(value, FunctionType) or getattr(value, MARK, None) is None:
             continue
-        name = thing.__name__
-        if thing.__module__ == module.name and thing.__qualname__ == name:
+        name = value.__name__
+        if value.__module__ == module.name and value.__qualname__ == name:
             yield DecoratorOutsideClass(name, span=_span(name, module))
 
 
-def _nested_specs(module: UserModule, things: list[type]) -> Iterator[Diagnostic]:
-    """Find specs that are made in a function, or inside of a class."""
-    reached = {each.name for each in module_classes(module.tree)}
-    waiting, seen = things.copy(), set[type]()
-    while waiting:
-        cls = waiting.pop()
-        is_made = "<locals>" in cls.__qualname__
-        if cls in seen or not (is_made or cls.__module__ == module.name):
+def _nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diagnostic]:
+    """Diagnose specs that are defined inside a function or class."""
+    top_level = {each.name for each in module_classes(module.tree)}
+    worklist, seen = classes.copy(), set[type]()
+    while worklist:
+        cls = worklist.pop()
+        is_local = "<locals>" in cls.__qualname__
+        if cls in seen or not (is_local or cls.__module__ == module.name):
             continue
         seen.add(cls)
         members: Mapping[str, object] = vars(cls)
-        waiting += [each for each in members.values() if isinstance(each, type)]
+        worklist += [each for each in members.values() if isinstance(each, type)]
         name = cls.__name__
-        if issubclass(cls, Spec) and (cls.__qualname__ != name or name not in reached):
+        if issubclass(cls, Spec) and (cls.__qualname__ != name or name not in top_level):
             yield NestedSpec(cls.__qualname__, name, span=_span(name, module))
 
 
 def _span(name: str, module: UserModule) -> Span:
-    """Give where the class or function `name` is defined; the file, if that is elsewhere."""
+    """Return the span of the class or function `name`, or else of the file."""
     for each in ast.walk(module.tree):
         if isinstance(each, ast.ClassDef | ast.FunctionDef) and each.name == name:
             return module.source.name_span(each)

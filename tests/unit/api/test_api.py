@@ -171,7 +171,7 @@ def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) 
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        ({"max_states": 0}, "`max_states` is 0, and must be a whole number from 1"),
+        ({"max_states": 0}, "`max_states` is 0, and must be an integer of at least 1"),
         ({"time": float("nan")}, "`time` is nan, and must be more than 0"),
         ({"engine": "fast"}, "`engine` is 'fast'"),
         ({"engine": ["native"]}, "`engine` is \\['native'\\]"),
@@ -241,9 +241,9 @@ def test_variants_are_taken_from_the_cells_only_on_request() -> None:
 
 def test_cell_updates_are_kept_and_a_redefinition_after_use_is_rejected() -> None:
     assert "SIZE = 2\n\nSIZE += 1\n\n" in assemble_module("Lamp", ["SIZE = 2", "SIZE += 1", LAMP])
-    with pytest.raises(ValueError, match="run the cells below that of `SIZE` again"):
+    with pytest.raises(ValueError, match="re-run the cells below the one that defines `SIZE`"):
         assemble_module("Lamp", ["SIZE = 2", LAMP, "SIZE = 3"])
-    with pytest.raises(ValueError, match="run the cells below that of `Lamp` again"):
+    with pytest.raises(ValueError, match="re-run the cells below the one that defines `Lamp`"):
         assemble_module("Room", ["SIZE = 2", LAMP, ROOM, LAMP.replace("A lamp", "Another")])
 
 
@@ -251,7 +251,7 @@ def test_a_class_without_retrievable_source_is_rejected() -> None:
     class Inner(Spec):
         pass
 
-    with pytest.raises(ValueError, match="define the class at the left margin of its file"):
+    with pytest.raises(ValueError, match="define the spec class at the top level of its file"):
         locate_source(Inner)
     with pytest.raises(ValueError, match="write it to a file, and import it from there"):
         locate_source(type("Made", (Spec,), {"__module__": "nowhere"}))

@@ -392,7 +392,7 @@ def test_a_computed_constant_is_rejected_with_the_parameters_it_depends_on(
 def test_a_literal_of_an_unsupported_type_is_not_a_parameter(spec: Path) -> None:
     (diagnostic,) = findings(spec, NAME="y")
     assert isinstance(diagnostic, ComputedConstant)
-    assert diagnostic.help.startswith("what can be set are literals")
+    assert diagnostic.help.startswith("only literals can be set")
 
 
 def test_all_parameter_errors_are_reported_together(spec: Path) -> None:

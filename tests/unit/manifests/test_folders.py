@@ -76,11 +76,11 @@ def test_skipped_files_are_noted_once_per_reason() -> None:
     write(**{f"specs/{name}.py": frame for name in "fghij"})
     result = discover(Path("specs"))
     assert specs(result) == ["specs/a.py"]
-    why = "a class derives from something of `pandas_of_tomorrow`, which is not found"
+    why = "a base class comes from `pandas_of_tomorrow`, which is not found"
     assert result.notes == (
         "skipped `specs/.b.py`, `specs/.git`, `specs/env` and 1 more: hidden or tool-generated",
         f"skipped `specs/f.py`, `specs/g.py`, `specs/h.py` and 2 more: {why}",
-        "skipped `specs/old.py`: no Python, and `modelcheck` is not imported",
+        "skipped `specs/old.py`: not valid Python, and `modelcheck` is not imported",
     )
 
 

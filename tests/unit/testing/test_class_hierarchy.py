@@ -105,7 +105,7 @@ def test_a_file_is_run_only_if_it_imports_the_language(tmp_path: Path) -> None:
 
 
 def test_an_undetermined_answer_has_a_reason(tmp_path: Path) -> None:
-    why = "a class derives from something of `no_such_package`, which is not found"
+    why = "a base class comes from `no_such_package`, which is not found"
     text = "import no_such_package as n\nclass S(n.Model): ..."
     assert answer(text, tmp_path) == Undetermined(why)
     assert isinstance(answer("print 'an old script'", tmp_path), Undetermined)
