@@ -119,7 +119,7 @@ def _is_a(value: object, *types: type) -> bool:
 
 
 def _names(argument: str, names: Iterable[str]) -> tuple[str, ...]:
-    """Return `normalised` as a tuple; a single string counts as one name."""
+    """Return `names` as a tuple; a single string counts as one name."""
     expected = "a name or a list of names"
     _require(argument, names, _is_a(names, Iterable), expected)
     normalised = (names,) if isinstance(names, str) else tuple(names)

@@ -56,6 +56,15 @@ class InterruptLatch:
         finally:
             self._holders -= 1
 
+    @contextmanager
+    def critical_section(self) -> Generator[None]:
+        """Postpone the `KeyboardInterrupt` of a SIGINT until the block has finished."""
+        count = self.count
+        with self.held():
+            yield
+        if self.count > count and not self._holders:
+            raise KeyboardInterrupt
+
 
 @contextmanager
 def latch_interrupts() -> Generator[InterruptLatch]:

@@ -308,7 +308,7 @@ def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool)
     latch = InterruptLatch(_DUPLICATE_SIGINT_S)
 
     def send(kind: str, payload: object) -> None:
-        with latch.held():  # Never send half a message.
+        with latch.critical_section():  # Never send half a message.
             _flush_streams()
             parent.send((kind, payload))
 

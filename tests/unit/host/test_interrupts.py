@@ -112,3 +112,16 @@ def test_a_query_from_another_thread_is_answered() -> None:
     thread.start()
     thread.join()
     assert answers == [z3.sat]
+
+
+def test_a_critical_section_postpones_ctrl_c_to_its_end() -> None:
+    finished: list[bool] = []
+
+    def interrupted_section() -> None:
+        with current_latch().critical_section():
+            signal.raise_signal(signal.SIGINT)
+            finished.append(True)
+
+    with latch_interrupts(), pytest.raises(KeyboardInterrupt):
+        interrupted_section()
+    assert finished
