@@ -108,7 +108,7 @@ def reusable_timings(page: str) -> dict[str, str]:
 def lower_main_spec(path: Path) -> Module:
     """Return the IR of the file's main spec."""
     file = load_spec_file(path, {})
-    return lower(file, file.main().name).module
+    return lower(file, file.main_spec().name).module
 
 
 def format_table(

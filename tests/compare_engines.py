@@ -17,42 +17,49 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, TypeAlias
 
-from fuzz.source.draw import Pen, roll_of
-from fuzz.source.specs import MadeUp, written
+from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.source.specs import GeneratedSpec, random_spec
 from support.oracles import engine_comparison as both_engines
 from support.oracles import method_comparison as methods
 
-LONG: Final = 16
+LONG_SPEC_INTERVAL: Final = 16
 """One spec in this many is long."""
-COLLECTED: Final = 100
+GC_INTERVAL: Final = 100
 """Collect garbage once per this many specs; automatic collection takes a seventh of the time."""
 
 
-def made_up(seed: int, number: int, *, of_runs: bool = False) -> MadeUp:
+def generate_seeded_spec(seed: int, number: int, *, with_temporal: bool = False) -> GeneratedSpec:
     """Generate the `number`th spec of a seed, optionally with temporal claims."""
-    return written(Pen(roll_of(seed, number), is_brief=number % LONG != 0), of_runs=of_runs)
+    return random_spec(
+        RandomSource(seeded_randint(seed, number), is_brief=number % LONG_SPEC_INTERVAL != 0),
+        with_temporal=with_temporal,
+    )
 
 
-Compare: TypeAlias = Callable[[MadeUp, Path, int], Counter[str]]
+Compare: TypeAlias = Callable[[GeneratedSpec, Path, int], Counter[str]]
 """Compares results on (spec, folder, spec index), and returns a tally."""
 
 
 def compare_all(
-    seed: int, specs: int, compare: Compare = both_engines.compare, *, of_runs: bool = False
+    seed: int,
+    specs: int,
+    compare: Compare = both_engines.compare_engines,
+    *,
+    with_temporal: bool = False,
 ) -> Counter[str]:
     """Compare `specs` generated specs, and return the total tally."""
     tally: Counter[str] = Counter()
     gc.disable()
     with TemporaryDirectory() as folder:
         for number in range(specs):
-            spec = made_up(seed, number, of_runs=of_runs)
+            spec = generate_seeded_spec(seed, number, with_temporal=with_temporal)
             try:
                 tally += compare(spec, Path(folder), number)
             except Exception as error:  # noqa: BLE001  # any exception is a failure to report
                 tally["different"] += 1
                 message = str(error).removeprefix(spec.text).strip()
                 sys.stdout.write(f"{spec.text}\nseed {seed}, spec {number}: {message}\n\n")
-            if number % COLLECTED == COLLECTED - 1:
+            if number % GC_INTERVAL == GC_INTERVAL - 1:
                 gc.collect()
     gc.enable()
     return tally
@@ -67,11 +74,13 @@ def main(arguments: list[str]) -> int:
     options = parser.parse_args(arguments)
     if options.proofs:
         with methods.limited_z3():
-            compare = methods.compare_made_up
-            tally = compare_all(options.seed, options.specs, compare, of_runs=options.runs)
+            compare = methods.compare_methods_on_generated
+            tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
     else:
-        compare = both_engines.compare_runs if options.runs else both_engines.compare
-        tally = compare_all(options.seed, options.specs, compare, of_runs=options.runs)
+        compare = (
+            both_engines.compare_engines_temporal if options.runs else both_engines.compare_engines
+        )
+        tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
     sys.stdout.write(f"seed {options.seed}: {summary}\n")
     return 1 if tally["different"] else 0

@@ -12,19 +12,19 @@ import sys
 from collections import Counter
 from typing import Final
 
-from fuzz.ltl_graphs import only_run, question
-from fuzz.source.draw import Pen, roll_of
-from support.oracles.brute_force_lassos import compare, compare_only_run
+from fuzz.ltl_graphs import random_problem, random_single_behaviour_problem
+from fuzz.source.draw import RandomSource, seeded_randint
+from support.oracles.brute_force_lassos import compare_single_behaviour, compare_with_brute_force
 
-ONLY_RUNS: Final = 10
+SINGLE_BEHAVIOUR_CASES: Final = 10
 """Graphs with a single fair behaviour per general graph; they are cheap to check."""
 
 
-def compared(rng: Pen) -> Counter[str]:
+def compare_random_case(rng: RandomSource) -> Counter[str]:
     """Generate and compare one case, and return its tally."""
-    tally = compare(question(rng))
-    for _ in range(ONLY_RUNS):
-        tally += compare_only_run(*only_run(rng))
+    tally = compare_with_brute_force(random_problem(rng))
+    for _ in range(SINGLE_BEHAVIOUR_CASES):
+        tally += compare_single_behaviour(*random_single_behaviour_problem(rng))
     return tally
 
 
@@ -36,7 +36,7 @@ def main(arguments: list[str]) -> int:
     tally: Counter[str] = Counter()
     for number in range(options.cases):
         try:
-            tally += compared(Pen(roll_of(options.seed, number)))
+            tally += compare_random_case(RandomSource(seeded_randint(options.seed, number)))
         except Exception as error:  # noqa: BLE001  # any exception is a failure to report
             tally["different"] += 1
             sys.stdout.write(f"seed {options.seed}, case {number}: {error}\n\n")

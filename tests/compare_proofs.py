@@ -26,7 +26,7 @@ from typing import Final
 
 from fuzz import partial_operations, protocols, ranked_protocols, threshold_protocols
 from fuzz.source import specs
-from fuzz.source.draw import Pen, roll_of
+from fuzz.source.draw import RandomSource, seeded_randint
 from support.oracles import method_comparison as methods
 from tabulate import tabulate
 
@@ -49,11 +49,11 @@ from modelcheck.symbolic.first_order import induction
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 
 REPORTS: Final = Path(__file__).parents[1] / "reports"
-STATES: Final = 500
+MAX_STATES: Final = 500
 """The state limit of the explicit search, per size."""
-FOUND: Final = 3
+LEMMA_SEARCH_INTERVAL: Final = 3
 """Lemmas are inferred for one spec in this many."""
-_NO_HURRY: Final = 3600.0
+_TIMEOUT_S: Final = 3600.0
 _CLAIMS: Final = {ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT}
 
 
@@ -62,17 +62,17 @@ class Family:
     """A spec generator and its sizes. `for_all` names the parameters left symbolic in proofs."""
 
     name: str
-    make: Callable[[Pen], specs.MadeUp]
+    make: Callable[[RandomSource], specs.GeneratedSpec]
     sizes: tuple[RawParameters, ...]
     for_all: tuple[str, ...] = ()
     finds_for_all: bool = True
     """Whether lemma inference is parameterised too, or uses the spec's default size."""
 
 
-def _of_everything(rng: Pen) -> specs.MadeUp:
+def _generate_small_spec(rng: RandomSource) -> specs.GeneratedSpec:
     """Generate specs from the whole language until one is valid and has a small state."""
     while True:
-        generated = specs.written(rng)
+        generated = specs.random_spec(rng)
         with TemporaryDirectory() as folder:
             path = Path(folder) / "generated.py"
             path.write_text(generated.text, encoding="utf-8")
@@ -80,26 +80,26 @@ def _of_everything(rng: Pen) -> specs.MadeUp:
                 fields = lower(load_spec_file(path, {}), generated.name).module.fields
             except SpecError:
                 continue
-        if sum(bit_width(each.type) for each in fields) <= methods.SMALL:
+        if sum(bit_width(each.type) for each in fields) <= methods.MAX_STATE_BITS:
             return generated
 
 
 FAMILIES: Final = (
     Family(
         "process protocols",
-        protocols.protocol,
+        protocols.random_protocol,
         tuple((("Proc", size),) for size in ("2", "1", "3")),
     ),
     Family(
         "threshold protocols, for all N and F",
-        threshold_protocols.counted,
+        threshold_protocols.random_threshold_protocol,
         tuple((("N", str(n)), ("F", str(f))) for n in range(1, 4) for f in range(n + 1)),
         ("N", "F"),
     ),
-    Family("whole language", _of_everything, ((),)),
+    Family("whole language", _generate_small_spec, ((),)),
     Family(
         "ranked protocols, for all sizes",
-        ranked_protocols.ranked,
+        ranked_protocols.random_ranked_protocol,
         tuple(
             (("Proc", str(processes)), ("Rank", str(count)), ("QUORUM", str(quorum)))
             for processes in range(1, 4)
@@ -111,7 +111,7 @@ FAMILIES: Final = (
     ),
     Family(
         "partial operations, for all sizes",
-        partial_operations.partial_protocol,
+        partial_operations.random_partial_protocol,
         tuple((("Proc", str(size)),) for size in range(1, 4)),
         ("Proc",),
         finds_for_all=False,
@@ -123,7 +123,7 @@ FAMILIES: Final = (
 class Suite:
     """A mix of families, and the page of `reports/` that records its results."""
 
-    turns: tuple[int, ...]
+    rotation: tuple[int, ...]
     """The indexes of the families that specs are drawn from, in turn."""
     page: str
     title: str
@@ -133,12 +133,12 @@ class Suite:
 
     def family(self, number: int) -> Family:
         """Return the family of the spec with this number."""
-        return FAMILIES[self.turns[number % len(self.turns)]]
+        return FAMILIES[self.rotation[number % len(self.rotation)]]
 
     @property
     def names(self) -> list[str]:
         """The names of its families."""
-        return [FAMILIES[at].name for at in sorted(set(self.turns))]
+        return [FAMILIES[at].name for at in sorted(set(self.rotation))]
 
 
 MIXED: Final = Suite(
@@ -147,7 +147,8 @@ MIXED: Final = Suite(
     "Fuzzing `mc prove` against explicit search",
     "",
     f"""\
-- For one spec in {FOUND}, lemmas are inferred as by `mc prove --find` and pasted into the
+- For one spec in {LEMMA_SEARCH_INTERVAL}, lemmas are inferred as by `mc prove --find` and
+  pasted into the
   class. Every claim is then proved again from the source.
 
 In the generated protocols an action usually requires the effect of an earlier one, so many claims
@@ -171,7 +172,9 @@ their bounds, and choices inside short circuits. `tests/fuzz/partial_operations.
 )
 
 
-def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -> Counter[str]:
+def check_proof_soundness(
+    suite: Suite, generated: specs.GeneratedSpec, folder: Path, number: int
+) -> Counter[str]:
     """Prove a spec's claims, search for counterexamples to them, and return a tally.
 
     Raises: `AssertionError` if a proved claim is violated.
@@ -179,39 +182,42 @@ def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -
     family, path = suite.family(number), folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     spec = f"{path}::{generated.name}"
-    size = () if family.for_all else family.sizes[number // len(suite.turns) % len(family.sizes)]
+    size = () if family.for_all else family.sizes[number // len(suite.rotation) % len(family.sizes)]
     tally, proved_with_lemmas = Counter({"specs": 1}), frozenset[str]()
-    if suite.finds_lemmas and number % FOUND == 1:
+    if suite.finds_lemmas and number % LEMMA_SEARCH_INTERVAL == 1:
         symbolic = family.for_all if family.finds_for_all else ()
         (outcome,) = prove_all(ProveRequest(spec, size, for_all=symbolic, find=True))
         if isinstance(outcome, Outcome):
-            lemmas = [*_methods(outcome)]
+            lemmas = [*_lemma_methods(outcome)]
             path.write_text(
                 "\n\n".join([generated.text.rstrip("\n"), *lemmas, ""]), encoding="utf-8"
             )
             tally["lemmas inferred"] += len(lemmas)
-            proved_with_lemmas = _holding(outcome) if symbolic == family.for_all else frozenset()
+            proved_with_lemmas = (
+                _proved_claims(outcome) if symbolic == family.for_all else frozenset()
+            )
             tally["claims proved from inferred lemmas"] += sum(
-                bool(each.found)
+                bool(each.inferred_invariant)
                 for each in outcome.result.proofs
                 if each.name in proved_with_lemmas
             )
     results = {
-        size: _explored(spec, size) for size in (family.sizes if family.for_all else (size,))
+        size: _explore_in_python(spec, size)
+        for size in (family.sizes if family.for_all else (size,))
     }
     tally["sizes explored"] = len(results)
-    tally["states"] = sum(each.figures.distinct for each in results.values())
+    tally["states"] = sum(each.statistics.distinct for each in results.values())
     claims = [each for each in next(iter(results.values())).properties if each.kind in _CLAIMS]
     names = {*(each.name for each in claims), EVALUATION}
     try:
         proved = proved_with_lemmas | reprove_claims(
-            prepare_single_spec(spec, size), sorted(names), _NO_HURRY, family.for_all
+            prepare_single_spec(spec, size), sorted(names), _TIMEOUT_S, family.for_all
         )
     except ConfigError as error:
         if [each.code for each in error.diagnostics] != ["MC356"]:
             raise
         return tally + Counter(["specs not encodable"])
-    violated = {name: size for size, result in results.items() for name in _broken(result)}
+    violated = {name: size for size, result in results.items() for name in _violated_claims(result)}
     for name in proved & violated.keys():
         message = f"{name} is proved, but violated with {violated[name]}"
         raise AssertionError(message)
@@ -225,12 +231,12 @@ def compared(suite: Suite, generated: specs.MadeUp, folder: Path, number: int) -
     return tally
 
 
-def _holding(outcome: Outcome) -> frozenset[str]:
+def _proved_claims(outcome: Outcome) -> frozenset[str]:
     properties = outcome.result.properties
     return frozenset(each.name for each in properties if isinstance(each.verdict, Holds))
 
 
-def _methods(outcome: Outcome) -> Iterator[str]:
+def _lemma_methods(outcome: Outcome) -> Iterator[str]:
     """Yield the source of a method for each inferred lemma.
 
     For threshold specs the prover reports bare conditions, which are wrapped here.
@@ -238,21 +244,23 @@ def _methods(outcome: Outcome) -> Iterator[str]:
     if outcome.result.lemmas:
         yield from (indent(each.method, "    ") for each in outcome.result.lemmas)
         return
-    lines = dict.fromkeys(line for each in outcome.result.proofs for line in each.found)
+    lines = dict.fromkeys(
+        line for each in outcome.result.proofs for line in each.inferred_invariant
+    )
     for number, line in enumerate(lines):
         head = f"    @invariant(lemma=True)\n    def found_{number}(self) -> bool:\n"
         yield f"{head}        return {line}"
 
 
-def _explored(spec: str, size: RawParameters) -> Result:
+def _explore_in_python(spec: str, size: RawParameters) -> Result:
     engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
-    limits = Limits(states=STATES)
-    (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, means=engine))
+    limits = Limits(states=MAX_STATES)
+    (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, engine_options=engine))
     assert isinstance(outcome, Outcome), outcome.error
     return outcome.result
 
 
-def _broken(result: Result) -> frozenset[str]:
+def _violated_claims(result: Result) -> frozenset[str]:
     properties = result.properties
     return frozenset(each.name for each in properties if isinstance(each.verdict, Violated))
 
@@ -260,30 +268,30 @@ def _broken(result: Result) -> frozenset[str]:
 # The report
 
 
-def record(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
+def render_report(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
     """Render the report from the tallies, which are keyed by family name."""
     total = sum(tallies.values(), Counter[str]())
     names = suite.names
     rows = [
         (what, *(f"{tallies[name][what]:,}" for name in names), f"{total[what]:,}")
-        for what in _TOLD
+        for what in _ROW_LABELS
         if suite.finds_lemmas or "lemmas" not in what
     ]
     table = tabulate(rows, ("", *names, "all"), "github", disable_numparse=True)
-    return _RECORD.format(
+    return _REPORT_TEMPLATE.format(
         suite=suite,
         seed=seed,
         count=total["specs"],
         specs=f"{total['specs']:,}",
         proved=f"{total['claims proved']:,}",
-        refuted=f"{total[WRONG]:,}" if total[WRONG] else "none",
-        states=f"{STATES:,}",
+        refuted=f"{total[REFUTED]:,}" if total[REFUTED] else "none",
+        states=f"{MAX_STATES:,}",
         table=table,
     )
 
 
-WRONG: Final = "proofs refuted"
-_TOLD: Final = (
+REFUTED: Final = "proofs refuted"
+_ROW_LABELS: Final = (
     "specs",
     "specs not encodable",
     "sizes explored",
@@ -295,9 +303,9 @@ _TOLD: Final = (
     "claims neither proved nor violated",
     "lemmas inferred",
     "claims proved from inferred lemmas",
-    WRONG,
+    REFUTED,
 )
-_RECORD: Final = """\
+_REPORT_TEMPLATE: Final = """\
 # {suite.title}
 
 ```console
@@ -326,11 +334,11 @@ def main(arguments: list[str]) -> int:
     options = parser.parse_args(arguments)
     suite = FOR_ALL if options.for_all else MIXED
     tallies = compare_all(options.seed, options.specs, options.kept, suite)
-    text = record(suite, options.seed, tallies)
+    text = render_report(suite, options.seed, tallies)
     sys.stdout.write(text)
     if options.write:
         (REPORTS / suite.page).write_text(text, encoding="utf-8")
-    return 1 if any(each[WRONG] for each in tallies.values()) else 0
+    return 1 if any(each[REFUTED] for each in tallies.values()) else 0
 
 
 def compare_all(
@@ -338,12 +346,12 @@ def compare_all(
 ) -> dict[str, Counter[str]]:
     """Compare `count` specs, and return a tally per family."""
     tallies = {name: Counter[str]() for name in suite.names}
-    finished = _known(checkpoint)
-    with methods.limited_z3(), _short_searches(), TemporaryDirectory() as folder:
+    finished = _load_checkpoint(checkpoint)
+    with methods.limited_z3(), _reduced_proof_budget(), TemporaryDirectory() as folder:
         for number in range(count):
             tally = finished.get(number)
             if tally is None:
-                tally = told_of(seed, number, Path(folder), suite)
+                tally = compare_one_spec(seed, number, Path(folder), suite)
                 if checkpoint is not None:
                     with checkpoint.open("a", encoding="utf-8") as file:
                         file.write(f"{json.dumps([number, tally])}\n")
@@ -352,31 +360,31 @@ def compare_all(
 
 
 @contextmanager
-def _short_searches() -> Generator[None]:
+def _reduced_proof_budget() -> Generator[None]:
     """Shrink the deterministic resource budget of parameterised proofs."""
-    before = induction._SHORT, induction._RESTART_SCHEDULE  # noqa: SLF001  # no public setting
-    induction._SHORT, induction._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
+    before = induction._UNSPLIT_SCHEDULE, induction._RESTART_SCHEDULE  # noqa: SLF001  # no public setting
+    induction._UNSPLIT_SCHEDULE, induction._RESTART_SCHEDULE = (30,), (30, 30)  # noqa: SLF001
     try:
         yield
     finally:
-        induction._SHORT, induction._RESTART_SCHEDULE = before  # noqa: SLF001
+        induction._UNSPLIT_SCHEDULE, induction._RESTART_SCHEDULE = before  # noqa: SLF001
 
 
-def _known(checkpoint: Path | None) -> dict[int, Counter[str]]:
+def _load_checkpoint(checkpoint: Path | None) -> dict[int, Counter[str]]:
     if checkpoint is None or not checkpoint.exists():
         return {}
     lines = checkpoint.read_text(encoding="utf-8").splitlines()
     return {number: Counter(tally) for number, tally in map(json.loads, lines)}
 
 
-def told_of(seed: int, number: int, folder: Path, suite: Suite = MIXED) -> Counter[str]:
+def compare_one_spec(seed: int, number: int, folder: Path, suite: Suite = MIXED) -> Counter[str]:
     """Generate and compare one spec, printing it if the comparison fails."""
-    generated = suite.family(number).make(Pen(roll_of(seed, number), is_brief=True))
+    generated = suite.family(number).make(RandomSource(seeded_randint(seed, number), is_brief=True))
     try:
-        return compared(suite, generated, folder, number)
+        return check_proof_soundness(suite, generated, folder, number)
     except Exception as error:  # noqa: BLE001  # any exception is a failure to report
         sys.stdout.write(f"{generated.text}\nseed {seed}, spec {number}: {error!r}\n\n")
-        return Counter({"specs": 1, WRONG: 1})
+        return Counter({"specs": 1, REFUTED: 1})
 
 
 if __name__ == "__main__":

@@ -20,16 +20,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from fuzz.ltl_graphs import Question, question
-from fuzz.source.draw import Pen, roll_of
-from support.engines import natively, program_of
-from support.graph_specs import spec_of
-from support.graph_tla import CONFIG, about_states, module_of
-from support.oracles.tlc import ask_tlc
-from support.oracles.tlc_comparison import Row, compare
+from fuzz.ltl_graphs import LtlProblem, random_problem
+from fuzz.source.draw import RandomSource, seeded_randint
+from support.engines import explore_native, load_program
+from support.graph_specs import render_graph_spec
+from support.graph_tla import CONFIG, render_graph_module, with_state_propositions
+from support.oracles.tlc import run_tlc
+from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
 from support.spec_library import SPECS
-from support.spec_library import names as library_names
-from support.tlc_report import line_of, lines_in, page, spec_in
+from support.spec_library import spec_names as library_names
+from support.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 
 from modelcheck.explicit.engines.reference import explore
 from modelcheck.explicit.jit.compiler import OptLevel
@@ -38,27 +38,34 @@ from modelcheck.explicit.options import Options
 PAGE: Final = Path(__file__).parents[1] / "reports" / "tlc.md"
 
 
-def compare_graph(problem: Question, folder: Path) -> str:
+def compare_graph(problem: LtlProblem, folder: Path) -> str:
     """Assert that both engines and TLC agree, and return the name of the verdict."""
-    (folder / "graph.py").write_text(spec_of(problem), encoding="utf-8")
-    (folder / "Graph.tla").write_text(module_of(problem), encoding="utf-8")
+    (folder / "graph.py").write_text(render_graph_spec(problem), encoding="utf-8")
+    (folder / "Graph.tla").write_text(render_graph_module(problem), encoding="utf-8")
     (folder / "Graph.cfg").write_text(CONFIG, encoding="utf-8")
-    program = program_of(folder / "graph.py", "Graph")
+    program = load_program(folder / "graph.py", "Graph")
     options = Options(properties=frozenset({"claimed"}))
-    theirs = ask_tlc(folder, "Graph.tla", "Graph.cfg").verdict
-    for result in (explore(program, options), natively(program, options, 1, (OptLevel.QUICK,))):
+    theirs = run_tlc(folder, "Graph.tla", "Graph.cfg").verdict
+    for result in (
+        explore(program, options),
+        explore_native(program, options, 1, (OptLevel.NONE,)),
+    ):
         (claim,) = result.properties
-        assert type(claim.verdict) is theirs, f"{claim}\n\nTLC: {theirs}\n\n{module_of(problem)}"
+        assert type(claim.verdict) is theirs, (
+            f"{claim}\n\nTLC: {theirs}\n\n{render_graph_module(problem)}"
+        )
     return theirs.__name__
 
 
-def graphs(seed: int, cases: int) -> int:
+def compare_random_graphs(seed: int, cases: int) -> int:
     """Compare generated graphs, print a tally, and return the exit code."""
     tally: Counter[str] = Counter()
     for number in range(cases):
         with TemporaryDirectory() as folder:
             try:
-                problem = about_states(question(Pen(roll_of(seed, number))))
+                problem = with_state_propositions(
+                    random_problem(RandomSource(seeded_randint(seed, number)))
+                )
                 tally[compare_graph(problem, Path(folder))] += 1
             except AssertionError as error:
                 tally["different"] += 1
@@ -68,7 +75,7 @@ def graphs(seed: int, cases: int) -> int:
     return 1 if tally["different"] else 0
 
 
-def library(names: list[str], workers: int) -> int:
+def compare_library_specs(names: list[str], workers: int) -> int:
     """Compare the named specs (default: all), update the report, and return the exit code."""
     files = {name.partition("::")[0] for name in names}
     paths = [each for each in SPECS if each.parent.name == "specs"]
@@ -77,13 +84,15 @@ def library(names: list[str], workers: int) -> int:
         for path in paths
         if not names or path.stem in files
         for name in library_names(path)
-        if not names or {path.stem, _title(path, name)} & set(names)
+        if not names or {path.stem, _qualified_name(path, name)} & set(names)
     ]
-    rows: list[Row] = []
-    old_rows = lines_in(PAGE.read_text(encoding="utf-8")) if names and PAGE.exists() else []
+    rows: list[ComparisonRow] = []
+    old_rows = extract_rows(PAGE.read_text(encoding="utf-8")) if names and PAGE.exists() else []
     failed = False
     with ThreadPoolExecutor(workers) as pool:
-        futures = {pool.submit(_compared, *each): _title(*each) for each in chosen}
+        futures = {
+            pool.submit(_compare_in_temp_folder, *each): _qualified_name(*each) for each in chosen
+        }
         for done in as_completed(futures):
             try:
                 row = done.result()
@@ -92,29 +101,29 @@ def library(names: list[str], workers: int) -> int:
                 failed = True
                 continue
             rows.append(row)
-            sys.stdout.write(f"{line_of(row)}\n")
+            sys.stdout.write(f"{format_row(row)}\n")
             for each in row.differences:
                 sys.stdout.write(f"  different: {each}\n")
             sys.stdout.flush()
-            _write(rows, old_rows)
+            _write_report(rows, old_rows)
     return 1 if failed or any(each.differences for each in rows) else 0
 
 
-def _write(rows: list[Row], old_rows: list[str]) -> None:
+def _write_report(rows: list[ComparisonRow], old_rows: list[str]) -> None:
     """Write the report from the agreeing new rows and the old rows that were not rerun."""
     renewed = {each.spec for each in rows}
-    kept = [each for each in old_rows if spec_in(each) not in renewed]
-    equal = [line_of(each) for each in rows if not each.differences]
-    PAGE.write_text(page([*kept, *equal]), encoding="utf-8")
+    kept = [each for each in old_rows if row_spec_name(each) not in renewed]
+    equal = [format_row(each) for each in rows if not each.differences]
+    PAGE.write_text(render_tlc_page([*kept, *equal]), encoding="utf-8")
 
 
-def _title(path: Path, name: str) -> str:
+def _qualified_name(path: Path, name: str) -> str:
     return f"{path.stem}::{name}"
 
 
-def _compared(path: Path, name: str) -> Row:
+def _compare_in_temp_folder(path: Path, name: str) -> ComparisonRow:
     with TemporaryDirectory() as folder:
-        return compare(path, name, Path(folder))
+        return compare_spec_with_tlc(path, name, Path(folder))
 
 
 def main(arguments: list[str]) -> int:
@@ -125,8 +134,8 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--cases", type=int, default=100, help="how many graphs (default: 100)")
     options = parser.parse_args(arguments)
     if options.seed is not None:
-        return graphs(options.seed, options.cases)
-    return library(options.names, options.workers)
+        return compare_random_graphs(options.seed, options.cases)
+    return compare_library_specs(options.names, options.workers)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ from typing import Final
 import pytest
 from hypothesis import settings
 from support.golden import Golden
-from support.json_schema import faults
+from support.json_schema import schema_errors
 
 from modelcheck.host import supervisor
 from modelcheck.report import json_diagnostics
@@ -34,13 +34,13 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 os.environ.pop("COLUMNS", None)  # use the default report width
 
-_ROOM: Final = 33_000
+_STACK_SLOTS: Final = 33_000
 """Stack slots of the frame around a test: just over 256 KiB, so that it gets a 512 KiB chunk."""
 
-_LONG: Final = 20_000
+_MAX_VALIDATED_CHARS: Final = 20_000
 """Reports of this many characters or more are not validated against the schema."""
 
-_GARBAGE: Final = 100_000
+_GC_THRESHOLD: Final = 100_000
 """Allocations between garbage collections."""
 
 settings.register_profile("fixed", derandomize=True)
@@ -79,10 +79,10 @@ def pytest_collection_finish() -> None:
     """Freeze long-lived objects and collect rarely; GC otherwise takes a fifth of the time."""
     gc.collect()
     gc.freeze()
-    gc.set_threshold(_GARBAGE)
+    gc.set_threshold(_GC_THRESHOLD)
 
 
-def _roomy(test: Callable[..., object]) -> Callable[..., object]:
+def _with_large_stack(test: Callable[..., object]) -> Callable[..., object]:
     """Wrap a test in a frame that makes CPython allocate one large stack chunk.
 
     CPython stores frames in 16 KiB chunks, and allocates and frees one on every call that crosses a
@@ -93,7 +93,7 @@ def _roomy(test: Callable[..., object]) -> Callable[..., object]:
     def call(**arguments: object) -> object:
         return test(**arguments)
 
-    call.__code__ = call.__code__.replace(co_stacksize=_ROOM)
+    call.__code__ = call.__code__.replace(co_stacksize=_STACK_SLOTS)
     return call
 
 
@@ -103,7 +103,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
 
     pytest-cov starts coverage twice in a worker, one inside the other, and pauses the inner one.
     """
-    pyfuncitem.obj = _roomy(pyfuncitem.obj)
+    pyfuncitem.obj = _with_large_stack(pyfuncitem.obj)
     if pyfuncitem.get_closest_marker("no_cover") is None:
         return (yield)
     here, in_threads = sys.gettrace(), threading.gettrace()
@@ -128,8 +128,8 @@ def _validate_json_reports() -> Generator[None]:
 
     def dumps(report: dict[str, object], *, ensure_ascii: bool) -> str:
         text = json.dumps(report, ensure_ascii=ensure_ascii)
-        if report.get("schema") == "modelcheck/1" and len(text) < _LONG:
-            assert faults(report) == []
+        if report.get("schema") == "modelcheck/1" and len(text) < _MAX_VALIDATED_CHARS:
+            assert schema_errors(report) == []
         return text
 
     with pytest.MonkeyPatch.context() as patch:

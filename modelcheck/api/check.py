@@ -50,7 +50,9 @@ def check(
     `ValueError` for an invalid argument, or a class whose source is unavailable.
     """
     __tracebackhide__ = True  # # pytest shows only the error in the spec.
-    _require("spec", spec, _is_a(spec, type, str, os.PathLike), "a spec class or a path")
+    _validate_argument(
+        "spec", spec, _has_type(spec, type, str, os.PathLike), "a spec class or a path"
+    )
     for name, flag in (
         ("keep_going", keep_going),
         ("regardless", regardless),
@@ -58,27 +60,27 @@ def check(
         ("symmetry", symmetry),
     ):
         # A false value such as `None` can only mean off, but "off" would be true.
-        _require(name, flag, not flag or flag in (True, False), "True or False")
+        _validate_argument(name, flag, not flag or flag in (True, False), "True or False")
     for name, limit, minimum in (
         ("workers", workers, 1),
         ("max_states", max_states, 1),
         ("max_depth", max_depth, 0),
         ("memory", memory, 1),
     ):
-        is_valid = limit is None or (_is_a(limit, int) and limit >= minimum)
-        _require(name, limit, is_valid, f"an integer of at least {minimum}")
-    _require("time", time, time is None or _is_a(time, Real), "a number of seconds")
-    _require("time", time, time is None or time > 0, "more than 0")
-    _require("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
-    _require("model", model, model is None or _is_a(model, str), "a name")
-    _require("variant", variant, variant is None or _is_a(variant, str), "a name")
+        is_valid = limit is None or (_has_type(limit, int) and limit >= minimum)
+        _validate_argument(name, limit, is_valid, f"an integer of at least {minimum}")
+    _validate_argument("time", time, time is None or _has_type(time, Real), "a number of seconds")
+    _validate_argument("time", time, time is None or time > 0, "more than 0")
+    _validate_argument("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
+    _validate_argument("model", model, model is None or _has_type(model, str), "a name")
+    _validate_argument("variant", variant, variant is None or _has_type(variant, str), "a name")
     overrides = parameters or {}
-    is_valid = _is_a(overrides, Mapping) and all(_is_a(each, str) for each in overrides)
-    _require("parameters", parameters, is_valid, "a mapping from names to values")
-    claims, within = _names("claims", claims), _names("within", within)
+    is_valid = _has_type(overrides, Mapping) and all(_has_type(each, str) for each in overrides)
+    _validate_argument("parameters", parameters, is_valid, "a mapping from names to values")
+    claims, within = _normalise_names("claims", claims), _normalise_names("within", within)
     text = None
     if isinstance(spec, type):
-        spec, text = locate_source(spec, with_twins=variant is not None)
+        spec, text = locate_source(spec, with_variants=variant is not None)
     response = check_in_child(
         WorkerRequest(
             spec=os.fspath(spec),
@@ -107,23 +109,23 @@ def check(
     return response
 
 
-def _require(name: str, value: object, is_valid: bool, expected: str) -> None:
+def _validate_argument(name: str, value: object, is_valid: bool, expected: str) -> None:
     if not is_valid:
         message = f"`{name}` is {value!r}, and must be {expected}"
         raise ValueError(message)
 
 
-def _is_a(value: object, *types: type) -> bool:
+def _has_type(value: object, *types: type) -> bool:
     """Check the type of an argument; a bool does not count as a number."""
     return isinstance(value, types) and not isinstance(value, bool)
 
 
-def _names(argument: str, names: Iterable[str]) -> tuple[str, ...]:
+def _normalise_names(argument: str, names: Iterable[str]) -> tuple[str, ...]:
     """Return `names` as a tuple; a single string counts as one name."""
     expected = "a name or a list of names"
-    _require(argument, names, _is_a(names, Iterable), expected)
+    _validate_argument(argument, names, _has_type(names, Iterable), expected)
     normalised = (names,) if isinstance(names, str) else tuple(names)
-    _require(argument, names, all(_is_a(each, str) for each in normalised), expected)
+    _validate_argument(argument, names, all(_has_type(each, str) for each in normalised), expected)
     return normalised
 
 

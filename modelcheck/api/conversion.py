@@ -33,17 +33,24 @@ if TYPE_CHECKING:
 def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> CheckResult:
     """Convert the outcome of a spec, and those of its variants, to a `CheckResult`."""
     result, module = outcome.result, outcome.module
-    figures = result.figures
+    figures = result.statistics
     vacuous = (each for each in result.untested if each.is_vacuous_liveness)
     return CheckResult(
         spec=outcome.spec,
-        parameters=_binding(module.parameters),
+        parameters=_convert_binding(module.parameters),
         verdict=outcome.verdict.value,
         reason=outcome.reason,
         exit_code=int(outcome.exit_code),
-        claims=Map((each.name, _claim(outcome, each)) for each in result.properties),
+        claims=Map((each.name, _convert_claim(outcome, each)) for each in result.properties),
         covers=Map(
-            (each.name, Cover(each.name, _binding(each.binding), _witness(outcome, each.witness)))
+            (
+                each.name,
+                Cover(
+                    each.name,
+                    _convert_binding(each.binding),
+                    _convert_witness(outcome, each.witness),
+                ),
+            )
             for each in result.covers
         ),
         actions=Map((each.name, each.taken) for each in result.actions),
@@ -60,7 +67,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
     )
 
 
-def _claim(outcome: Outcome, result: PropertyResult) -> Claim:
+def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:
     name, kind = result.name, result.kind.value
     match result.verdict:
         case Holds(within=within):
@@ -68,26 +75,30 @@ def _claim(outcome: Outcome, result: PropertyResult) -> Claim:
         case Inconclusive(reason):
             return Claim(name, kind, "inconclusive", reason.value)
         case Violated(trace, binding, message, loop=loop):
-            fields = [each.name for each in outcome.module_of(name).fields]
-            run = _run(trace, fields, None if loop is None else loop.start)
-            return Claim(name, kind, "violated", None, _binding(binding), run, message)
+            fields = [each.name for each in outcome.module_for_claim(name).fields]
+            run = _convert_trace(trace, fields, None if loop is None else loop.start)
+            return Claim(name, kind, "violated", None, _convert_binding(binding), run, message)
         case _:
             assert_never(result.verdict)
 
 
-def _witness(outcome: Outcome, trace: Trace | None) -> Run | None:
-    return None if trace is None else _run(trace, [each.name for each in outcome.module.fields])
+def _convert_witness(outcome: Outcome, trace: Trace | None) -> Run | None:
+    return (
+        None
+        if trace is None
+        else _convert_trace(trace, [each.name for each in outcome.module.fields])
+    )
 
 
-def _run(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
+def _convert_trace(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
     steps = (
         Step(
             action=each.action,
-            arguments=_binding(each.arguments),
-            choices=tuple(map(value, each.choices)),
+            arguments=_convert_binding(each.arguments),
+            choices=tuple(map(to_public_value, each.choices)),
             state=None
             if each.state is None
-            else _binding(tuple(zip(fields, each.state, strict=True))),
+            else _convert_binding(tuple(zip(fields, each.state, strict=True))),
             error=each.error,
         )
         for each in trace.steps
@@ -95,11 +106,11 @@ def _run(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
     return Run(tuple(steps), loop)
 
 
-def _binding(binding: Binding) -> Map[str, Value]:
-    return Map((name, value(each)) for name, each in binding)
+def _convert_binding(binding: Binding) -> Map[str, Value]:
+    return Map((name, to_public_value(each)) for name, each in binding)
 
 
-def value(ir_value: Inner) -> Value:
+def to_public_value(ir_value: Inner) -> Value:
     """Convert an IR value to a public one; sort elements and enum members become their names."""
     match ir_value:
         case None | bool() | int():
@@ -107,14 +118,14 @@ def value(ir_value: Inner) -> Value:
         case Atom(_, name, _):
             return name
         case RecordValue(kind, _, values) if is_tuple(kind):
-            return tuple(map(value, values))
+            return tuple(map(to_public_value, values))
         case RecordValue(kind, names, values):
-            return Record(kind, Map(zip(names, map(value, values), strict=True)))
+            return Record(kind, Map(zip(names, map(to_public_value, values), strict=True)))
         case frozenset():
-            return frozenset(map(value, ir_value))
+            return frozenset(map(to_public_value, ir_value))
         case tuple():
-            return tuple(map(value, ir_value))
+            return tuple(map(to_public_value, ir_value))
         case MapValue(items) | BagValue(items):
-            return Map((value(key), value(each)) for key, each in items)
+            return Map((to_public_value(key), to_public_value(each)) for key, each in items)
         case _:
             assert_never(ir_value)

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 _COMPREHENSIONS: Final = ("listcomp", "setcomp", "dictcomp", "genexpr")
-_WORD: Final = re.compile(r"[^\W\d]\w*")
-_FUTURE: Final = "from __future__ import annotations\n\n"
+_IDENTIFIER: Final = re.compile(r"[^\W\d]\w*")
+_FUTURE_IMPORT: Final = "from __future__ import annotations\n\n"
 
 
 @dataclass(frozen=True)
@@ -33,32 +33,34 @@ class _Statement:
     """
 
     text: str
-    gives: frozenset[str]
-    at_once: frozenset[str] = frozenset()
-    later: frozenset[str] = frozenset()
-    changes: bool = False
-    is_twin: bool = False
+    defines: frozenset[str]
+    eager_uses: frozenset[str] = frozenset()
+    deferred_uses: frozenset[str] = frozenset()
+    is_augmented_assignment: bool = False
+    is_variant: bool = False
 
 
-def assemble_module(name: str, cells: Sequence[str], *, with_twins: bool = False) -> str:
+def assemble_module(name: str, cells: Sequence[str], *, with_variants: bool = False) -> str:
     """Return the source of a module that defines `name` as the cells, run in this order, do.
 
     With `with_variants`, it also defines the variants of that class.
     Raises: `ValueError` if a name was redefined after something that depends on it.
     """
     __tracebackhide__ = True  # # Notebooks show only the message.
-    statements = [each for cell in cells for each in _statements(cell)]
-    star_imports = [index for index, each in enumerate(statements) if "*" in each.gives]
+    statements = [each for cell in cells for each in _parse_cell(cell)]
+    star_imports = [index for index, each in enumerate(statements) if "*" in each.defines]
     included = {*star_imports}
-    variants = _variants(name, statements) if with_twins else ()
+    variants = _find_variants(name, statements) if with_variants else ()
     worklist = [(each, len(statements)) for each in (name, *variants)]
     seen = set(worklist)
     while worklist:
         needed, position = worklist.pop()
-        visible = _definition(needed, statements[:position])
-        latest = _definition(needed, statements)
+        visible = _defining_statements(needed, statements[:position])
+        latest = _defining_statements(needed, statements)
         may_be_star_imported = not visible and any(index < position for index in star_imports)
-        if not may_be_star_imported and _texts(visible, statements) != _texts(latest, statements):
+        if not may_be_star_imported and _statement_sources(
+            visible, statements
+        ) != _statement_sources(latest, statements):
             message = (
                 f"`{needed}` was redefined after its use in the definition of "
                 f"`{name}`: re-run the cells below the one that defines `{needed}`"
@@ -67,38 +69,38 @@ def assemble_module(name: str, cells: Sequence[str], *, with_twins: bool = False
         for index in {*visible} - included:
             included.add(index)
             statement = statements[index]
-            needs = {(each, index) for each in statement.at_once - statement.gives}
-            needs |= {(each, len(statements)) for each in statement.later}
+            needs = {(each, index) for each in statement.eager_uses - statement.defines}
+            needs |= {(each, len(statements)) for each in statement.deferred_uses}
             worklist += needs - seen
             seen |= needs
-    return _FUTURE + "\n\n".join(statements[index].text for index in sorted(included))
+    return _FUTURE_IMPORT + "\n\n".join(statements[index].text for index in sorted(included))
 
 
-def _variants(name: str, statements: Sequence[_Statement]) -> dict[str, None]:
+def _find_variants(name: str, statements: Sequence[_Statement]) -> dict[str, None]:
     """Return the names of a class's variants, transitively."""
     variants = dict[str, None]()
     for each in statements:
-        if each.is_twin and each.at_once & {name, *variants}:
-            variants |= dict.fromkeys(each.gives)
+        if each.is_variant and each.eager_uses & {name, *variants}:
+            variants |= dict.fromkeys(each.defines)
     return variants
 
 
-def _definition(name: str, statements: Sequence[_Statement]) -> list[int]:
+def _defining_statements(name: str, statements: Sequence[_Statement]) -> list[int]:
     """Return the indexes of the last definition of `name` and of the updates since."""
     indexes: list[int] = []
     for index in range(len(statements) - 1, -1, -1):
-        if name in statements[index].gives:
+        if name in statements[index].defines:
             indexes.append(index)
-            if not statements[index].changes:
+            if not statements[index].is_augmented_assignment:
                 break
     return indexes
 
 
-def _texts(indexes: Sequence[int], statements: Sequence[_Statement]) -> list[str]:
+def _statement_sources(indexes: Sequence[int], statements: Sequence[_Statement]) -> list[str]:
     return [statements[index].text for index in indexes]
 
 
-def _statements(cell: str) -> Iterator[_Statement]:
+def _parse_cell(cell: str) -> Iterator[_Statement]:
     """Yield the top-level statements of a cell, or none if it has a syntax error."""
     try:
         body = ast.parse(cell).body
@@ -167,4 +169,4 @@ def _names_in_string_annotations(statement: ast.stmt) -> Iterator[str]:
         for part in (getattr(node, "annotation", None), getattr(node, "returns", None)):
             for each in ast.walk(part) if isinstance(part, ast.expr) else ():
                 if isinstance(each, ast.Constant) and isinstance(each.value, str):
-                    yield from _WORD.findall(each.value)
+                    yield from _IDENTIFIER.findall(each.value)

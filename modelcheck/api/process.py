@@ -37,7 +37,7 @@ def check_in_child(request: WorkerRequest) -> WorkerResponse:
             with Child(work, is_interruptible=False, output=output) as child:
                 response = next(child.results())
         except ChildCrash as crash:
-            response = _crash_error(crash)
+            response = _crash_to_check_error(crash)
         output.seek(0)
         if sys.stderr is not None:
             sys.stderr.write(output.read().decode(errors="replace"))
@@ -51,7 +51,7 @@ def _worker_main(request: WorkerRequest) -> WorkerResponse:
     return handle_request(request)
 
 
-def _crash_error(crash: ChildCrash) -> CheckError:
+def _crash_to_check_error(crash: ChildCrash) -> CheckError:
     hint = "look at what it printed; pass `memory=` if the system has too little"
     finding = Finding("MC374", f"there is no result: {crash}", hint, None, None, None)
     text = f"error[{finding.code}]: {finding.message}\n  = help: {finding.help}"

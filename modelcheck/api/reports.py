@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
 
 
-def report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
+def render_report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
     """Render `outcome` as a report file; `names` selects claims and covers."""
     selected = outcome if names is None else filter_outcome(outcome, names)
     return join_reports([render_outcome(selected, form, RenderOptions())], form, outcome.spec)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from modelcheck.api.reports import report
+from modelcheck.api.reports import render_report
 from modelcheck.lang.values import Map
 
 if TYPE_CHECKING:
@@ -166,9 +166,9 @@ class CheckResult:
 
         `only` restricts it to the named claims and covers.
         """
-        return report(self._read(), form, only)
+        return render_report(self._unpickle_outcome(), form, only)
 
-    def _read(self) -> Outcome:
+    def _unpickle_outcome(self) -> Outcome:
 
         outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # # from our own child
         return outcome

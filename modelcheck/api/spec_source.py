@@ -19,7 +19,7 @@ _REPL_FILENAME_PREFIX: Final = "<python-input-"
 """The prefix of the pseudo-files in which the REPL keeps its input."""
 
 
-def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | None]:
+def locate_source(spec: type, *, with_variants: bool = False) -> tuple[str, str | None]:
     """Return `path.py::Class`, and the source text if the class has no file, as in a notebook.
 
     With `with_variants`, that text includes the variants of the class.
@@ -35,11 +35,11 @@ def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | N
         )
         raise ValueError(message)
     module = sys.modules.get(spec.__module__)
-    cells, path = _session_history(module), _file_of_methods(spec)
-    if not (path and _is_source(path)):
+    cells, path = _session_history(module), _method_source_file(spec)
+    if not (path and _is_python_file(path)):
         is_interactive = cells is not None or (path or "").startswith("<")
         path = None if is_interactive else getattr(module, "__file__", None)
-    if path and _is_source(path):
+    if path and _is_python_file(path):
         return f"{os.path.relpath(path)}::{name}", None
     if cells is None:
         message = (
@@ -48,16 +48,16 @@ def locate_source(spec: type, *, with_twins: bool = False) -> tuple[str, str | N
         )
         raise ValueError(message)
 
-    return f"{_NOTEBOOK}::{name}", assemble_module(name, cells, with_twins=with_twins)
+    return f"{_NOTEBOOK}::{name}", assemble_module(name, cells, with_variants=with_variants)
 
 
-def _file_of_methods(spec: type) -> str | None:
+def _method_source_file(spec: type) -> str | None:
     """Return the file that a class's methods were compiled from, such as `<stdin>`."""
     codes = (getattr(each, "__code__", None) for each in vars(spec).values())
     return next((str(each.co_filename) for each in codes if each is not None), None)
 
 
-def _is_source(path: str) -> bool:
+def _is_python_file(path: str) -> bool:
     return path.endswith(".py") and os.path.isfile(path)  # noqa: PTH113  # never raises
 
 

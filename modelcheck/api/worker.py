@@ -13,8 +13,8 @@ from modelcheck.api.conversion import to_check_result
 from modelcheck.api.errors import CheckError, Finding
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
-from modelcheck.commands.common.exit_status import exit_of
-from modelcheck.commands.common.loader import one_target, sources_of
+from modelcheck.commands.common.exit_status import exit_code_for_error
+from modelcheck.commands.common.loader import read_diagnostic_sources, resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.frontend.loader.parameter_overrides import format_override
@@ -23,7 +23,7 @@ from modelcheck.report.saved_traces.errors import NoResult
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
     from modelcheck.api.messages import WorkerRequest, WorkerResponse
@@ -32,18 +32,18 @@ if TYPE_CHECKING:
 def handle_request(request: WorkerRequest) -> WorkerResponse:
     """Run the check; a request with source text runs in a temporary folder that holds it."""
     if request.text is None:
-        return _check_or_error(request)
+        return _run_check_catching_errors(request)
     sys.path[:] = [str(Path(each).absolute()) for each in sys.path]
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         Path(request.spec.partition("::")[0]).write_text(request.text, encoding="utf-8")
-        return _check_or_error(request)
+        return _run_check_catching_errors(request)
 
 
-def _check_or_error(request: WorkerRequest) -> WorkerResponse:
+def _run_check_catching_errors(request: WorkerRequest) -> WorkerResponse:
     try:
         return _run_check(request)
     except (SpecError, ConfigError) as error:
-        return _to_check_error(error.diagnostics, exit_of(error))
+        return _to_check_error(error.diagnostics, exit_code_for_error(error))
     except BaseException as error:  # noqa: BLE001  # # Reported as a bug.
         traceback.print_exc()
         reason = f"the checker has a bug, {type(error).__name__}: {error}"
@@ -52,21 +52,21 @@ def _check_or_error(request: WorkerRequest) -> WorkerResponse:
 
 
 def _run_check(request: WorkerRequest) -> WorkerResponse:
-    one_target(request.spec)
+    resolve_single_target(request.spec)
     engine = Engine(request.engine)
     check_request = CheckRequest(
         spec=request.spec,
-        given=tuple((name, format_override(each)) for name, each in request.parameters),
+        parameters=tuple((name, format_override(each)) for name, each in request.parameters),
         limits=Limits(request.max_states, request.max_depth, request.time, request.memory),
         keep_going=request.keep_going,
         properties=request.claims,
         variant=request.variant,
-        means=EngineOptions(engine, request.symmetry, request.workers),
+        engine_options=EngineOptions(engine, request.symmetry, request.workers),
         model=request.model,
         regardless=request.regardless,
         needs_fairness=request.needs_fairness,
         within=request.within,
-        is_alone=request.alone,
+        variants_only=request.alone,
     )
     outcomes: list[Outcome] = []
     for each in check(check_request):
@@ -78,11 +78,15 @@ def _run_check(request: WorkerRequest) -> WorkerResponse:
 
 def _to_check_error(diagnostics: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
     """Render diagnostics, with source lines, into a `CheckError`."""
-    public = tuple(_finding(each) for each in diagnostics)
-    return CheckError(render(diagnostics, sources_of(diagnostics)), public, int(exit_code))
+    public = tuple(_to_public_diagnostic(each) for each in diagnostics)
+    return CheckError(
+        render_diagnostics(diagnostics, read_diagnostic_sources(diagnostics)),
+        public,
+        int(exit_code),
+    )
 
 
-def _finding(diagnostic: Diagnostic) -> Finding:
+def _to_public_diagnostic(diagnostic: Diagnostic) -> Finding:
     span = diagnostic.span
     location = span.path or None, span.line or None, span.column or None
     return Finding(diagnostic.code, diagnostic.message, diagnostic.help, *location)

@@ -118,12 +118,12 @@ def _report_exception(error: BaseException, arguments: Sequence[str]) -> int:
     if isinstance(error, click.ClickException):
         with suppress(OSError):
             error.show()
-    elif failure.why is NoVerdictReason.INTERRUPTED:
+    elif failure.reason is NoVerdictReason.INTERRUPTED:
         print_error("interrupted: nothing was established")
-    elif failure.why is NoVerdictReason.BUG:
+    elif failure.reason is NoVerdictReason.BUG:
         _report_bug(arguments)
     else:
-        print_diagnostics(failure.findings)
+        print_diagnostics(failure.diagnostics)
     return failure.exit_code
 
 

@@ -46,44 +46,49 @@ def complete_paths(prefix: str, *, only_specs: bool = False) -> list[str]:
     ]
 
 
-def specs(prefix: str) -> list[str]:
+def complete_spec(prefix: str) -> list[str]:
     """Complete a spec's path or, after `::`, its class name."""
     path, colons, name = prefix.rpartition("::")
     if not colons:
         return complete_paths(prefix, only_specs=True)
 
-    names = (each.name for each in outline.specs(_classes(path)))
+    names = (each.name for each in outline.spec_class_nodes(_top_level_classes(path)))
     return [f"{path}::{each}" for each in names if each.startswith(name)]
 
 
-def _parameters(path: str) -> Iterator[str]:
+def _complete_parameters(path: str) -> Iterator[str]:
 
-    tree = _tree(path)
+    tree = _try_parse(path)
     if tree is not None:
-        parameters = find_parameters(tree, SourceFile(path, _text(path))).parameters
+        parameters = find_parameters(tree, SourceFile(path, _read_or_empty(path))).parameters
         yield from (f"{name}=" for name in parameters)
 
 
-def _variants(path: str) -> Iterator[str]:
+def _complete_variants(path: str) -> Iterator[str]:
 
-    yield from (each.name for each in _classes(path) if "variant" in decorator_names(each))
+    yield from (
+        each.name for each in _top_level_classes(path) if "variant" in decorator_names(each)
+    )
     yield "all"
 
 
-def _claims(path: str) -> Iterator[str]:
+def _complete_claims(path: str) -> Iterator[str]:
 
     decorators = {*CLAIM_DECORATORS, "cover"}
     bodies = (
-        node for each in _classes(path) for node in each.body if decorator_names(node) & decorators
+        node
+        for each in _top_level_classes(path)
+        for node in each.body
+        if decorator_names(node) & decorators
     )
     yield from dict.fromkeys(str(getattr(each, "name", "")) for each in bodies)
     yield from ("deadlock", "evaluation")
 
 
-def _models(path: str) -> Iterable[str]:
+def _complete_models(path: str) -> Iterable[str]:
 
     try:
-        manifest = tomllib.loads(_text(str(Path(path).with_suffix(".toml"))))
+        manifest = tomllib.loads(_read_or_empty(str(Path(path).with_suffix(".toml"))))
     except ValueError:
         return ()
     models = manifest.get("models")
@@ -91,14 +96,14 @@ def _models(path: str) -> Iterable[str]:
 
 
 COMPLETERS_BY_OPTION: Final[Mapping[str, Completer]] = {
-    "-p": _parameters,
-    "--model": _models,
-    "--property": _claims,
-    "--variant": _variants,
+    "-p": _complete_parameters,
+    "--model": _complete_models,
+    "--property": _complete_claims,
+    "--variant": _complete_variants,
 }
 
 
-def _text(path: str) -> str:
+def _read_or_empty(path: str) -> str:
     """Return the text of a file, or "" if it is unreadable."""
     try:
         return Path(path).expanduser().read_text("utf-8-sig")
@@ -106,15 +111,15 @@ def _text(path: str) -> str:
         return ""
 
 
-def _tree(path: str) -> ast.Module | None:
+def _try_parse(path: str) -> ast.Module | None:
 
     try:
-        return ast.parse(_text(path))
+        return ast.parse(_read_or_empty(path))
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return None
 
 
-def _classes(path: str) -> list[ast.ClassDef]:
+def _top_level_classes(path: str) -> list[ast.ClassDef]:
 
-    tree = _tree(path)
+    tree = _try_parse(path)
     return [] if tree is None else [each for each in tree.body if isinstance(each, ast.ClassDef)]

@@ -25,9 +25,9 @@ _RESOURCE_ERRNOS: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, e
 class Failure:
     """An abnormal end without a verdict, with at least one diagnostic."""
 
-    why: NoVerdictReason
+    reason: NoVerdictReason
     exit_code: int
-    findings: tuple[Diagnostic, ...]
+    diagnostics: tuple[Diagnostic, ...]
 
 
 def classify_exception(error: BaseException) -> Failure:
@@ -38,7 +38,7 @@ def classify_exception(error: BaseException) -> Failure:
         case ConfigError(diagnostics=diagnostics):
             return Failure(NoVerdictReason.REFUSED, ExitCode.USAGE, diagnostics)
         case KeyboardInterrupt() | click.Abort():
-            return _interrupted()
+            return _interrupt_failure()
         case click.ClickException(exit_code=code):
             message = error.format_message()
             return Failure(
@@ -56,7 +56,7 @@ def classify_exception(error: BaseException) -> Failure:
                 (NoResult(reason, "change to an existing directory"),),
             )
         case _ if isinstance(error.__cause__, KeyboardInterrupt):  # class creation wraps it
-            return _interrupted()
+            return _interrupt_failure()
         case _:
             reason = f"internal error, {type(error).__name__}: {error}"
             hint = "report it, with what `mc` printed on standard error"
@@ -69,7 +69,7 @@ def _resource_failure(description: str) -> Failure:
     return Failure(NoVerdictReason.UNFINISHED, ExitCode.INCONCLUSIVE, (NoResult(reason, hint),))
 
 
-def _interrupted() -> Failure:
+def _interrupt_failure() -> Failure:
     diagnostic = NoResult("the run was interrupted", "run it again")
     return Failure(NoVerdictReason.INTERRUPTED, ExitCode.INCONCLUSIVE, (diagnostic,))
 

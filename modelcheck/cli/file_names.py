@@ -8,12 +8,12 @@ from pathlib import Path
 from unicodedata import normalize
 
 
-def folded(name: str | Path) -> str:
+def case_folded_key(name: str | Path) -> str:
     """Return a key that is equal for names that Windows or macOS treat as one file."""
     return normalize("NFD", str(name)).casefold()
 
 
-def alternatives(name: str) -> Iterator[str]:
+def numbered_names(name: str) -> Iterator[str]:
     """Yield `name`, `name-2`, `name-3` and so on."""
     yield name
     yield from (f"{name}-{number}" for number in count(2))

@@ -13,7 +13,7 @@ from modelcheck.cli.output import is_stdout, print_error
 from modelcheck.cli.param_types import DurationType, NonEmptyStringType, ParameterType, SizeType
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import MAX_WORKERS
-from modelcheck.commands.common.errors import NoSymmetry
+from modelcheck.commands.common.errors import SymmetryUnsupported
 from modelcheck.report.format_names import CI_FORMATS, TRACE_FORMATS
 from modelcheck.source.diagnostic import ConfigError
 
@@ -169,7 +169,7 @@ def parse_engine_options(engine: str, symmetry: str | None, workers: int | None)
     """
     chosen = Engine(engine)
     if chosen is Engine.PYTHON and symmetry == "on":
-        raise ConfigError(NoSymmetry())
+        raise ConfigError(SymmetryUnsupported())
     if workers is not None and workers > MAX_WORKERS:
         print_error(f"note: using {MAX_WORKERS} workers, not {workers}: more would only contend")
     capped = None if workers is None else min(workers, MAX_WORKERS)

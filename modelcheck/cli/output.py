@@ -11,7 +11,7 @@ from shutil import get_terminal_size
 from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Final, TextIO
 
-from modelcheck.cli.overwrite_guard import Generated, check_generated
+from modelcheck.cli.overwrite_guard import GeneratedFileKind, check_generated
 from modelcheck.commands.common.errors import UnwritableReport
 from modelcheck.host.atomic_write import write_atomically
 from modelcheck.report.terminal.style import ANSI_ESCAPES, Styler, ansi_color, no_color
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 
-_NARROW, _WIDE = 60, 100
+_MIN_COLUMNS, _MAX_COLUMNS = 60, 100
 _SAMPLE_BYTES: Final = 1 << 16
 """How much of a file is read to detect its line endings."""
-_SUMMARY: Final = "GITHUB_STEP_SUMMARY"
+_SUMMARY_ENV_VAR: Final = "GITHUB_STEP_SUMMARY"
 """Environment variable that names the job summary file on GitHub Actions."""
 _LOSSLESS: Final = "backslashreplace"
 """Error handler that escapes unencodable characters, such as lone surrogates."""
@@ -41,18 +41,20 @@ def emit(text: str) -> None:
     A closed pipe (`| head`) is not an error: further output is dropped.
     Raises: `ConfigError` (MC306) on any other write error.
     """
-    _write(escape_controls_multiline(text, ANSI_ESCAPES))
+    _write_stdout(escape_controls_multiline(text, ANSI_ESCAPES))
 
 
-def _write(text: str) -> None:
+def _write_stdout(text: str) -> None:
     try:
         sys.stdout.write(f"{text}\n")
         sys.stdout.flush()
     except BrokenPipeError:
-        _silence()
+        _discard_stdout()
     except OSError as error:
-        _silence()
-        raise ConfigError(_unwritable("standard output", error.strerror or str(error))) from error
+        _discard_stdout()
+        raise ConfigError(
+            _unwritable_diagnostic("standard output", error.strerror or str(error))
+        ) from error
 
 
 def emit_utf8(text: str) -> None:
@@ -63,10 +65,10 @@ def emit_utf8(text: str) -> None:
     stream: TextIO = sys.stdout
     if isinstance(stream, TextIOWrapper):
         stream.reconfigure(encoding="utf-8")
-    _write(text)
+    _write_stdout(text)
 
 
-def _silence() -> None:
+def _discard_stdout() -> None:
     """Redirect stdout to the null device, so that the flush at exit cannot fail."""
     devnull = os.open(os.devnull, os.O_WRONLY)
     os.dup2(devnull, sys.stdout.fileno())
@@ -81,19 +83,19 @@ def print_error(text: str) -> None:
         return
 
 
-def add_to_summary(text: str) -> None:
+def append_github_summary(text: str) -> None:
     """Append Markdown to the job summary when running on GitHub Actions."""
-    path = os.environ.get(_SUMMARY)
+    path = os.environ.get(_SUMMARY_ENV_VAR)
     if not path:
         return
     try:
         with Path(path).open("a", encoding="utf-8") as summary:
             summary.write(text)
     except OSError as error:
-        note(f"the summary of the job cannot be written to {path}: {error.strerror}")
+        print_note(f"the summary of the job cannot be written to {path}: {error.strerror}")
 
 
-def note(text: str) -> None:
+def print_note(text: str) -> None:
     """Print a `note:` line to stderr."""
     print_error(f"note: {text}")
 
@@ -105,11 +107,13 @@ def print_diagnostics(
 
     The source files are read from disk unless `sources` is passed.
     """
-    from modelcheck.commands.common.loader import sources_of
-    from modelcheck.source.render import render
+    from modelcheck.commands.common.loader import read_diagnostic_sources
+    from modelcheck.source.render import render_diagnostics
 
-    files = sources_of(diagnostics) if sources is None else sources
-    print_error(render(diagnostics, files, _columns() if sys.stderr.isatty() else None))
+    files = read_diagnostic_sources(diagnostics) if sources is None else sources
+    print_error(
+        render_diagnostics(diagnostics, files, _terminal_width() if sys.stderr.isatty() else None)
+    )
 
 
 def terminal_options(
@@ -124,18 +128,18 @@ def terminal_options(
 
     terminal = sys.stdout.isatty()
     has_width = terminal or bool(os.environ.get("COLUMNS"))
-    width = _columns() if has_width else _WIDE
+    width = _terminal_width() if has_width else _MAX_COLUMNS
     return RenderOptions(
-        width, _paint(color, terminal=terminal), frozenset(selected_covers), is_full
+        width, _choose_styler(color, terminal=terminal), frozenset(selected_covers), is_full
     )
 
 
-def _columns() -> int:
+def _terminal_width() -> int:
 
-    return min(max(get_terminal_size((_WIDE, 24)).columns, _NARROW), _WIDE)
+    return min(max(get_terminal_size((_MAX_COLUMNS, 24)).columns, _MIN_COLUMNS), _MAX_COLUMNS)
 
 
-def _paint(color: str, *, terminal: bool) -> Styler:
+def _choose_styler(color: str, *, terminal: bool) -> Styler:
     dumb = os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
     wanted = color == "always" or (color == "auto" and terminal and not dumb)
     return ansi_color if wanted else no_color
@@ -168,7 +172,9 @@ def check_writable(path: Path) -> None:
             with NamedTemporaryFile(dir=path.absolute().parent):
                 return
     except OSError as error:
-        raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
+        raise ConfigError(
+            _unwritable_diagnostic(str(path), error.strerror or str(error))
+        ) from error
 
 
 def make_folder(path: Path) -> None:
@@ -176,9 +182,11 @@ def make_folder(path: Path) -> None:
     try:
         path.mkdir(parents=True, exist_ok=True)
     except FileExistsError as error:
-        raise ConfigError(_unwritable(str(path), "it is not a folder")) from error
+        raise ConfigError(_unwritable_diagnostic(str(path), "it is not a folder")) from error
     except OSError as error:
-        raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
+        raise ConfigError(
+            _unwritable_diagnostic(str(path), error.strerror or str(error))
+        ) from error
 
 
 def write_placeholder(path: Path, text: str) -> None:
@@ -203,7 +211,7 @@ def write_report(path: Path, text: str) -> None:
 
 
 def write_file(
-    path: Path, text: str, kind: Generated | None = None, *, keeps_encoding: bool = False
+    path: Path, text: str, kind: GeneratedFileKind | None = None, *, keeps_encoding: bool = False
 ) -> None:
     """Write `text` to `path` atomically; every file that a command outputs is written here.
 
@@ -218,17 +226,19 @@ def write_file(
         if _is_stream(path):
             path.write_text(text, encoding="utf-8", errors=_LOSSLESS)
             return
-        old = _sample(path)
+        old = _read_head(path)
         if keeps_encoding:
             data = encode_like(text, old)
         elif 2 * old.count(b"\r\n") > old.count(b"\n"):
             data = data.replace(b"\r\n", b"\n").replace(b"\n", b"\r\n")
         write_atomically(path, data)
     except OSError as error:
-        raise ConfigError(_unwritable(str(path), error.strerror or str(error))) from error
+        raise ConfigError(
+            _unwritable_diagnostic(str(path), error.strerror or str(error))
+        ) from error
 
 
-def _sample(path: Path) -> bytes:
+def _read_head(path: Path) -> bytes:
     try:
         with path.open("rb") as file:
             return file.read(_SAMPLE_BYTES)
@@ -241,6 +251,6 @@ def _is_stream(path: Path) -> bool:
     return path.exists() and not path.is_file() and not path.is_dir()
 
 
-def _unwritable(path: str, reason: str) -> Diagnostic:
+def _unwritable_diagnostic(path: str, reason: str) -> Diagnostic:
 
     return UnwritableReport(path, reason)

@@ -21,7 +21,7 @@ _SOURCE_SUFFIXES: Final = frozenset({".py", ".pyi", ".toml"})
 """Suffixes of hand-written input files."""
 
 
-class Generated(Enum):
+class GeneratedFileKind(Enum):
     """A kind of file whose path `mc` derives: its signature, and the fix for a name clash.
 
     Files of released versions must keep matching, so extend a signature when the text changes.
@@ -45,7 +45,7 @@ class Generated(Enum):
 
     def __init__(self, signature: str, advice: str) -> None:
         """Unpack the member's value."""
-        self.signature, self.advice = signature, advice
+        self.signature, self.hint = signature, advice
 
 
 def check_safe_to_overwrite(path: Path, inputs: Sequence[str]) -> None:
@@ -55,19 +55,19 @@ def check_safe_to_overwrite(path: Path, inputs: Sequence[str]) -> None:
     Raises: `ConfigError` (MC373) if `path` is one of them, has a source file's suffix, or is a link
     to a source file next to them.
     """
-    for each in map(_path, inputs):
-        if _is_same(path, each):
-            raise _refused(path, "which is also an input of this command")
+    for each in map(_strip_class_name, inputs):
+        if _is_same_file(path, each):
+            raise _overwrite_error(path, "which is also an input of this command")
     if not os.path.isfile(path):  # noqa: PTH113  # `Path.is_file` can raise
         return
     if path.resolve().suffix.lower() in _SOURCE_SUFFIXES:
-        raise _refused(path, "which is not a report")
-    for each in _sources(map(_path, inputs)):
-        if _is_same(path, each):
-            raise _refused(path, f"which is `{each}` by another name")
+        raise _overwrite_error(path, "which is not a report")
+    for each in _nearby_source_files(map(_strip_class_name, inputs)):
+        if _is_same_file(path, each):
+            raise _overwrite_error(path, f"which is `{each}` by another name")
 
 
-def check_generated(path: Path, kind: Generated) -> None:
+def check_generated(path: Path, kind: GeneratedFileKind) -> None:
     """Check that `path` is absent, blank, or a file that `mc` generated as `kind`.
 
     Raises: `ConfigError` (MC373) otherwise.
@@ -77,7 +77,7 @@ def check_generated(path: Path, kind: Generated) -> None:
     with suppress(OSError, ValueError):
         if path.is_file() and re.search(rf"{kind.signature}|\A\s*\Z", read_text(path)):
             return
-    raise _refused(path, "which `mc` has not written", kind.advice)
+    raise _overwrite_error(path, "which `mc` has not written", kind.hint)
 
 
 def check_unchanged(path: Path, text: str) -> None:
@@ -88,21 +88,21 @@ def check_unchanged(path: Path, text: str) -> None:
     with suppress(OSError, ValueError):
         if text == (read_text(path) if path.exists() else ""):
             return
-    raise _refused(path, "which has changed since it was read", "run the command again")
+    raise _overwrite_error(path, "which has changed since it was read", "run the command again")
 
 
-def _refused(
+def _overwrite_error(
     path: Path, reason: str, hint: str = "name another file for the report"
 ) -> ConfigError:
 
     return ConfigError(OverwrittenFile(str(path), reason, hint))
 
 
-def _path(target: str) -> Path:
+def _strip_class_name(target: str) -> Path:
     return Path(target.rpartition("::")[0] or target)
 
 
-def _is_same(path: Path, other: Path) -> bool:
+def _is_same_file(path: Path, other: Path) -> bool:
     """Return whether two paths name the same regular file, which need not exist yet."""
     try:
         return path.samefile(other) and path.is_file()
@@ -110,7 +110,7 @@ def _is_same(path: Path, other: Path) -> bool:
         return os.path.realpath(path) == os.path.realpath(other)
 
 
-def _sources(inputs: Iterable[Path]) -> Iterator[Path]:
+def _nearby_source_files(inputs: Iterable[Path]) -> Iterator[Path]:
     """Yield the source files under the folders in `inputs` and next to the files."""
     for each in inputs:
         with suppress(OSError):  # an unusable name is reported where it is read

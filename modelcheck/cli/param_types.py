@@ -105,9 +105,9 @@ class NonEmptyStringType(ParamType[str]):
         incomplete: str,
     ) -> list[CompletionItem]:
         """Complete paths and class names."""
-        from modelcheck.cli.completers import specs  # only a shell asks
+        from modelcheck.cli.completers import complete_spec  # only a shell asks
 
-        return [CompletionItem(each) for each in specs(incomplete)]
+        return [CompletionItem(each) for each in complete_spec(incomplete)]
 
 
 class NameListType(ParamType[tuple[str, ...]]):

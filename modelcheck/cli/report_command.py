@@ -63,12 +63,12 @@ class ReportCommand(click.Command):
                 allow_extra_args=True,
             )
             super().parse_args(lenient, words)
-            with self._delivering(lenient):
+            with self._open_report_writer(lenient):
                 raise
 
     def invoke(self, ctx: click.Context) -> object:
         """Run the callback with a `ReportWriter`, then finish the report."""
-        with self._delivering(ctx) as writer:
+        with self._open_report_writer(ctx) as writer:
             others = {
                 name: each for name, each in ctx.params.items() if name not in _REPORT_OPTIONS
             }
@@ -76,7 +76,7 @@ class ReportCommand(click.Command):
             return super().invoke(ctx)
 
     @contextmanager
-    def _delivering(self, ctx: click.Context) -> Generator[ReportWriter]:
+    def _open_report_writer(self, ctx: click.Context) -> Generator[ReportWriter]:
         inputs, params = list(_input_paths(ctx)), ctx.params
         writer = make_report_writer(
             params.get("form"),
@@ -85,10 +85,10 @@ class ReportCommand(click.Command):
             quiet=bool(params.get("quiet")),
             color=params.get("color") or "auto",
             subject=inputs[0] if inputs else None,
-            tell=self._format_no_verdict,
+            format_no_verdict=self._format_no_verdict,
             join=self._join,
-            beside=self._stdout_format,
-            asked=params.get("properties") or (),
+            stdout_format=self._stdout_format,
+            selected_covers=params.get("properties") or (),
             is_full=bool(params.get("full")),
         )
         try:
@@ -103,7 +103,7 @@ class ReportCommand(click.Command):
         except BaseException as error:
             from modelcheck.cli.error_handling import classify_exception
 
-            writer.fail(classify_exception(error))
+            writer.report_failure(classify_exception(error))
             raise
 
 

@@ -42,11 +42,11 @@ ReportJoiner: TypeAlias = Callable[[Sequence[str], str, str | None], str]
 
 def format_spec_error(no_verdict: NoVerdict, form: str) -> str:
     """Format the report of a spec that has no verdict."""
-    from modelcheck.commands.common.loader import sources_of  # slow to load
+    from modelcheck.commands.common.loader import read_diagnostic_sources  # slow to load
     from modelcheck.report.formats import render_no_verdict
 
     return render_no_verdict(
-        no_verdict, {} if form == "json" else sources_of(no_verdict.findings), form
+        no_verdict, {} if form == "json" else read_diagnostic_sources(no_verdict.findings), form
     )
 
 
@@ -64,27 +64,27 @@ class ReportWriter:
     `subject` is the command's target.
     """
 
-    shown: str
-    page: RenderOptions
+    stdout_format: str
+    render_options: RenderOptions
     path: Path | None
-    saved: str
+    file_format: str
     subject: str | None
-    tell: NoVerdictFormatter
+    format_no_verdict: NoVerdictFormatter
     join: ReportJoiner = join_spec_reports
-    _parts: list[str] = field(default_factory=list[str])
-    _shown: list[str] = field(default_factory=list[str])
+    _file_parts: list[str] = field(default_factory=list[str])
+    _stdout_parts: list[str] = field(default_factory=list[str])
     """Output buffered until the end, for formats that form a single document."""
-    _is_over: bool = False
+    _is_finished: bool = False
 
     @property
-    def has_pictures(self) -> bool:
+    def has_diagrams(self) -> bool:
         """Whether either format includes trace diagrams."""
-        return not DIAGRAM_FORMATS.isdisjoint({self.shown, self.saved})
+        return not DIAGRAM_FORMATS.isdisjoint({self.stdout_format, self.file_format})
 
     @property
     def has_json(self) -> bool:
         """Whether a JSON report is printed or saved."""
-        return "json" in {self.shown, self.saved}
+        return "json" in {self.stdout_format, self.file_format}
 
     def begin(self, inputs: Sequence[str]) -> None:
         """Write the placeholder report. `inputs` are the other paths on the command line.
@@ -96,63 +96,67 @@ class ReportWriter:
         if path is not None:
             check_safe_to_overwrite(path, inputs)
             check_writable(path)
-            self._place(path, self.tell)
+            self._write_placeholder(path, self.format_no_verdict)
         self.path = path
 
-    def keep_so_far(self, format_no_verdict: NoVerdictFormatter) -> None:
+    def save_partial_report(self, format_no_verdict: NoVerdictFormatter) -> None:
         """Update the placeholder with partial results, in case the process is killed."""
         if self.path is not None:
             with suppress(ConfigError):  # the final write reports the same error
-                self._place(self.path, format_no_verdict)
+                self._write_placeholder(self.path, format_no_verdict)
 
-    def _place(self, path: Path, format_no_verdict: NoVerdictFormatter) -> None:
-        unfinished = format_no_verdict(_unfinished(self.subject), self.saved)
-        write_placeholder(path, f"{self.join([unfinished], self.saved, self.subject)}\n")
+    def _write_placeholder(self, path: Path, format_no_verdict: NoVerdictFormatter) -> None:
+        unfinished = format_no_verdict(_unfinished_verdict(self.subject), self.file_format)
+        write_placeholder(path, f"{self.join([unfinished], self.file_format, self.subject)}\n")
 
-    def show(self, text: str) -> None:
+    def write_stdout(self, text: str) -> None:
         """Print `text` to stdout, or buffer it if the format is a single document."""
-        if self.shown in SINGLE_DOCUMENT_FORMATS:
-            self._shown.append(text)
-            if self._is_over:
-                self._show_page()
+        if self.stdout_format in SINGLE_DOCUMENT_FORMATS:
+            self._stdout_parts.append(text)
+            if self._is_finished:
+                self._flush_stdout()
             return
-        (emit if self.shown in _TEXT_FORMATS else emit_utf8)(text)
+        (emit if self.stdout_format in _TEXT_FORMATS else emit_utf8)(text)
 
-    def keep(self, text: str) -> None:
+    def append_to_file(self, text: str) -> None:
         """Add `text` to the contents of the report file."""
-        self._parts.append(text)
+        self._file_parts.append(text)
 
-    def refuse(self, no_verdict: NoVerdict) -> None:
+    def report_no_verdict(self, no_verdict: NoVerdict) -> None:
         """Report a missing verdict, both on stdout and in the file."""
         if self.path is not None:
-            self.keep(self.tell(no_verdict, self.saved))
-        if self.shown not in _TEXT_FORMATS:
-            self.show(self.tell(no_verdict, self.shown))
+            self.append_to_file(self.format_no_verdict(no_verdict, self.file_format))
+        if self.stdout_format not in _TEXT_FORMATS:
+            self.write_stdout(self.format_no_verdict(no_verdict, self.stdout_format))
 
     def finish(self) -> None:
         """Write the report file and any buffered output.
 
         Raises: `ConfigError` (MC306) if writing fails.
         """
-        if self._is_over:
+        if self._is_finished:
             return
-        self._is_over = True
-        if self.path is not None and self._parts:
-            write_report(self.path, f"{self.join(self._parts, self.saved, self.subject)}\n")
-        if self._shown:
-            self._show_page()
+        self._is_finished = True
+        if self.path is not None and self._file_parts:
+            write_report(
+                self.path, f"{self.join(self._file_parts, self.file_format, self.subject)}\n"
+            )
+        if self._stdout_parts:
+            self._flush_stdout()
 
-    def _show_page(self) -> None:
-        emit_utf8(self.join(self._shown, self.shown, self.subject))
+    def _flush_stdout(self) -> None:
+        emit_utf8(self.join(self._stdout_parts, self.stdout_format, self.subject))
 
-    def fail(self, failure: Failure) -> None:
+    def report_failure(self, failure: Failure) -> None:
         """Append `failure` to the results so far, and finish the report."""
-        if self._is_over:
+        if self._is_finished:
             return
         from modelcheck.report.no_verdict import NoVerdict
 
         with suppress(ConfigError):  # do not mask the original error
-            self.refuse(NoVerdict(self.subject, failure.why, failure.exit_code, failure.findings))
+            self.report_no_verdict(
+                NoVerdict(self.subject, failure.reason, failure.exit_code, failure.diagnostics)
+            )
             self.finish()
 
 
@@ -164,10 +168,10 @@ def make_report_writer(
     quiet: bool,
     color: str,
     subject: str | None = None,
-    tell: NoVerdictFormatter = format_spec_error,
+    format_no_verdict: NoVerdictFormatter = format_spec_error,
     join: ReportJoiner = join_spec_reports,
-    beside: str = "summary",
-    asked: Iterable[str] = (),
+    stdout_format: str = "summary",
+    selected_covers: Iterable[str] = (),
     is_full: bool = False,
 ) -> ReportWriter:
     """Create the writer that the report options ask for.
@@ -181,13 +185,19 @@ def make_report_writer(
     elif quiet:
         shown = "summary"
     else:
-        shown = saved if path is None else beside
+        shown = saved if path is None else stdout_format
     return ReportWriter(
-        shown, terminal_options(color, asked, is_full=is_full), path, saved, subject, tell, join
+        shown,
+        terminal_options(color, selected_covers, is_full=is_full),
+        path,
+        saved,
+        subject,
+        format_no_verdict,
+        join,
     )
 
 
-def _unfinished(subject: str | None) -> NoVerdict:
+def _unfinished_verdict(subject: str | None) -> NoVerdict:
     from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
     from modelcheck.report.saved_traces.errors import NoResult  # slow to load: see `main`
 

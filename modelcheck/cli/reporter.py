@@ -8,7 +8,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.cli.error_handling import classify_exception
-from modelcheck.cli.output import add_to_summary, emit, print_diagnostics, print_error
+from modelcheck.cli.output import append_github_summary, emit, print_diagnostics, print_error
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.report.dead_stores import DeadStore, dead_stores
@@ -16,7 +16,7 @@ from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine
-from modelcheck.report.text.check import summary, unused_parameters_text
+from modelcheck.report.text.check import unused_parameters_text, verdict_line
 from modelcheck.report.text.variants import variant_table
 from modelcheck.source.exit_codes import ExitCode
 
@@ -47,17 +47,17 @@ class Reporter:
     report, for when there may be several.
     """
 
-    to: ReportWriter
+    writer: ReportWriter
     brief: bool
     titled: bool = False
     _progress: ProgressLine = field(default_factory=lambda: ProgressLine(sys.stderr))
     _last: _LastOutput = _LastOutput.NOTHING
-    _noted: set[str] = field(default_factory=set[str])
-    _warned: set[DeadStore] = field(default_factory=set[DeadStore])
+    _printed_notes: set[str] = field(default_factory=set[str])
+    _printed_warnings: set[DeadStore] = field(default_factory=set[DeadStore])
 
-    def observe(self, progress: Progress) -> None:
+    def show_search_progress(self, progress: Progress) -> None:
         """Update the progress line of an explicit-state search."""
-        self._progress.draw(
+        self._progress.show_statistics(
             distinct=progress.distinct,
             generated=progress.generated,
             frontier=progress.frontier,
@@ -65,12 +65,12 @@ class Reporter:
             seconds=progress.seconds,
         )
 
-    def observe_length(self, length: int, seconds: float) -> None:
+    def show_bmc_progress(self, length: int, seconds: float) -> None:
         """Update the progress line of bounded model checking."""
         if seconds >= _PROGRESS_DELAY_S:
-            self._progress.tell(f"traces of {length} steps, {seconds:.0f} s")
+            self._progress.show_text(f"traces of {length} steps, {seconds:.0f} s")
 
-    def show_all(self, checked: Iterable[SpecResult]) -> int:
+    def report_results(self, checked: Iterable[SpecResult]) -> int:
         """Report all results, or those that arrive before Ctrl-C, and return the exit code."""
         codes: list[int] = []
         outcomes: list[Outcome] = []
@@ -82,63 +82,86 @@ class Reporter:
                 if isinstance(each, RejectedSpec):
                     print_diagnostics(each.error.diagnostics, each.sources)
                     rejected.append(each)
-                    self.to.refuse(_no_verdict(each))
+                    self.writer.report_no_verdict(_to_no_verdict(each))
                 else:
                     outcomes.append(each)
-                    if self.to.path is not None:
-                        self.to.keep(self._part(each, self.to.saved, self.to.page.in_file()))
-                    self._note(each.result.note)
-                    self._note(unused_parameters_text(each))
-                    self._warn(each)
-                    self._show(each)
+                    if self.writer.path is not None:
+                        self.writer.append_to_file(
+                            self._render_outcome(
+                                each, self.writer.file_format, self.writer.render_options.for_file()
+                            )
+                        )
+                    self._print_note_once(each.result.note)
+                    self._print_note_once(unused_parameters_text(each))
+                    self._print_warnings(each)
+                    self._print_outcome(each)
         except KeyboardInterrupt as error:
             print_error(f"interrupted: nothing {'more ' if codes else ''}was established")
             codes.append(ExitCode.INCONCLUSIVE)
-            self._fail(error)
-        if any(each.declared is not None for each in outcomes) and self.to.shown == "text":
-            names = {each.spec: each.twin for each in rejected}
-            self._put(variant_table(outcomes, self.to.page, names), _LastOutput.BLOCK)
-        self.to.finish()
-        if "github" in {self.to.shown, self.to.saved}:
-            parts = [self._part(each, "markdown", self.to.page) for each in outcomes]
-            parts += [self.to.tell(_no_verdict(each), "markdown") for each in rejected]
-            add_to_summary(f"{join_reports(parts, 'markdown', None)}\n")
-        if self.to.path is not None and self.to.shown != "json":
-            emit(f"report in {self.to.path}")
+            self._report_exception(error)
+        if (
+            any(each.declared is not None for each in outcomes)
+            and self.writer.stdout_format == "text"
+        ):
+            names = {each.spec: each.is_variant for each in rejected}
+            self._print_separated(
+                variant_table(outcomes, self.writer.render_options, names), _LastOutput.BLOCK
+            )
+        self.writer.finish()
+        if "github" in {self.writer.stdout_format, self.writer.file_format}:
+            parts = [
+                self._render_outcome(each, "markdown", self.writer.render_options)
+                for each in outcomes
+            ]
+            parts += [
+                self.writer.format_no_verdict(_to_no_verdict(each), "markdown") for each in rejected
+            ]
+            append_github_summary(f"{join_reports(parts, 'markdown', None)}\n")
+        if self.writer.path is not None and self.writer.stdout_format != "json":
+            emit(f"report in {self.writer.path}")
         return int(worst_exit_code(codes))
 
-    def _fail(self, error: BaseException) -> None:
+    def _report_exception(self, error: BaseException) -> None:
 
-        self.to.fail(classify_exception(error))
+        self.writer.report_failure(classify_exception(error))
 
-    def _note(self, note: str | None) -> None:
+    def _print_note_once(self, note: str | None) -> None:
         """Print `note` unless it was printed before."""
-        if note is not None and note not in self._noted:
-            self._noted.add(note)
+        if note is not None and note not in self._printed_notes:
+            self._printed_notes.add(note)
             print_error(f"note: {note}")
 
-    def _warn(self, outcome: Outcome) -> None:
+    def _print_warnings(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
-        if warnings := tuple(each for each in dead_stores(outcome) if each not in self._warned):
-            self._warned.update(warnings)
+        if warnings := tuple(
+            each for each in dead_stores(outcome) if each not in self._printed_warnings
+        ):
+            self._printed_warnings.update(warnings)
             print_diagnostics(warnings, outcome.sources)
 
-    def _show(self, outcome: Outcome) -> None:
+    def _print_outcome(self, outcome: Outcome) -> None:
         is_abbreviated = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
-        match self.to.shown:
+        match self.writer.stdout_format:
             case "text" if not is_abbreviated:
-                self._put(self._part(outcome, "text", self.to.page), _LastOutput.BLOCK)
+                self._print_separated(
+                    self._render_outcome(outcome, "text", self.writer.render_options),
+                    _LastOutput.BLOCK,
+                )
             case "text" if outcome.declared is not None:
                 pass  # shown in the variant table instead
             case "text" | "summary":
-                self._put(summary(outcome, self.to.page), _LastOutput.LINE)
+                self._print_separated(
+                    verdict_line(outcome, self.writer.render_options), _LastOutput.LINE
+                )
             case form:
-                self.to.show(self._part(outcome, form, self.to.page))
+                self.writer.write_stdout(
+                    self._render_outcome(outcome, form, self.writer.render_options)
+                )
 
-    def _part(self, outcome: Outcome, form: str, options: RenderOptions) -> str:
+    def _render_outcome(self, outcome: Outcome, form: str, options: RenderOptions) -> str:
         return render_outcome(outcome, form, options, titled=self.titled)
 
-    def _put(self, text: str, kind: _LastOutput) -> None:
+    def _print_separated(self, text: str, kind: _LastOutput) -> None:
         """Print `text`, separating blocks from their neighbours with a blank line."""
         needs_blank_line = (
             _LastOutput.BLOCK in {kind, self._last} and self._last is not _LastOutput.NOTHING
@@ -147,7 +170,7 @@ class Reporter:
         self._last = kind
 
 
-def _no_verdict(rejected: RejectedSpec) -> NoVerdict:
+def _to_no_verdict(rejected: RejectedSpec) -> NoVerdict:
 
     return NoVerdict(
         rejected.spec, NoVerdictReason.REFUSED, rejected.exit_code, rejected.error.diagnostics

@@ -25,32 +25,32 @@ WORDBREAKS_ENV_VAR: Final = "_MC_BREAKS"
 
 _NO_SPACE_SUFFIXES: Final = ("/", "=")
 """A candidate with one of these suffixes is not a complete word yet."""
-_SPECIAL: Final = re.compile(r"([\s\\'\"$&|;<>()*?\[\]#`])")
+_SHELL_METACHARACTER: Final = re.compile(r"([\s\\'\"$&|;<>()*?\[\]#`])")
 
 
 def print_completions(commands: click.Command) -> None:
     """Print the completions of the command line in the environment."""
-    completions = candidates(
+    completions = completion_candidates(
         commands, os.environ[LINE_ENV_VAR], os.environ.get(WORDBREAKS_ENV_VAR, "")
     )
     sys.stdout.write("".join(f"{each}\n" for each in completions))
 
 
-def candidates(commands: click.Command, line: str, breaks: str = "") -> list[str]:
+def completion_candidates(commands: click.Command, line: str, breaks: str = "") -> list[str]:
     """Return the completions of the last word of `line`, from its last word break on."""
     words = split_arg_string(line)
     last = words.pop() if words and not line[-1].isspace() else ""
     word_start = max((last.rfind(each) + 1 for each in breaks if each in ":="), default=0)
-    texts = _values(words, last) or _words(commands, words, last)
+    texts = _complete_option_value(words, last) or _complete_with_click(commands, words, last)
     return [
-        _SPECIAL.sub(r"\\\1", each[word_start:])
+        _SHELL_METACHARACTER.sub(r"\\\1", each[word_start:])
         + ("" if each.endswith(_NO_SPACE_SUFFIXES) else " ")
         for each in texts
         if each != last or not each.endswith(_NO_SPACE_SUFFIXES)
     ]
 
 
-def _values(words: list[str], last: str) -> list[str]:
+def _complete_option_value(words: list[str], last: str) -> list[str]:
     """Complete an option's value with names defined in the spec file."""
     option, equals, prefix = last.partition("=")
     if not equals or option not in COMPLETERS_BY_OPTION:
@@ -65,7 +65,7 @@ def _values(words: list[str], last: str) -> list[str]:
     ]
 
 
-def _words(commands: click.Command, words: list[str], last: str) -> list[str]:
+def _complete_with_click(commands: click.Command, words: list[str], last: str) -> list[str]:
     """Complete subcommands, options, fixed choices and paths through click."""
     completions = ShellComplete(commands, {}, "mc", LINE_ENV_VAR).get_completions(words[1:], last)
     if any(each.type in {"dir", "file"} for each in completions):

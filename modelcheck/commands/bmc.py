@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.commands.bmc_liveness import check_liveness_bounded
-from modelcheck.commands.check import check_with
+from modelcheck.commands.check import check_with_search
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.common.runner import SpecResult
@@ -36,14 +36,15 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult, explore
+from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult
+from modelcheck.symbolic.bmc.safety import run_bmc as explore
 from modelcheck.symbolic.encoding.encoder import (
     MAX_EXPANDED_BINDINGS,
     SpecialisedTransitions,
     encode_for_reachable_states,
     encode_system,
 )
-from modelcheck.symbolic.encoding.smtlib_printer import show_system
+from modelcheck.symbolic.encoding.smtlib_printer import format_system
 from modelcheck.symbolic.smt.cancellation import (
     CancelledError,
     memory_watchdog,
@@ -67,7 +68,7 @@ def check_bounded(
 
     Raises: `ConfigError` if the request itself is invalid.
     """
-    yield from check_with(request, run_bmc, on_progress)
+    yield from check_with_search(request, run_bmc, on_progress)
 
 
 def run_bmc(
@@ -81,14 +82,14 @@ def run_bmc(
     """
     memory_limit = options.limits.memory_bytes
     with (
-        _encoding_error(spec),
+        _reporting_encoding_errors(spec),
         latch_interrupts() as interrupts,
         memory_watchdog(memory_limit) as is_full,
     ):
-        budget = _Budget(options.limits, on_progress, interrupts, is_full)
-        safety, steps = _explored(spec, options, budget)
+        budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
+        safety, steps = _check_safety(spec, options, budget)
         liveness = _check_liveness(spec, options, budget, safety, steps)
-    return _result(spec, options, safety, liveness)
+    return _build_result(spec, options, safety, liveness)
 
 
 @translate_z3_errors()
@@ -97,12 +98,12 @@ def smt_text(spec: PreparedSpec) -> str:
 
     Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
-    with _encoding_error(spec):
-        return show_system(encode_system(normalise(spec.loaded.module), BitVectorEncoding()))
+    with _reporting_encoding_errors(spec):
+        return format_system(encode_system(normalise(spec.loaded.module), BitVectorEncoding()))
 
 
 @contextmanager
-def _encoding_error(spec: PreparedSpec) -> Generator[None]:
+def _reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
     """Convert an encoding failure into a `ConfigError` that names the spec."""
     try:
         yield
@@ -111,11 +112,11 @@ def _encoding_error(spec: PreparedSpec) -> Generator[None]:
 
 
 @dataclass(eq=False)
-class _Budget:
+class _BmcBudget:
     """Enforces the time and memory limits, and reports progress."""
 
     limits: Limits
-    told: ProgressCallback | None
+    on_progress: ProgressCallback | None
     interrupts: InterruptLatch
     is_full: Callable[[], bool]
     length: int = 0
@@ -123,57 +124,58 @@ class _Budget:
     def __post_init__(self) -> None:
         self._start = time.monotonic()
         # The watchdog covers memory, which is too expensive to poll on every tick.
-        self._watch = LimitMonitor(replace(self.limits, memory_bytes=None), self._tell)
+        self._watch = LimitMonitor(replace(self.limits, memory_bytes=None), self._report_progress)
         self.clock = replace(
-            Deadline.of(self.limits.seconds, self.interrupts.are_noted), is_full=self.is_full
+            Deadline.after(self.limits.seconds, self.interrupts.was_interrupted),
+            is_out_of_memory=self.is_full,
         )
 
     def tick(self) -> None:
         """Report progress periodically, and raise `CancelledError` at a limit."""
-        self.clock.tick()
-        reason = self._watch.reached(lambda seconds: Progress(0, 0, 0, self.length, seconds))
+        self.clock.check_cancelled()
+        reason = self._watch.poll(lambda seconds: Progress(0, 0, 0, self.length, seconds))
         if reason is not None:
             raise CancelledError(reason)
 
-    def observe(self, length: int) -> None:
+    def start_length(self, length: int) -> None:
         """Record that the search has reached traces of `length` steps."""
         self.length = length
-        if self.told is not None:
-            self.told(length, time.monotonic() - self._start)
+        if self.on_progress is not None:
+            self.on_progress(length, time.monotonic() - self._start)
         self.tick()
 
-    def _tell(self, progress: Progress) -> None:
-        if self.told is not None:
-            self.told(progress.depth, progress.seconds)
+    def _report_progress(self, progress: Progress) -> None:
+        if self.on_progress is not None:
+            self.on_progress(progress.depth, progress.seconds)
 
 
-def _explored(
-    spec: PreparedSpec, options: Options, budget: _Budget
+def _check_safety(
+    spec: PreparedSpec, options: Options, budget: _BmcBudget
 ) -> tuple[BmcResult, SpecialisedTransitions | None]:
     """Run the safety search; also return the encoded transitions, if encoding finished."""
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
     bounds = BmcOptions(max_depth, options.properties, options.keep_going)
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
-        with translate_z3_errors(budget.is_full), budget.interrupts.held():
+        with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
             normal = normalise(spec.loaded.module)
             steps = encode_for_reachable_states(
                 normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
             )
-            system = steps.system(normal)
-            return explore(system, bounds, budget.clock, budget.observe, budget.tick), steps
+            system = steps.build_system(normal)
+            return explore(system, bounds, budget.clock, budget.start_length, budget.tick), steps
     except CancelledError as error:
-        return _nothing(error.reason), None
+        return _empty_result(error.reason), None
     except MemoryError:
-        return _nothing(Reason.MEMORY), None
+        return _empty_result(Reason.MEMORY), None
     except KeyboardInterrupt:
-        return _nothing(Reason.INTERRUPTED), None
+        return _empty_result(Reason.INTERRUPTED), None
 
 
 def _check_liveness(
     spec: PreparedSpec,
     options: Options,
-    budget: _Budget,
+    budget: _BmcBudget,
     safety: BmcResult,
     steps: SpecialisedTransitions | None,
 ) -> LivenessResult:
@@ -186,33 +188,35 @@ def _check_liveness(
         reason = Reason.EVALUATION if safety.is_empty else safety.stopped or Reason.STOPPED
         return LivenessResult(inconclusive_liveness(spec.loaded.module, options.properties, reason))
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    with translate_z3_errors(budget.is_full), budget.interrupts.held():
-        return check_liveness_bounded(spec, steps, options, max_depth, budget.clock, budget.observe)
+    with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
+        return check_liveness_bounded(
+            spec, steps, options, max_depth, budget.clock, budget.start_length
+        )
 
 
-def _nothing(reason: Reason) -> BmcResult:
+def _empty_result(reason: Reason) -> BmcResult:
     """Return the result of a search that was stopped before it established anything."""
     return BmcResult(
         depth=0,
         complete=False,
         is_empty=False,
         stopped=reason,
-        says="",
-        broken=(),
-        reached=(),
-        unasked=(),
+        solver_message="",
+        counterexamples=(),
+        witnesses=(),
+        unchecked=(),
     )
 
 
-def _result(
+def _build_result(
     spec: PreparedSpec, options: Options, safety: BmcResult, liveness: LivenessResult
 ) -> Result:
     program, module, names = spec.program, spec.loaded.module, options.properties
     hits: HitLog[Trace] = HitLog()
-    for violation in safety.broken:
+    for violation in safety.counterexamples:
         hit = Hit(violation.name, violation.kind, violation.binding, raiser=violation.raiser)
         hits.add(hit, violation.trace.depth, violation.trace)
-    for reached in safety.reached:
+    for reached in safety.witnesses:
         hit = Hit(reached.name, ClaimKind.COVER, reached.binding)
         hits.add(hit, reached.trace.depth, reached.trace)
 
@@ -221,36 +225,37 @@ def _result(
 
     # Without an initial state nothing holds; the `evaluation` claim shows why.
     otherwise = Reason.EVALUATION if safety.is_empty else safety.stopped
-    properties = hits.properties(
+    properties = hits.claim_results(
         module_signature(module).claims, names, otherwise, replay_hit, Method.BOUNDED
     )
     explored = Result(
         method=Method.BOUNDED,
-        figures=Statistics(0, 0, safety.depth),
+        statistics=Statistics(0, 0, safety.depth),
         complete=safety.complete,
         stopped=safety.stopped,
-        properties=tuple(map(_of_states_only, properties)),
-        covers=hits.covers(module_signature(module).claims, names, replay_hit),
+        properties=tuple(map(_mark_refinement_inconclusive, properties)),
+        covers=hits.cover_results(module_signature(module).claims, names, replay_hit),
         actions=(),
         assumptions=check_assumptions(program),
         engine="z3",
-        note=_note(spec, safety),
+        note=_solver_note(spec, safety),
     )
     return merge_results(explored, liveness)
 
 
-def _of_states_only(result: PropertyResult) -> PropertyResult:
+def _mark_refinement_inconclusive(result: PropertyResult) -> PropertyResult:
     """Make a refinement inconclusive, since BMC does not check refinements."""
     if result.kind is not ClaimKind.REFINEMENT:
         return result
-    return replace(result, verdict=Inconclusive(Reason.BEYOND))
+    return replace(result, verdict=Inconclusive(Reason.NOT_ENCODABLE))
 
 
-def _note(spec: PreparedSpec, result: BmcResult) -> str | None:
+def _solver_note(spec: PreparedSpec, result: BmcResult) -> str | None:
     """Return a note on why z3 gave up and on what could not be encoded, if anything."""
     is_unknown = result.stopped is Reason.UNKNOWN
-    notes = [f"z3 gave up on {spec.spec}: {result.says}"] if is_unknown else []
+    notes = [f"z3 gave up on {spec.spec}: {result.solver_message}"] if is_unknown else []
     notes += [
-        f"{each} cannot be encoded, so it was not checked in {spec.spec}" for each in result.unasked
+        f"{each} cannot be encoded, so it was not checked in {spec.spec}"
+        for each in result.unchecked
     ]
     return "; ".join(notes) or None

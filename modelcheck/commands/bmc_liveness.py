@@ -11,11 +11,11 @@ from collections.abc import Callable
 from modelcheck.commands.bmc_vacuity import vacuous_claims
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
-from modelcheck.explicit.liveness.lasso_validation import confirmed_prefix, validate_lasso
+from modelcheck.explicit.liveness.lasso_validation import confirm_bad_prefix, validate_lasso
 from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     Completeness,
     Holds,
@@ -53,16 +53,16 @@ def check_liveness_bounded(
         return LivenessResult(())
     verdicts: dict[str, Verdict] = {}
     prefixes: dict[str, Violated] = {}
-    untested: tuple[Untested, ...] = ()
+    untested: tuple[VacuousPass, ...] = ()
     try:
         lassos = LassoSearch(steps, module, names, clock)
         default_verdict = _search_lassos(spec, options, lassos, depth, observe, verdicts, prefixes)
         if isinstance(default_verdict, Holds) or default_verdict == Inconclusive(Reason.CONSTRAINT):
             remaining = {*selected} - {*verdicts, *prefixes}
             claims = [each for each in module.temporal if each.name in remaining]
-            untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.is_cut)
+            untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.may_prune)
     except (EncodingError, TooWideError):
-        default_verdict = Inconclusive(Reason.BEYOND)
+        default_verdict = Inconclusive(Reason.NOT_ENCODABLE)
     except CancelledError as error:
         default_verdict = Inconclusive(error.reason)
     except MemoryError:
@@ -92,17 +92,19 @@ def _search_lassos(
     prefixes: dict[str, Violated],
 ) -> Verdict:
     """Fill in `verdicts` and `prefixes`, and return the verdict of all remaining claims."""
-    queries: tuple[LtlQuery, ...] = lassos.questions
+    queries: tuple[LtlQuery, ...] = lassos.queries
     for length in range(depth + 1):
         observe(length)
-        can_extend = _add_bad_prefixes(spec, lassos, queries, prefixes) or lassos.stay_within()
+        can_extend = (
+            _add_bad_prefixes(spec, lassos, queries, prefixes) or lassos.apply_constraints()
+        )
         if isinstance(can_extend, Unknown):
             return Inconclusive(can_extend.reason)
         if not can_extend:
-            cutoff = Reason.CONSTRAINT if lassos.is_cut else None
+            cutoff = Reason.CONSTRAINT if lassos.may_prune else None
             return Completeness(Method.BOUNDED, cutoff).verdict()
         while queries:
-            candidate = lassos.find(queries) or lassos.find_raising(queries)
+            candidate = lassos.find_lasso(queries) or lassos.find_evaluation_error(queries)
             if candidate is None:
                 break
             if isinstance(candidate, Unknown):
@@ -125,7 +127,7 @@ def _search_lassos(
         if not queries:
             break
         if length < depth:
-            lassos.extend()
+            lassos.add_step()
     return Inconclusive(Reason.DEPTH)
 
 
@@ -141,4 +143,4 @@ def _add_bad_prefixes(
         if prefix is None or isinstance(prefix, Unknown):
             return prefix
         name = prefix.name
-        prefixes[name] = confirmed_prefix(spec.program, name, prefix.binding, prefix.trace)
+        prefixes[name] = confirm_bad_prefix(spec.program, name, prefix.binding, prefix.trace)

@@ -12,11 +12,11 @@ from modelcheck.explicit.cpython.execution import InternedState, use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.liveness.fair_vacuity import VacuityCheck
-from modelcheck.explicit.liveness.lasso_validation import states_of, violated_sets
+from modelcheck.explicit.liveness.lasso_validation import trace_states, violated_fairness
 from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal
 from modelcheck.passes.premises import witness_claim
-from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.symbolic.bmc.liveness import LassoSearch
 from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
 from modelcheck.symbolic.smt.cancellation import CancelledError
@@ -34,22 +34,22 @@ def vacuous_claims(
     clock: Deadline,
     *,
     is_cut: bool,
-) -> tuple[Untested, ...]:
+) -> tuple[VacuousPass, ...]:
     """Return why each of these claims, which have no counterexample, is vacuous, if it is.
 
     Requires: the behaviours within the constraints have a bounded length.
     Raises: `CancelledError` at a limit.
     """
-    machine, vacuous = TransitionSystem(spec.program), list[Untested]()
-    with use_context(machine.run):
-        fairness = FairnessEvaluator(machine, machine.ways)
+    machine, vacuous = TransitionSystem(spec.program), list[VacuousPass]()
+    with use_context(machine.context):
+        fairness = FairnessEvaluator(machine, machine.predicates)
         behaviours = _BoundedBehaviours(machine, fairness, steps, clock)
         check = VacuityCheck(machine, fairness, behaviours, is_cut=is_cut)
         for claim in claims:
             # A query that cannot be encoded leaves the verdict unchanged.
             with suppress(EncodingError, TooWideError):
                 if (reason := check.explain(claim, fairness.kinds)) is not None:
-                    vacuous.append(Untested(claim.name, reason))
+                    vacuous.append(VacuousPass(claim.name, reason))
     return tuple(vacuous)
 
 
@@ -71,36 +71,36 @@ class _BoundedBehaviours:
     def witness_prefix(
         self, claim: Temporal, premise: int | None
     ) -> Sequence[InternedState] | None:
-        lassos = self._lassos(witness_claim(claim, premise), self._fairness)
-        while (prefix := _decided(lassos.find_bad_prefix(lassos.questions))) is None:
-            if not _decided(lassos.stay_within()):
+        lassos = self._new_lasso_search(witness_claim(claim, premise), self._fairness)
+        while (prefix := _unwrap_or_cancel(lassos.find_bad_prefix(lassos.queries))) is None:
+            if not _unwrap_or_cancel(lassos.apply_constraints()):
                 return None
-            lassos.extend()
-        return states_of(self._machine, prefix.trace)
+            lassos.add_step()
+        return trace_states(self._machine, prefix.trace)
 
     def violating_cycle(
         self, claim: Temporal | Refinement, fairness: FairnessEvaluator
     ) -> Sequence[InternedState] | None:
         if not isinstance(claim, Temporal):
             return None
-        lassos = self._lassos(claim, fairness)
-        while _decided(lassos.stay_within()):
-            while (lasso := _decided(lassos.find(lassos.questions))) is not None:
-                last = states_of(self._machine, lasso.trace)[-1:]  # every behaviour ends
-                violated = violated_sets(fairness, last, 0)
+        lassos = self._new_lasso_search(claim, fairness)
+        while _unwrap_or_cancel(lassos.apply_constraints()):
+            while (lasso := _unwrap_or_cancel(lassos.find_lasso(lassos.queries))) is not None:
+                last = trace_states(self._machine, lasso.trace)[-1:]  # every behaviour ends
+                violated = violated_fairness(fairness, last, 0)
                 if not violated:
                     return last
                 lassos.add_fairness(violated)
-            lassos.extend()
+            lassos.add_step()
         return None
 
-    def _lassos(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
+    def _new_lasso_search(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
         module = replace(self._machine.program.module, temporal=(claim,))
         excludes_faults = fairness.excludes_faults
         return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
 
 
-def _decided(answer: _Answer | Unknown) -> _Answer:
+def _unwrap_or_cancel(answer: _Answer | Unknown) -> _Answer:
     if isinstance(answer, Unknown):
         raise CancelledError(answer.reason)
     return answer

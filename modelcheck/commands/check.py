@@ -15,23 +15,23 @@ from modelcheck.commands.common.exit_status import compare_violations, variant_s
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
-    lemmas_shown_first,
-    own_parameters,
+    relevant_lemmas,
     select_variants,
+    variant_parameters,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.common.runner import (
     SpecContext,
     SpecResult,
-    check_constraints,
-    check_names,
+    compute_outcome,
     for_each_spec,
-    outcome_of,
+    validate_claim_names,
+    validate_constraint_names,
 )
 from modelcheck.explicit.explanation.explainer import first_doomed_step
 from modelcheck.explicit.limits import (
-    Observer,
+    ProgressObserver,
 )
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import SpecClass
@@ -46,21 +46,21 @@ Search: TypeAlias = Callable[[PreparedSpec, Options, ProgressCallback | None], R
 """A search engine: checks a spec with the given options."""
 
 
-def check(request: CheckRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
+def check(request: CheckRequest, observer: ProgressObserver | None = None) -> Iterator[SpecResult]:
     """Check each requested spec in turn, followed by its selected variants.
 
     Raises: `ConfigError` if the request itself is invalid.
     """
     if Path(request.spec).is_dir():
         preload_engines()
-    return check_with(request, partial(_explicit_search, request), observer)
+    return check_with_search(request, partial(_explicit_search, request), observer)
 
 
 def _explicit_search(
-    request: CheckRequest, spec: PreparedSpec, options: Options, observer: Observer | None
+    request: CheckRequest, spec: PreparedSpec, options: Options, observer: ProgressObserver | None
 ) -> Result:
-    result = explore(spec, options, request.means, observer)
-    return _add_points_of_no_return(spec, result) if request.has_pictures else result
+    result = explore(spec, options, request.engine_options, observer)
+    return _add_points_of_no_return(spec, result) if request.has_diagrams else result
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
@@ -69,7 +69,10 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
         result,
         properties=tuple(
             replace(
-                each, verdict=replace(verdict, lost=first_doomed_step(spec.program, each, verdict))
+                each,
+                verdict=replace(
+                    verdict, point_of_no_return=first_doomed_step(spec.program, each, verdict)
+                ),
             )
             if isinstance(verdict := each.verdict, Violated)
             else each
@@ -78,42 +81,44 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     )
 
 
-def check_with(
+def check_with_search(
     request: CheckRequest, search: Search, on_progress: ProgressCallback | None = None
 ) -> Iterator[SpecResult]:
     """Like `check`, but with a custom `search`; the request's engine options are ignored."""
     if request.properties and request.variant is not None:
         reason = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
-    work = partial(_spec, request=request, search=search)
+    work = partial(_check_spec_and_variants, request=request, search=search)
     yield from for_each_spec(request, work, request.model, on_progress)
 
 
-def _spec(context: SpecContext, request: CheckRequest, search: Search) -> Iterator[SpecResult]:
+def _check_spec_and_variants(
+    context: SpecContext, request: CheckRequest, search: Search
+) -> Iterator[SpecResult]:
     options = Options(
         request.limits,
         request.keep_going,
         frozenset(request.properties) if request.properties else None,
         request.needs_fairness,
-        request.has_pictures,
+        request.has_diagrams,
     )
     variants = select_variants(context.target.path, context.file, context.spec, request.variant)
 
     def engine(spec: PreparedSpec) -> Result:
-        check_names(spec, request.properties)
-        check_constraints(spec, request.within)
+        validate_claim_names(spec, request.properties)
+        validate_constraint_names(spec, request.within)
         outcome = search(spec, _with_remaining_time(options, context), context.on_progress)
         return relative_to_constraints(outcome, spec.loaded.module, request.within)
 
-    if not request.is_alone:
+    if not request.variants_only:
         regardless = request.regardless or context.spec.variant is not None
         ends_early = not (request.keep_going or request.properties)
-        lemmas = lemmas_shown_first(context.spec) if ends_early else None
-        outcome = outcome_of(
+        lemmas = relevant_lemmas(context.spec) if ends_early else None
+        outcome = compute_outcome(
             context, engine, regardless=regardless, lemmas=lemmas, lists_lemmas=request.lists_lemmas
         )
         outcome = replace(outcome, model=request.model)
-        if request.variant is not None and not (variants or context.target.of_folder):
+        if request.variant is not None and not (variants or context.target.is_from_folder):
             note = (
                 f"{context.spec.name} declares no variant: nothing shows that its claims can fail"
             )
@@ -127,22 +132,22 @@ def _spec(context: SpecContext, request: CheckRequest, search: Search) -> Iterat
         variant_context = replace(
             context, given=parameters, spec=variant, start=time.perf_counter()
         )
-        variant_engine = partial(_exhaustive_options, variant_context, request, search)
+        variant_engine = partial(_search_exhaustively, variant_context, request, search)
         try:
             outcome = _apply_expected_violations(
-                outcome_of(variant_context, variant_engine, regardless=True), variant
+                compute_outcome(variant_context, variant_engine, regardless=True), variant
             )
         except (SpecError, ConfigError) as error:
-            yield RejectedSpec(f"{context.target.path}::{variant.name}", error, twin=True)
+            yield RejectedSpec(f"{context.target.path}::{variant.name}", error, is_variant=True)
             continue
         result = replace(
             outcome.result,
-            note=outcome.result.note or _note_overridden_parameters(variant, request.given),
+            note=outcome.result.note or _note_overridden_parameters(variant, request.parameters),
         )
         yield replace(outcome, model=request.model, result=result)
 
 
-def _exhaustive_options(
+def _search_exhaustively(
     context: SpecContext, request: CheckRequest, search: Search, spec: PreparedSpec
 ) -> Result:
     """Search without stopping at a violation, as the verdict on a variant requires."""
@@ -154,12 +159,12 @@ def _exhaustive_options(
 def _with_remaining_time(options: Options, context: SpecContext) -> Options:
     """Deduct the time already spent on this spec from the time limit."""
     elapsed = time.perf_counter() - context.start
-    return replace(options, limits=options.limits.after(elapsed))
+    return replace(options, limits=options.limits.remaining_after(elapsed))
 
 
 def _note_overridden_parameters(variant: SpecClass, overrides: RawParameters) -> str | None:
     """Return a note if the variant overrides parameters that were set on the command line."""
-    own = own_parameters(variant)
+    own = variant_parameters(variant)
     kept = [f"{name}={own[name]}" for name, text in overrides if own.get(name, text) != text]
     return f"{variant.name} keeps {', '.join(kept)}, which it sets itself" if kept else None
 

@@ -12,7 +12,7 @@ from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
 from modelcheck.explicit.traces.cross_replay import CrossReplayResult
 from modelcheck.explicit.traces.cross_replay import cross_replay as attempt
 from modelcheck.explicit.traces.monitor import SafetyMonitor
-from modelcheck.explicit.traces.replay import ActionDisabled, Refused
+from modelcheck.explicit.traces.replay import ActionDisabled, RejectedStep
 from modelcheck.frontend.loader.parameter_overrides import format_override
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Refinement
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 class ClaimStatus(Enum):
     """The status of the saved trace's claim or cover in the class that replays it."""
 
-    BROKEN = "is still violated by it"
+    VIOLATED = "is still violated by it"
     HOLDS = "is not violated by it"
     REACHED = "is reached by it as well"
     MISSED = "is not reached by it"
@@ -50,12 +50,12 @@ class CrossReplay:
     `claim_status` is that of the claim `name`, or `None` if a step is not allowed.
     """
 
-    ready: PreparedSpec
-    of: str
+    spec: PreparedSpec
+    saved_class: str
     name: str
-    attempts: tuple[ProjectedStep, ...]
-    attempted: CrossReplayResult
-    standing: ClaimStatus | None
+    projected_steps: tuple[ProjectedStep, ...]
+    result: CrossReplayResult
+    claim_status: ClaimStatus | None
     notes: tuple[str, ...]
 
 
@@ -73,11 +73,11 @@ def cross_replay(
     steps = adapt_steps(saved, module)
     result = attempt(spec.program, steps)
     status = None if result.refused else _claim_status(spec, saved, result)
-    notes = tuple(_notes(parameters))
+    notes = tuple(_parameter_notes(parameters))
     return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes)
 
 
-def _notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
+def _parameter_notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
     """Yield a note if the replay uses other parameter values than the spec's defaults."""
     changed = [each for each in parameters if each.value != each.default]
     if changed:
@@ -92,63 +92,67 @@ def _claim_status(spec: PreparedSpec, saved: SavedTrace, result: CrossReplayResu
     if saved.name not in module.evaluated_claims() and saved.name not in IMPLICIT_CLAIMS:
         return ClaimStatus.UNKNOWN
     machine = TransitionSystem(spec.program)
-    with use_context(machine.run):
+    with use_context(machine.context):
         liveness_claims = (*module.temporal, *(() if saved.loop is None else module.refinements))
         claim = next((each for each in liveness_claims if each.name == saved.name), None)
         if claim is None:
-            is_cover = any(each.name == saved.name for each in module.of_kind(ClaimKind.COVER))
-            is_hit = SafetyMonitor(machine, saved.name).along(result.trace) is not None
+            is_cover = any(
+                each.name == saved.name for each in module.claims_of_kind(ClaimKind.COVER)
+            )
+            is_hit = SafetyMonitor(machine, saved.name).first_hit_index(result.trace) is not None
             if is_cover:
                 return ClaimStatus.REACHED if is_hit else ClaimStatus.MISSED
-            return ClaimStatus.BROKEN if is_hit else ClaimStatus.HOLDS
+            return ClaimStatus.VIOLATED if is_hit else ClaimStatus.HOLDS
         steps = result.trace.steps
         if steps[-1].error is not None:
             return ClaimStatus.HOLDS
-        states = [machine.instances.packed(each.state or ()) for each in steps]
+        states = [machine.instances.intern_values(each.state or ()) for each in steps]
         loop, binding = saved.loop, trace_subject(saved, module).binding
         fits = isinstance(claim, Refinement) or len(binding) == len(claim.parameters)
         if loop is None and fits:
             is_violated = (
                 LassoEvaluator(machine, claim, binding).bad_prefix_length(states) is not None
             )
-            return ClaimStatus.BROKEN if is_violated else ClaimStatus.HOLDS
+            return ClaimStatus.VIOLATED if is_violated else ClaimStatus.HOLDS
         if loop is None or states[-1] != states[loop] or not fits:
             return ClaimStatus.HOLDS
         lasso = states if loop == len(states) - 1 else states[:-1]
-        is_violated = LassoEvaluator(machine, claim, binding).broken(lasso, loop) is not None
-        return ClaimStatus.BROKEN if is_violated else ClaimStatus.HOLDS
+        is_violated = LassoEvaluator(machine, claim, binding).violation(lasso, loop) is not None
+        return ClaimStatus.VIOLATED if is_violated else ClaimStatus.HOLDS
 
 
 def summarize_cross_replay(replay: CrossReplay, width: int) -> CrossReplaySummary:
     """Summarize `replay` for the report, wrapping lines to about `width` columns."""
-    result, module = replay.attempted, replay.ready.loaded.module
-    trace, divergence, refused = result.trace, result.apart, result.refused
+    result, module = replay.result, replay.spec.loaded.module
+    trace, divergence, refused = result.trace, result.divergence, result.refused
     return CrossReplaySummary(
-        of=replay.of,
-        taken=trace,
-        refused=None if refused is None else _refused(replay, refused, width),
-        apart=None if divergence is None else (divergence.step, divergence.fields),
-        standing=_claim_status_text(replay, module.name),
+        source_class=replay.saved_class,
+        allowed=trace,
+        rejected=None if refused is None else _explain_rejected_step(replay, refused, width),
+        divergence=None if divergence is None else (divergence.step, divergence.fields),
+        claim_status=_claim_status_text(replay, module.name),
     )
 
 
-def _refused(replay: CrossReplay, refused: Refused, width: int) -> tuple[str, list[str]]:
+def _explain_rejected_step(
+    replay: CrossReplay, refused: RejectedStep, width: int
+) -> tuple[str, list[str]]:
     """Format a step that is not allowed, and the lines that explain why."""
-    loaded, projected = replay.ready.loaded, replay.attempts[refused.step]
+    loaded, projected = replay.spec.loaded, replay.projected_steps[refused.step]
     step = Step(projected.action, projected.arguments, projected.choices, None)
     step_text = format_step(loaded.module, step)
-    if isinstance(refused.why, ActionDisabled) and projected.action is not None:
-        state = replay.attempted.trace.steps[-1].state
+    if isinstance(refused.reason, ActionDisabled) and projected.action is not None:
+        state = replay.result.trace.steps[-1].state
         lines = explain_false_guard(loaded.module, loaded.sources, step, state or (), width)
-        return step_text, lines or [refused.why.message]
-    return step_text, [refused.why.message]
+        return step_text, lines or [refused.reason.message]
+    return step_text, [refused.reason.message]
 
 
 def _claim_status_text(replay: CrossReplay, spec: str) -> str | None:
-    match replay.standing:
+    match replay.claim_status:
         case None:
             return None
         case ClaimStatus.UNKNOWN:
             return f"{spec} does not claim {replay.name}"
         case _:
-            return f"{replay.name} {replay.standing.value}"
+            return f"{replay.name} {replay.claim_status.value}"

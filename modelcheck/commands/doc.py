@@ -13,12 +13,12 @@ from modelcheck.commands.common.loader import (
     NoteCallback,
     Target,
     applicable_parameters,
+    find_variants,
     ignore_note,
     load_target,
-    own_parameters,
     prepare_spec,
-    targets,
-    twins,
+    resolve_targets,
+    variant_parameters,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
@@ -50,7 +50,7 @@ def generate_pages(
 
     Raises: `ConfigError` if a folder has no spec (MC102).
     """
-    for target in targets(spec, on_note):
+    for target in resolve_targets(spec, on_note):
         try:
             yield call_isolated(str(target.path), _generate_page, target, parameters)
         except (SpecError, ConfigError) as error:
@@ -72,7 +72,7 @@ def load_spec_doc(target: Target, parameters: RawParameters) -> SpecDoc:
         reloaded = (
             file if overrides == parameters else load_target(target, overrides, parameters)[0]
         )
-        return prepare_spec(target, overrides, reloaded, reloaded.named(spec.name)).loaded
+        return prepare_spec(target, overrides, reloaded, reloaded.get_spec(spec.name)).loaded
 
     return build_spec_doc(str(target.path), file, main, parameters, lower_spec)
 
@@ -88,10 +88,10 @@ def build_spec_doc(
     docstrings = dict(
         [*attribute_docstrings(file.tree.body), *attribute_docstrings(main.node.body)]
     )
-    docstrings |= dict(_of_components(loaded, docstrings))
+    docstrings |= dict(_component_field_docs(loaded, docstrings))
     variants = tuple(
         _variant_doc(each, main, loaded.module, parameters, lower_spec)
-        for each in twins(file, main)
+        for each in find_variants(file, main)
     )
     doc = ast.get_docstring(file.tree) or ""
     return SpecDoc(path, doc, normalise(loaded.module), docstrings, variants)
@@ -105,36 +105,42 @@ def _variant_doc(
     lower_spec: LowerSpec,
 ) -> VariantDoc:
     """Describe how `variant` differs from `main`, whose typed IR is `base`."""
-    own = own_parameters(variant)
+    own = variant_parameters(variant)
     module = lower_spec(variant, applicable_parameters(parameters, variant)).module
     if own:  # use the variant's parameters, so that only its own changes show
         base = lower_spec(main, tuple({**dict(parameters), **own}.items())).module
-    base_actions, fair = _steps(base, module), _fairness(base)
+    base_actions, fair = _differing_actions(base, module), _action_fairness(base)
     return VariantDoc(
         name=variant.name,
         doc=ast.get_docstring(variant.node) or "",
         breaks=variant.breaks,
         parameters=tuple(own.items()),
         steps=tuple(
-            step for name, step in _steps(module, base).items() if base_actions.get(name) != step
+            step
+            for name, step in _differing_actions(module, base).items()
+            if base_actions.get(name) != step
         ),
-        fairness=tuple(each for each in _fairness(module).items() if each not in fair.items()),
+        fairness=tuple(
+            each for each in _action_fairness(module).items() if each not in fair.items()
+        ),
     )
 
 
-def _steps(module: Typed, other: Typed) -> dict[str, GuardedCommand]:
+def _differing_actions(module: Typed, other: Typed) -> dict[str, GuardedCommand]:
     """Return the normal form of `init` and of the actions that differ from `other`'s."""
     actions = tuple(each for each in module.actions if each not in other.actions)
     normal = normalise(Typed(replace(module, actions=actions, claims=())))
     return {each.name: each for each in (normal.init, *normal.actions)}
 
 
-def _fairness(module: Typed) -> dict[str, FairKind | None]:
+def _action_fairness(module: Typed) -> dict[str, FairKind | None]:
     """Return the fairness of each action, or nothing if there are no temporal claims."""
     return {each.name: each.fair for each in module.actions if module.temporal}
 
 
-def _of_components(loaded: LoadedSpec, spec_docs: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def _component_field_docs(
+    loaded: LoadedSpec, spec_docs: Mapping[str, str]
+) -> Iterator[tuple[str, str]]:
     """Yield each component field with the spec's docstring for it, else the component's."""
     docs = {each.path: inspect.getdoc(each.cls) or "" for each in loaded.components}
     for field in loaded.module.fields:

@@ -7,25 +7,25 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.errors import SWEEP_DIAGNOSTICS, USAGE_DIAGNOSTICS, UnknownCode
-from modelcheck.commands.mutants.errors import MUTATION
+from modelcheck.commands.mutants.errors import MUTATION_DIAGNOSTICS
 from modelcheck.commands.proofs.errors import (
     CERTIFICATE_DIAGNOSTICS,
     INFERENCE_DIAGNOSTICS,
-    PROVING,
+    PROOF_DIAGNOSTICS,
 )
 from modelcheck.export.tla.errors import EXPORT_DIAGNOSTICS
-from modelcheck.frontend.errors.calls import CALLS
-from modelcheck.frontend.errors.checks import CHECKS
-from modelcheck.frontend.errors.classes import CLASSES
-from modelcheck.frontend.errors.components import COMPONENTS
-from modelcheck.frontend.errors.expressions import EXPRESSIONS
-from modelcheck.frontend.errors.loading import LOADING
-from modelcheck.frontend.errors.parametric import PARAMETRIC
-from modelcheck.frontend.errors.refinements import REFINEMENTS
-from modelcheck.frontend.errors.statements import STATEMENTS
-from modelcheck.frontend.errors.temporal import TEMPORAL
-from modelcheck.frontend.errors.typing import TYPING
-from modelcheck.manifests.errors import MANIFEST
+from modelcheck.frontend.errors.calls import CALL_DIAGNOSTICS
+from modelcheck.frontend.errors.checks import STATIC_CHECK_DIAGNOSTICS
+from modelcheck.frontend.errors.classes import CLASS_DIAGNOSTICS
+from modelcheck.frontend.errors.components import COMPONENT_DIAGNOSTICS
+from modelcheck.frontend.errors.expressions import EXPRESSION_DIAGNOSTICS
+from modelcheck.frontend.errors.loading import LOADING_DIAGNOSTICS
+from modelcheck.frontend.errors.parametric import PARAMETRIC_DIAGNOSTICS
+from modelcheck.frontend.errors.refinements import REFINEMENT_DIAGNOSTICS
+from modelcheck.frontend.errors.statements import STATEMENT_DIAGNOSTICS
+from modelcheck.frontend.errors.temporal import TEMPORAL_DIAGNOSTICS
+from modelcheck.frontend.errors.typing import TYPE_DIAGNOSTICS
+from modelcheck.manifests.errors import MANIFEST_DIAGNOSTICS
 from modelcheck.report.saved_traces.errors import REPORT_DIAGNOSTICS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
@@ -33,22 +33,22 @@ if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
 
 ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
-    *LOADING,
-    *STATEMENTS,
-    *EXPRESSIONS,
-    *CALLS,
-    *CLASSES,
-    *COMPONENTS,
-    *REFINEMENTS,
-    *TEMPORAL,
-    *CHECKS,
-    *TYPING,
-    *PARAMETRIC,
+    *LOADING_DIAGNOSTICS,
+    *STATEMENT_DIAGNOSTICS,
+    *EXPRESSION_DIAGNOSTICS,
+    *CALL_DIAGNOSTICS,
+    *CLASS_DIAGNOSTICS,
+    *COMPONENT_DIAGNOSTICS,
+    *REFINEMENT_DIAGNOSTICS,
+    *TEMPORAL_DIAGNOSTICS,
+    *STATIC_CHECK_DIAGNOSTICS,
+    *TYPE_DIAGNOSTICS,
+    *PARAMETRIC_DIAGNOSTICS,
     *USAGE_DIAGNOSTICS,
-    *MANIFEST,
+    *MANIFEST_DIAGNOSTICS,
     *SWEEP_DIAGNOSTICS,
-    *MUTATION,
-    *PROVING,
+    *MUTATION_DIAGNOSTICS,
+    *PROOF_DIAGNOSTICS,
     *CERTIFICATE_DIAGNOSTICS,
     *INFERENCE_DIAGNOSTICS,
     *REPORT_DIAGNOSTICS,
@@ -68,10 +68,10 @@ def explanation_page(code: str) -> str:
     normalised = code.upper()
     if normalised not in codes and normalised not in RETIRED_CODES:
         raise ConfigError(UnknownCode(code, codes[0], codes[-1]))
-    return (_folder() / f"{normalised}.md").read_text(encoding="utf-8")
+    return (_error_pages_folder() / f"{normalised}.md").read_text(encoding="utf-8")
 
 
-def _folder() -> Traversable:
+def _error_pages_folder() -> Traversable:
     """Return the folder of error pages, in the installed package or the source checkout."""
     installed = files("modelcheck") / "pages"
     if installed.is_dir():

@@ -14,14 +14,14 @@ from modelcheck.commands.common.loader import (
     Target,
     applicable_parameters,
     load_target,
+    merge_model_parameters,
     prepare_spec,
+    resolve_targets,
     select_variants,
-    targets,
-    with_model,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.explicit.cpython.claims import check_assumptions
-from modelcheck.export.tla.module import TlaModule, export, variant_module
+from modelcheck.export.tla.module import TlaModule, export_module, variant_module
 from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -36,7 +36,7 @@ class ExportRequest:
     """The arguments of `mc export`: a spec or folder, and the variants to include."""
 
     spec: str
-    given: RawParameters = ()
+    parameters: RawParameters = ()
     model: str | None = None
     variant: str | None = None
     with_symmetry: bool = True
@@ -49,7 +49,7 @@ def export_specs(
 
     Raises: `ConfigError` if a folder has no spec (MC102).
     """
-    for target in targets(request.spec, on_note):
+    for target in resolve_targets(request.spec, on_note):
         yield from stream_isolated(str(target.path), partial(_export_file, target, request))
 
 
@@ -63,8 +63,8 @@ def _export_file(
 
 
 def _export_target(target: Target, request: ExportRequest) -> Iterator[TlaModule]:
-    parameters = with_model(target, request.given, request.model)
-    file, specs = load_target(target, parameters, request.given)
+    parameters = merge_model_parameters(target, request.parameters, request.model)
+    file, specs = load_target(target, parameters, request.parameters)
     for spec in specs:
         base = _export_class(target, parameters, file, spec, request)
         yield base
@@ -83,15 +83,17 @@ def _export_class(
     request: ExportRequest,
 ) -> TlaModule:
     prepared = prepare_spec(
-        target, applicable_parameters(parameters, spec, request.given), file, spec
+        target, applicable_parameters(parameters, spec, request.parameters), file, spec
     )
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))
-    return export(
+    return export_module(
         prepared.loaded.module,
         about=about,
-        texts=dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(spec.node.body)]),
-        false=[each.name for each in check_assumptions(prepared.program) if not each.holds],
+        docs=dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(spec.node.body)]),
+        false_assumptions=[
+            each.name for each in check_assumptions(prepared.program) if not each.holds
+        ],
         with_symmetry=request.with_symmetry,
     )

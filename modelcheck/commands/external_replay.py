@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.errors import UnreadableTrace
 from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided, infer_actions
-from modelcheck.export.tla.encoding import encoding_of
+from modelcheck.export.tla.encoding import choose_encoding
 from modelcheck.export.tla.value_encoding import fields_by_variable
-from modelcheck.export.traces.decoder import decode_value, renamed
+from modelcheck.export.traces.decoder import decode_value, rename_identifiers
 from modelcheck.export.traces.parser import parse_trace
 from modelcheck.export.traces.raw_trace import RawTrace, TraceParseError
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Mapping
     from pathlib import Path
 
-    from modelcheck.explicit.traces.replay import Accepted
+    from modelcheck.explicit.traces.replay import AcceptedTrace
     from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value
     from modelcheck.manifests.parameters import RawParameters
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 class ExternalReplay:
     """The result of replaying another checker's trace against a spec."""
 
-    ready: PreparedSpec
-    told: RawTrace
-    found: Accepted | NoMatchingStep | Undecided
+    spec: PreparedSpec
+    trace: RawTrace
+    result: AcceptedTrace | NoMatchingStep | Undecided
     omitted: tuple[str, ...]
     """The fields that are missing from some state of the trace."""
 
@@ -46,14 +46,14 @@ def replay_external_trace(
     Raises: `SpecError`; `ConfigError` if the trace is malformed (MC307) or does not fit the spec
     (MC334).
     """
-    with _malformed(path):
+    with _reporting_parse_errors(path):
         trace = parse_trace(text)
     if trace is None:
         return None
     prepared = prepare_single_spec(spec, parameters)
     module = prepared.loaded.module
-    with _malformed(path):
-        states = _states(trace, module, path)
+    with _reporting_parse_errors(path):
+        states = _decode_states(trace, module, path)
     omitted = tuple(
         field.name for field in module.fields if any(field.name not in each for each in states)
     )
@@ -63,7 +63,7 @@ def replay_external_trace(
 
 
 @contextmanager
-def _malformed(path: Path) -> Generator[None]:
+def _reporting_parse_errors(path: Path) -> Generator[None]:
     """Report a failure to parse the trace as MC307."""
     try:
         yield
@@ -73,15 +73,15 @@ def _malformed(path: Path) -> Generator[None]:
         raise ConfigError(UnreadableTrace(str(path), "a value is nested too deeply")) from error
 
 
-def _states(trace: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
+def _decode_states(trace: RawTrace, module: Module, path: Path) -> list[dict[str, Value]]:
     fields = {each.name: each.type for each in module.fields}
     names = {**{name: name for name in fields}, **fields_by_variable(module)}
-    original = encoding_of(module).original_names()
+    original = choose_encoding(module).original_names()
     states: list[dict[str, Value]] = []
     for number, state in enumerate(trace.states):
         values: dict[str, Value] = {}
         for variable, raw in state.items():
-            name = _field_name(variable, names)
+            name = _field_for_variable(variable, names)
             if name is None:
                 problem = f"{module.name} has no field {variable!r}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem))
@@ -89,7 +89,7 @@ def _states(trace: RawTrace, module: Module, path: Path) -> list[dict[str, Value
                 problem = f"{variable!r} is the second variable for the field {name!r}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem))
             try:
-                values[name] = decode_value(renamed(raw, original), fields[name])
+                values[name] = decode_value(rename_identifiers(raw, original), fields[name])
             except TraceParseError as error:
                 problem = f"{variable}: {error}"
                 raise ConfigError(InvalidTraceValue(str(path), number, problem)) from error
@@ -97,7 +97,7 @@ def _states(trace: RawTrace, module: Module, path: Path) -> list[dict[str, Value
     return states
 
 
-def _field_name(variable: str, names: Mapping[str, str]) -> str | None:
+def _field_for_variable(variable: str, names: Mapping[str, str]) -> str | None:
     """Return the field for a variable, which Quint may qualify by modules: `main::bank::total`."""
     parts = variable.split("::")
     suffixes = (".".join(parts[start:]) for start in range(len(parts)))

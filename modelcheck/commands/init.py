@@ -28,9 +28,11 @@ def starter_files(name: str) -> dict[Path, str]:
     nodes = list(ast.walk(ast.parse(spec)))
     imports = [each for each in nodes if isinstance(each, ast.ImportFrom)]
     path = Path(f"{name.removesuffix('.py')}.py")
-    _check_path(path, {str(each.module).partition(".")[0] for each in imports})
+    _check_module_path(path, {str(each.module).partition(".")[0] for each in imports})
     taken = {each.name for each in nodes if isinstance(each, ast.alias | ast.ClassDef)}
-    class_name = _class_name(path.stem, {each for each in taken if not _CLASS.fullmatch(each)})
+    class_name = _class_name_for_module(
+        path.stem, {each for each in taken if not _CLASS.fullmatch(each)}
+    )
     spec = _CLASS.sub(class_name, spec)
     try:  # the name may also shadow a module that the checker needs, such as `warnings`
         load_spec_file(path, {}, text=spec)
@@ -40,7 +42,7 @@ def starter_files(name: str) -> dict[Path, str]:
     return {path: spec, path.with_suffix(".toml"): manifest}
 
 
-def _check_path(path: Path, imported: set[str]) -> None:
+def _check_module_path(path: Path, imported: set[str]) -> None:
     """Check that `path` names an importable module that shadows none of those `imported`."""
     if "::" in str(path.parent):
         message = f"`::` separates a file from a class; use another folder than `{path.parent}`"
@@ -48,25 +50,25 @@ def _check_path(path: Path, imported: set[str]) -> None:
     module = path.name.removesuffix(".py")
     if module.casefold() in imported:
         problem = "is the name of a module that the spec imports"
-    elif not _is_name(module):
+    elif not _is_identifier(module):
         problem = "cannot be imported by another spec"
     else:
         return
     suggestion = re.sub(r"\W+", "_", normalize("NFKC", module)).strip("_") or "protocol"
-    if not _is_name(suggestion) or suggestion.casefold() in imported:
-        suggestion = f"my_{suggestion}" if _is_name(f"my_{suggestion}") else "protocol"
+    if not _is_identifier(suggestion) or suggestion.casefold() in imported:
+        suggestion = f"my_{suggestion}" if _is_identifier(f"my_{suggestion}") else "protocol"
     message = f"`{module}` {problem}; write `{path.parent / suggestion}`"
     raise ValueError(message)
 
 
-def _is_name(text: str) -> bool:
+def _is_identifier(text: str) -> bool:
     return text.isidentifier() and not keyword.iskeyword(text)
 
 
-def _class_name(module: str, taken: set[str]) -> str:
+def _class_name_for_module(module: str, taken: set[str]) -> str:
     """Return `TwoPhaseCommit` for `two_phase_commit`."""
     name = "".join(part[:1].upper() + part[1:] for part in module.split("_"))
     name = normalize("NFKC", name)  # as Python does with identifiers
     if not name.isidentifier():
         return f"Protocol{name}"
-    return name if _is_name(name) and name not in taken else f"{name}Protocol"
+    return name if _is_identifier(name) and name not in taken else f"{name}Protocol"

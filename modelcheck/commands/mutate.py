@@ -9,7 +9,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.common.engines import default_workers, preload_engines
 from modelcheck.commands.common.isolation import call_isolated
-from modelcheck.commands.common.loader import Target, load_target, prepare_spec, targets, with_model
+from modelcheck.commands.common.loader import (
+    Target,
+    load_target,
+    merge_model_parameters,
+    prepare_spec,
+    resolve_targets,
+)
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import NoteCallback, ignore_note
 from modelcheck.commands.mutants.operators import find_mutations
@@ -44,16 +50,16 @@ class MutateRequest:
     """
 
     spec: str
-    given: RawParameters = ()
+    parameters: RawParameters = ()
     limits: Limits = NO_LIMITS
     model: str | None = None
     floor: int | None = None
     processes: int | None = None
-    tell: NoteCallback = ignore_note
+    on_note: NoteCallback = ignore_note
 
 
 @dataclass(frozen=True)
-class _Planned:
+class _MutationPlan:
     """A spec that passes its baseline check, and its mutations."""
 
     spec: str
@@ -71,7 +77,7 @@ class _Batch:
     """Mutations of one spec that share a process."""
 
     target: Target
-    given: RawParameters
+    parameters: RawParameters
     limits: Limits
     mutations: tuple[Mutation, ...]
 
@@ -88,13 +94,15 @@ def mutate(
     Raises: `ConfigError` if a folder has no spec.
     """
     preload_engines()
-    plans = [_plan(each, request) for each in targets(request.spec, request.tell)]
+    plans = [
+        _plan_mutations(each, request) for each in resolve_targets(request.spec, request.on_note)
+    ]
     batches = {
         (number, begin): _Batch(
             each.target, each.given, request.limits, each.mutations[begin : begin + _BATCH_SIZE]
         )
         for number, each in enumerate(plans)
-        if isinstance(each, _Planned)
+        if isinstance(each, _MutationPlan)
         for begin in range(0, len(each.mutations), _BATCH_SIZE)
     }
     done = _run_batches(list(batches.values()), request.processes or default_workers())
@@ -112,7 +120,7 @@ def mutate(
         mutants = tuple(mutant for key in keys for mutant in results[key][0])
         seconds = sum(results[key][1] for key in keys)
         if plan.cutoff is not None:
-            request.tell(
+            request.on_note(
                 f"the check of {plan.spec} itself is "
                 f"incomplete: {inconclusive_reason_text(plan.cutoff)}"
             )
@@ -127,26 +135,28 @@ def mutate(
         )
 
 
-def _plan(target: Target, request: MutateRequest) -> _Planned | RejectedSpec:
+def _plan_mutations(target: Target, request: MutateRequest) -> _MutationPlan | RejectedSpec:
     name = f"{target.path}::{target.class_name}" if target.class_name else str(target.path)
     try:
-        return call_isolated(name, _check_and_plan, target, replace(request, tell=ignore_note))
+        return call_isolated(name, _check_and_plan, target, replace(request, on_note=ignore_note))
     except (SpecError, ConfigError) as error:
         return RejectedSpec(name, error)
 
 
-def _check_and_plan(target: Target, request: MutateRequest) -> _Planned:
-    spec = _ready(target, with_model(target, request.given, request.model))
+def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
+    spec = _load_first_spec(
+        target, merge_model_parameters(target, request.parameters, request.model)
+    )
     floor = request.floor
     if floor is None and manifest_path(target.path).exists():
-        floor = read_manifest(target.path).floor
+        floor = read_manifest(target.path).min_mutation_score
     cutoff = check_baseline(spec, request.limits)
     module, source = spec.loaded.module, spec.loaded.file.source
     mutations = find_mutations(module, source)
-    return _Planned(spec.spec, target, spec.given, module, source, mutations, floor, cutoff)
+    return _MutationPlan(spec.spec, target, spec.given, module, source, mutations, floor, cutoff)
 
 
-def _ready(target: Target, parameters: RawParameters) -> PreparedSpec:
+def _load_first_spec(target: Target, parameters: RawParameters) -> PreparedSpec:
     file, specs = load_target(target, parameters)
     return prepare_spec(target, parameters, file, specs[0])
 
@@ -157,18 +167,20 @@ def _run_batches(batches: list[_Batch], processes: int) -> Iterator[tuple[int, _
     for number, batch_result in run_in_parallel(_run_batch, work, processes):
         yield (
             number,
-            _lost(batches[number]) if isinstance(batch_result, ChildCrash) else batch_result,
+            _undecided_batch(batches[number])
+            if isinstance(batch_result, ChildCrash)
+            else batch_result,
         )
 
 
 def _run_batch(batch: _Batch) -> _BatchResult:
     """Load the spec and check one batch of its mutants."""
     start = time.process_time()
-    spec = _ready(batch.target, batch.given)
+    spec = _load_first_spec(batch.target, batch.parameters)
     runner = MutantRunner(spec, batch.target.path, batch.limits)
-    mutants = tuple(map(runner.tried, batch.mutations))
+    mutants = tuple(map(runner.check_mutant, batch.mutations))
     return mutants, time.process_time() - start
 
 
-def _lost(batch: _Batch) -> _BatchResult:
+def _undecided_batch(batch: _Batch) -> _BatchResult:
     return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in batch.mutations), 0.0

@@ -12,30 +12,30 @@ from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.errors import (
     NoSuchStep,
     NothingToDebug,
-    ParameterMismatch,
+    TraceParameterMismatch,
     UnreadableTrace,
 )
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
-    lemmas_shown_first,
     load_target,
-    one_target,
+    merge_model_parameters,
     prepare_spec,
-    with_model,
+    relevant_lemmas,
+    resolve_single_target,
 )
-from modelcheck.commands.common.runner import check_names
+from modelcheck.commands.common.runner import validate_claim_names
 from modelcheck.commands.cross_replay import CrossReplay, cross_replay
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_claim, prepare_step
 from modelcheck.explicit.traces.replay import (
-    Accepted,
+    AcceptedTrace,
     ActionDisabled,
-    Refused,
+    RejectedStep,
     StateMismatch,
-    replay,
 )
+from modelcheck.explicit.traces.replay import replay_trace as replay
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
@@ -65,7 +65,7 @@ class LoadedTrace:
     lasso's cycle starts. `notes` lists what has changed since the trace was saved.
     """
 
-    ready: PreparedSpec
+    spec: PreparedSpec
     name: str
     trace: Trace
     binding: Binding = ()
@@ -74,23 +74,27 @@ class LoadedTrace:
     loop: int | None = None
 
 
-def saved_run(spec: str, parameters: RawParameters, path: Path, name: str | None) -> LoadedTrace:
+def load_saved_trace(
+    spec: str, parameters: RawParameters, path: Path, name: str | None
+) -> LoadedTrace:
     """Load the trace for the claim or cover `name` from the saved report at `path`.
 
     The spec is loaded with the report's parameters, overridden by `parameters`.
     Raises: `SpecError`; `ConfigError` if the report has no such trace (MC307, MC330 to MC337).
     """
-    saved, prepared, _ = opened_for(spec, parameters, path, name)
-    return _own(saved, prepared, parameters)
+    saved, prepared, _ = _load_trace_and_spec(spec, parameters, path, name)
+    return _decode_saved_trace(saved, prepared, parameters)
 
 
-def reported(path: Path, name: str | None) -> str:
+def saved_report_target(path: Path, name: str | None) -> str:
     """Return the `path::Class` target recorded in the saved report at `path`.
 
     If there are several, return the first violated one that has a trace for `name`.
     Raises: `ConfigError` if the report has no trace (MC307, MC330 to MC336).
     """
-    target = read_saved_trace(text_of(path), str(path), "", name, of_others=True).target
+    target = read_saved_trace(
+        read_trace_file(path), str(path), "", name, allow_other_specs=True
+    ).target
     try:
         Path(target).is_dir()
     except OSError as error:
@@ -106,24 +110,24 @@ def load_or_cross_replay(
 
     Raises: as `load_saved_trace`, but MC333 only if that class is of another protocol.
     """
-    saved, prepared, file = opened_for(spec, parameters, path, name, of_others=True)
+    saved, prepared, file = _load_trace_and_spec(spec, parameters, path, name, of_others=True)
     if saved.spec == prepared.loaded.module.name:
-        return _own(saved, prepared, parameters)
+        return _decode_saved_trace(saved, prepared, parameters)
 
     return cross_replay(prepared, saved, file.parameters)
 
 
-def opened_for(
+def _load_trace_and_spec(
     spec: str, parameters: RawParameters, path: Path, name: str | None, *, of_others: bool = False
 ) -> tuple[SavedTrace, PreparedSpec, LoadedFile]:
     """Read a saved trace, and load `spec` with the trace's parameters.
 
     If the trace is of another class, parameters that the spec's file lacks are ignored.
     """
-    target = one_target(spec)
-    text = text_of(path)
+    target = resolve_single_target(spec)
+    text = read_trace_file(path)
     file, (spec_class,) = load_target(target, parameters)
-    saved = read_saved_trace(text, str(path), spec_class.name, name, of_others=of_others)
+    saved = read_saved_trace(text, str(path), spec_class.name, name, allow_other_specs=of_others)
     saved_parameters = applicable_parameters(saved.parameters, spec_class)
     if saved.spec != spec_class.name:
         declared = {each.name for each in file.parameters}
@@ -136,10 +140,12 @@ def opened_for(
     return saved, prepare_spec(target, merged, file, spec_class), file
 
 
-def _own(saved: SavedTrace, prepared: PreparedSpec, parameters: RawParameters) -> LoadedTrace:
+def _decode_saved_trace(
+    saved: SavedTrace, prepared: PreparedSpec, parameters: RawParameters
+) -> LoadedTrace:
     module = prepared.loaded.module
-    changes = _changes(saved, parameters)
-    notes = tuple(_notes(saved, changes, prepared))
+    changes = _changed_parameters(saved, parameters)
+    notes = tuple(_change_notes(saved, changes, prepared))
     try:
         subject, trace = trace_subject(saved, module), decode_trace(saved, module)
     except ConfigError as error:
@@ -147,13 +153,13 @@ def _own(saved: SavedTrace, prepared: PreparedSpec, parameters: RawParameters) -
         if changes is None or not isinstance(diagnostic, InvalidTraceValue):
             raise
         problem = f"in step {diagnostic.step}, {diagnostic.problem}"
-        raise ConfigError(ParameterMismatch(saved.path, *changes, problem)) from error
+        raise ConfigError(TraceParameterMismatch(saved.path, *changes, problem)) from error
     return LoadedTrace(
         prepared, saved.name, trace, subject.binding, subject.raiser, notes, saved.loop
     )
 
 
-def _changes(saved: SavedTrace, parameters: RawParameters) -> tuple[str, str] | None:
+def _changed_parameters(saved: SavedTrace, parameters: RawParameters) -> tuple[str, str] | None:
     """Return the saved and the current values of the overridden parameters, if any."""
     saved_values = dict(saved.parameters)
     changed = [(name, text) for name, text in parameters if saved_values.get(name, text) != text]
@@ -163,7 +169,7 @@ def _changes(saved: SavedTrace, parameters: RawParameters) -> tuple[str, str] | 
     return before, " ".join(f"{name}={text}" for name, text in changed)
 
 
-def _notes(
+def _change_notes(
     saved: SavedTrace, changes: tuple[str, str] | None, prepared: PreparedSpec
 ) -> Iterator[str]:
     if saved.spec_hash is not None and saved.spec_hash != prepared.loaded.hash:
@@ -173,7 +179,7 @@ def _notes(
             yield f"the trace was saved with {each[0]}, but is replayed with {each[1]}"
 
 
-def text_of(path: Path) -> str:
+def read_trace_file(path: Path) -> str:
     """Read a trace file.  Raises: `ConfigError` (MC307)."""
     try:
         return read_text(path)
@@ -197,38 +203,42 @@ def find_trace(
     values that are not in `parameters`.
     Raises: `SpecError`; `ConfigError` if there is no such trace (MC301, MC309) or model.
     """
-    target = one_target(spec)
-    merged = with_model(target, parameters, model)
+    target = resolve_single_target(spec)
+    merged = merge_model_parameters(target, parameters, model)
     file, (spec_class,) = load_target(target, merged, parameters)
     prepared = prepare_spec(
         target, applicable_parameters(merged, spec_class, parameters), file, spec_class
     )
-    lemmas = lemmas_shown_first(spec_class)
+    lemmas = relevant_lemmas(spec_class)
     if name is None and lemmas is not None:
         prepared = prepared.with_lemmas(lemmas)
-    check_names(prepared, () if name is None else (name,))
+    validate_claim_names(prepared, () if name is None else (name,))
     # Any claim may raise, so `evaluation` selects them all.
     selected = None if name is None else frozenset({name})
     if name == ClaimKind.EVALUATION.value:
         selected = None
     options = Options(limits, properties=selected)
     result = explore(prepared, options, engine_options)
-    if name is not None and result.stopped is Reason.STOPPED and name not in _runs(result):
+    if (
+        name is not None
+        and result.stopped is Reason.STOPPED
+        and name not in _traces_by_name(result)
+    ):
         result = explore(prepared, replace(options, keep_going=True), engine_options)
-    traces = _runs(result)
+    traces = _traces_by_name(result)
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
     chosen = name if name is not None else next(iter(violated), None)
     if chosen is None or chosen not in traces:
         description = "a violation" if chosen is None else f"`{chosen}`"
-        raise ConfigError(NothingToDebug(prepared.spec, description, _why_not(result)))
+        raise ConfigError(NothingToDebug(prepared.spec, description, _missing_trace_reason(result)))
     violation = traces[chosen]
     loop = None if violation.loop is None else violation.loop.start
     return LoadedTrace(
-        prepared, chosen, violation.trace, violation.binding, violation.raiser, loop=loop
+        prepared, chosen, violation.trace, violation.binding, violation.raising_claim, loop=loop
     )
 
 
-def _runs(result: Result) -> dict[str, Violated]:
+def _traces_by_name(result: Result) -> dict[str, Violated]:
     """Map claim and cover names to their traces, wrapping a cover's witness in `Violated`."""
     traces = {
         each.name: Violated(each.witness, each.binding)
@@ -241,35 +251,39 @@ def _runs(result: Result) -> dict[str, Violated]:
     return traces
 
 
-def _why_not(result: Result) -> str:
+def _missing_trace_reason(result: Result) -> str:
     if result.stopped is None:
         return "the search was exhaustive"
     return f"the search ended early, reason {result.stopped.value}"
 
 
-def replay_trace(loaded: LoadedTrace) -> Accepted | Refused:
+def replay_trace(loaded: LoadedTrace) -> AcceptedTrace | RejectedStep:
     """Replay a trace in the Python engine, up to the first step that is not allowed.
 
     The last step of a lasso must return to the start of its cycle.
     """
-    result = replay(spec_model(loaded.ready.program), loaded.trace)
-    if isinstance(result, Refused) or loaded.loop is None:
+    result = replay(spec_model(loaded.spec.program), loaded.trace)
+    if isinstance(result, RejectedStep) or loaded.loop is None:
         return result
     *_, last = result.trace.steps
     cycle_start = result.trace.steps[loaded.loop].state or ()
-    names = (each.name for each in loaded.ready.loaded.module.fields)
+    names = (each.name for each in loaded.spec.loaded.module.fields)
     changed = state_diff(names, cycle_start, last.state or ())
-    return Refused(loaded.trace.depth, last.action, StateMismatch(changed)) if changed else result
+    return (
+        RejectedStep(loaded.trace.depth, last.action, StateMismatch(changed)) if changed else result
+    )
 
 
-def explain_disabled_step(loaded_trace: LoadedTrace, refused: Refused, width: int) -> list[str]:
+def explain_disabled_step(
+    loaded_trace: LoadedTrace, refused: RejectedStep, width: int
+) -> list[str]:
     """Return lines of `width` columns that explain which guard disables the step."""
-    if not isinstance(refused.why, ActionDisabled):
+    if not isinstance(refused.reason, ActionDisabled):
         return []
 
-    loaded, steps = loaded_trace.ready.loaded, loaded_trace.trace.steps
-    prefix = replay(spec_model(loaded_trace.ready.program), Trace(steps[: refused.step]))
-    state = prefix.trace.steps[-1].state if isinstance(prefix, Accepted) else None
+    loaded, steps = loaded_trace.spec.loaded, loaded_trace.trace.steps
+    prefix = replay(spec_model(loaded_trace.spec.program), Trace(steps[: refused.step]))
+    state = prefix.trace.steps[-1].state if isinstance(prefix, AcceptedTrace) else None
     if state is None:
         return []
     return explain_false_guard(loaded.module, loaded.sources, steps[refused.step], state, width)
@@ -281,10 +295,10 @@ class Breakpoint:
 
     number: int
     claim: str | None
-    entry: DebugCall | Refused
+    entry: DebugCall | RejectedStep
 
 
-def stop_at(loaded: LoadedTrace, number: int | None) -> Breakpoint:
+def prepare_breakpoint(loaded: LoadedTrace, number: int | None) -> Breakpoint:
     """Prepare step `number` of the trace, by default the last, for the debugger.
 
     If a claim raises in the last state, that claim is debugged instead of the last step.
@@ -294,7 +308,7 @@ def stop_at(loaded: LoadedTrace, number: int | None) -> Breakpoint:
     chosen = last if number is None else number
     if not 0 <= chosen <= last:
         raise ConfigError(NoSuchStep(chosen, last))
-    program = loaded.ready.program
+    program = loaded.spec.program
     if chosen == last and loaded.raiser is not None:
         call = prepare_claim(program, loaded.trace, loaded.raiser, loaded.binding)
         return Breakpoint(chosen, loaded.raiser, call)

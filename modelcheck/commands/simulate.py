@@ -12,18 +12,18 @@ from modelcheck.commands.common.loader import (
     NoteCallback,
     PreparedSpec,
     ignore_note,
-    lemmas_shown_first,
+    relevant_lemmas,
 )
 from modelcheck.commands.common.runner import (
     SpecContext,
     SpecResult,
-    check_names,
+    compute_outcome,
     for_each_spec,
-    outcome_of,
+    validate_claim_names,
 )
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.limits import (
-    Observer,
+    ProgressObserver,
 )
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
@@ -42,14 +42,16 @@ class SimulateRequest:
     runs: int
     length: int
     seed: int
-    given: RawParameters = ()
+    parameters: RawParameters = ()
     limits: Limits = NO_LIMITS
     properties: tuple[str, ...] = ()
-    tell: NoteCallback = ignore_note
+    on_note: NoteCallback = ignore_note
     lists_lemmas: bool = True
 
 
-def simulate(request: SimulateRequest, observer: Observer | None = None) -> Iterator[SpecResult]:
+def simulate(
+    request: SimulateRequest, observer: ProgressObserver | None = None
+) -> Iterator[SpecResult]:
     """Simulate each requested spec. A false assumption is reported but does not stop it."""
     return for_each_spec(request, partial(_simulate_spec, request), on_progress=observer)
 
@@ -58,12 +60,12 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
     names = frozenset(request.properties) if request.properties else None
 
     def engine(spec: PreparedSpec) -> Result:
-        check_names(spec, request.properties)
-        limits = request.limits.after(time.perf_counter() - context.start)
+        validate_claim_names(spec, request.properties)
+        limits = request.limits.remaining_after(time.perf_counter() - context.start)
         options = SimulationOptions(request.runs, request.length, request.seed, limits, names)
         return run_simulation(spec, options, context.on_progress)
 
-    lemmas = None if request.properties else lemmas_shown_first(context.spec)
-    yield outcome_of(
+    lemmas = None if request.properties else relevant_lemmas(context.spec)
+    yield compute_outcome(
         context, engine, regardless=True, lemmas=lemmas, lists_lemmas=request.lists_lemmas
     )

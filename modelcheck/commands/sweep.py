@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.common.engines import preload_engines
-from modelcheck.commands.common.errors import BadRange, NothingToSweep, TooManyCells
+from modelcheck.commands.common.errors import InvalidSweepRange, NothingToSweep, TooManyCells
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.isolation import stream_isolated
-from modelcheck.commands.common.loader import one_target
+from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
@@ -31,7 +31,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import Observer
+    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
 
@@ -40,7 +40,7 @@ MAX_CELLS: Final = 1000
 
 _RANGE = re.compile(r"(-?\d{1,18})\s*\.\.\s*(-?\d{1,18})")
 
-_KINDS = {
+_CELL_VERDICTS = {
     OverallVerdict.HOLDS: CellVerdict.HOLDS,
     OverallVerdict.WITHIN: CellVerdict.WITHIN,
     OverallVerdict.VIOLATED: CellVerdict.VIOLATED,
@@ -53,12 +53,12 @@ class SweepRequest:
     """The arguments of `mc sweep`. `limits` apply to each cell."""
 
     spec: str
-    given: RawParameters
+    parameters: RawParameters
     limits: Limits = NO_LIMITS
-    means: EngineOptions = DEFAULT_ENGINE_OPTIONS
+    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS
 
 
-def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
+def sweep(request: SweepRequest, observer: ProgressObserver | None = None) -> Sweep:
     """Check the spec exhaustively in every cell, even where an assumption is false.
 
     An error in one cell does not affect the others, and Ctrl-C keeps the finished cells. The exit
@@ -67,12 +67,12 @@ def sweep(request: SweepRequest, observer: Observer | None = None) -> Sweep:
     Raises: `ConfigError` for an invalid grid (MC117, MC327 to MC329), a folder, or an unreadable
     file (MC101).
     """
-    path = one_target(request.spec).path
+    path = resolve_single_target(request.spec).path
     read_source(path, str(path))  # report an unreadable file once, not per cell
-    axes, fixed = parse_grid(request.given)
+    axes, fixed = parse_grid(request.parameters)
     preload_engines()
     start = time.perf_counter()
-    cells = tuple(_cells(request, axes, fixed, observer))
+    cells = tuple(_check_cells(request, axes, fixed, observer))
     code = worst_exit_code(map(_cell_exit_code, cells))
     return Sweep(request.spec, axes, fixed, cells, time.perf_counter() - start, code)
 
@@ -92,9 +92,9 @@ def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParamete
             axes.append(Axis(name, range(int(match[1]), int(match[2]) + 1)))
         elif match is not None:
             problem = f"is backward: it has no value, since {match[1]} is above {match[2]}"
-            diagnostics.append(BadRange(name, text, problem, f"{match[2]}..{match[1]}"))
+            diagnostics.append(InvalidSweepRange(name, text, problem, f"{match[2]}..{match[1]}"))
         elif ".." in text:
-            diagnostics.append(BadRange(name, text, "is not a range of integers", "3..7"))
+            diagnostics.append(InvalidSweepRange(name, text, "is not a range of integers", "3..7"))
         else:
             fixed.append((name, text))
     if diagnostics:
@@ -107,8 +107,11 @@ def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParamete
     return tuple(axes), tuple(fixed)
 
 
-def _cells(
-    request: SweepRequest, axes: tuple[Axis, ...], fixed: RawParameters, observer: Observer | None
+def _check_cells(
+    request: SweepRequest,
+    axes: tuple[Axis, ...],
+    fixed: RawParameters,
+    observer: ProgressObserver | None,
 ) -> Iterator[Cell]:
     interrupted = False
     for values in product(*(axis.values for axis in axes)):
@@ -117,15 +120,15 @@ def _cells(
             yield _interrupted_cell(point)
             continue
         try:
-            cell = _cell(request, point, fixed, observer)
+            cell = _check_cell(request, point, fixed, observer)
         except KeyboardInterrupt:
             cell = _interrupted_cell(point)
         interrupted = cell.reason == Reason.INTERRUPTED.value
         yield cell
 
 
-def _cell(
-    request: SweepRequest, point: Point, fixed: RawParameters, observer: Observer | None
+def _check_cell(
+    request: SweepRequest, point: Point, fixed: RawParameters, observer: ProgressObserver | None
 ) -> Cell:
     parameters = (*((name, str(value)) for name, value in point), *fixed)
     check_request = CheckRequest(
@@ -133,7 +136,7 @@ def _cell(
         parameters,
         request.limits,
         keep_going=True,
-        means=request.means,
+        engine_options=request.engine_options,
         regardless=True,
     )
     with closing(stream_isolated(request.spec, partial(check, check_request), observer)) as results:
@@ -151,7 +154,7 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
     result = outcome.result
     return Cell(
         point,
-        _KINDS[outcome.verdict],
+        _CELL_VERDICTS[outcome.verdict],
         outcome.exit_code,
         violated=tuple(
             (each.name, each.verdict.trace.depth if each.verdict.loop is None else None)
@@ -159,11 +162,13 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
             if isinstance(each.verdict, Violated)
         ),
         unreached=tuple(
-            each.name for each in result.covers if each.witness is None and result.is_answered
+            each.name
+            for each in result.covers
+            if each.witness is None and result.is_exhaustive_within_constraints
         ),
         outside=tuple(each.name for each in result.assumptions if not each.holds),
         reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
-        figures=result.figures,
+        figures=result.statistics,
         seconds=outcome.seconds.total,
     )
 

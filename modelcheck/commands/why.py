@@ -6,9 +6,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.errors import TraceNoLongerReproduces
-from modelcheck.commands.replay import LoadedTrace, find_trace, replay_trace, reported, saved_run
+from modelcheck.commands.replay import (
+    LoadedTrace,
+    find_trace,
+    load_saved_trace,
+    replay_trace,
+    saved_report_target,
+)
 from modelcheck.explicit.explanation.explainer import explain
-from modelcheck.explicit.traces.replay import Refused
+from modelcheck.explicit.traces.replay import RejectedStep
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.source.diagnostic import ConfigError
 
@@ -29,22 +35,22 @@ def load_counterexample(
     if "::" in source or source.endswith(".py") or Path(source).is_dir():
         return find_trace(source, parameters, name, limits=limits)
     path = Path(source)
-    return saved_run(spec or reported(path, name), parameters, path, name)
+    return load_saved_trace(spec or saved_report_target(path, name), parameters, path, name)
 
 
-def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis | Refused:
+def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis | RejectedStep:
     """Analyse a trace, or return the first step that the spec no longer allows.
 
     Raises: `ConfigError` (MC375) if it no longer violates its claim or reaches its cover.
     """
     replayed = replay_trace(loaded)
-    if isinstance(replayed, Refused):
+    if isinstance(replayed, RejectedStep):
         return replayed
     analysis = explain(
-        loaded.ready.program, replayed.trace, loaded.name, loaded.binding, loaded.loop, limits
+        loaded.spec.program, replayed.trace, loaded.name, loaded.binding, loaded.loop, limits
     )
     if analysis is None:
-        covers = loaded.ready.loaded.module.of_kind(ClaimKind.COVER)
+        covers = loaded.spec.loaded.module.claims_of_kind(ClaimKind.COVER)
         verb = "reach" if any(each.name == loaded.name for each in covers) else "violate"
-        raise ConfigError(TraceNoLongerReproduces(loaded.ready.spec, verb, loaded.name))
+        raise ConfigError(TraceNoLongerReproduces(loaded.spec.spec, verb, loaded.name))
     return analysis

@@ -23,7 +23,7 @@ from modelcheck.semantics.trace import Binding, Trace
 if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
 
-_W = TypeVar("_W")
+_Location = TypeVar("_Location")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,25 +51,25 @@ class Hit:
 
 
 @dataclass(frozen=True, slots=True)
-class LocatedHit(Generic[_W]):
+class LocatedHit(Generic[_Location]):
     """A hit with its depth and an engine-specific location in the search."""
 
     hit: Hit
     depth: int
-    where: _W
+    where: _Location
 
 
 @dataclass(slots=True)
-class HitLog(Generic[_W]):
+class HitLog(Generic[_Location]):
     """The first hit at minimal depth of each claim and cover."""
 
-    by_name: dict[tuple[ClaimKind, str], LocatedHit[_W]] = field(
-        default_factory=dict[tuple[ClaimKind, str], LocatedHit[_W]]
+    by_name: dict[tuple[ClaimKind, str], LocatedHit[_Location]] = field(
+        default_factory=dict[tuple[ClaimKind, str], LocatedHit[_Location]]
     )
     raisers: set[str] = field(default_factory=set[str])
     """The claims that raised in some state, and so cannot be said to hold."""
 
-    def add(self, hit: Hit, depth: int, where: _W) -> None:
+    def add(self, hit: Hit, depth: int, where: _Location) -> None:
         """Record the hit unless its claim already has one that is no deeper."""
         if hit.raiser is not None:
             self.raisers.add(hit.raiser)
@@ -79,23 +79,23 @@ class HitLog(Generic[_W]):
             self.by_name[key] = LocatedHit(hit, depth, where)
 
     @property
-    def any_violation(self) -> bool:
+    def has_violation(self) -> bool:
         """Whether some claim is violated."""
         return any(kind.has_counterexamples for kind, _ in self.by_name)
 
-    def looked_at(self, options: Options) -> list[tuple[ClaimKind, str]]:
+    def displayed_keys(self, options: Options) -> list[tuple[ClaimKind, str]]:
         """Return the hits whose traces are displayed: violations, and the selected covers."""
         covers = frozenset(name for kind, name in self.by_name if kind is ClaimKind.COVER)
         if not options.shows_covers:
             covers &= options.properties or frozenset()
         return [key for key in self.by_name if key[0].has_counterexamples or key[1] in covers]
 
-    def properties(
+    def claim_results(
         self,
         claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
         incomplete: Reason | None,
-        replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
+        replay_hit: Callable[[LocatedHit[_Location]], tuple[Trace, Hit]],
         method: Method = Method.EXHAUSTIVE,
     ) -> tuple[PropertyResult, ...]:
         """Return the verdicts of the selected claims and of violated implicit ones.
@@ -115,18 +115,22 @@ class HitLog(Generic[_W]):
             PropertyResult(
                 name,
                 kind,
-                self._violated(kind, name, replay_hit) or self._open(name, incomplete, method),
+                self._violation(kind, name, replay_hit)
+                or self._verdict_without_hit(name, incomplete, method),
             )
             for name, kind in selected + implicit
         )
 
-    def _open(self, name: str, incomplete: Reason | None, method: Method) -> Verdict:
+    def _verdict_without_hit(self, name: str, incomplete: Reason | None, method: Method) -> Verdict:
         if name in self.raisers:
             return Inconclusive(Reason.EVALUATION)
         return Completeness(method, incomplete).verdict()
 
-    def _violated(
-        self, kind: ClaimKind, name: str, replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]]
+    def _violation(
+        self,
+        kind: ClaimKind,
+        name: str,
+        replay_hit: Callable[[LocatedHit[_Location]], tuple[Trace, Hit]],
     ) -> Violated | None:
         located = self.by_name.get((kind, name))
         if located is None:
@@ -134,11 +138,11 @@ class HitLog(Generic[_W]):
         trace, hit = replay_hit(located)
         return Violated(trace, hit.binding, hit.message, hit.raiser, hit.unmatched)
 
-    def covers(
+    def cover_results(
         self,
         claims: Iterable[ClaimInfo],
         names: frozenset[str] | None,
-        replay_hit: Callable[[LocatedHit[_W]], tuple[Trace, Hit]],
+        replay_hit: Callable[[LocatedHit[_Location]], tuple[Trace, Hit]],
     ) -> tuple[CoverResult, ...]:
         """Return the selected covers, each with its witness trace if it was reached."""
         results: list[CoverResult] = []

@@ -21,7 +21,7 @@ def is_memory_low() -> bool:
     return available_bytes() < RESERVED_BYTES // 2
 
 
-_BETWEEN_S = 0.2
+_PROGRESS_INTERVAL_S = 0.2
 _GRACE_S: Final = 0.3
 """How long after the deadline the watchdog waits for a search to stop by itself."""
 _REPORT_GRACE_S: Final = 0.6
@@ -39,7 +39,7 @@ class Progress:
     seconds: float
 
 
-Observer: TypeAlias = Callable[[Progress], None]
+ProgressObserver: TypeAlias = Callable[[Progress], None]
 
 _T = TypeVar("_T")
 
@@ -57,7 +57,7 @@ STOP_EXCEPTIONS: Final = (TimeLimitExceeded, MemoryLimitExceeded, KeyboardInterr
 """
 
 
-def reason_of(error: BaseException) -> Reason:
+def stop_reason(error: BaseException) -> Reason:
     """Return the stop reason for one of `STOP_EXCEPTIONS`."""
     match error:
         case TimeLimitExceeded():
@@ -75,22 +75,22 @@ class LimitMonitor:
     cannot runs under `run_with_limits`.
     """
 
-    def __init__(self, limits: Limits, observer: Observer | None) -> None:
+    def __init__(self, limits: Limits, observer: ProgressObserver | None) -> None:
         """Start the clock."""
         self._limits = limits
         self._observer = observer
         self._start = time.monotonic()
-        self._next_report = self._start + _BETWEEN_S
+        self._next_report = self._start + _PROGRESS_INTERVAL_S
         seconds = limits.seconds
         self._deadline = float("inf") if seconds is None else self._start + seconds
         self._interrupts = current_latch()
 
-    def reached(self, progress: Callable[[float], Progress]) -> Reason | None:
+    def poll(self, progress: Callable[[float], Progress]) -> Reason | None:
         """Return the reason to stop, if any, and report progress when that is due.
 
         `progress` is called with the elapsed seconds.
         """
-        if self._interrupts.noted:
+        if self._interrupts.is_set:
             return Reason.INTERRUPTED
         now = time.monotonic()
         if now >= self._deadline:
@@ -100,39 +100,41 @@ class LimitMonitor:
             return Reason.MEMORY
         if now < self._next_report:
             return None
-        self._next_report = now + _BETWEEN_S
+        self._next_report = now + _PROGRESS_INTERVAL_S
         if is_memory_low():
             return Reason.MEMORY
         if self._observer is not None:
             self._observer(progress(now - self._start))
         return None
 
-    def bounded(self, work: Callable[[], _T]) -> _T:
+    def run_with_limits(self, work: Callable[[], _T]) -> _T:
         """Call `work` under a watchdog.
 
         Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after a limit is reached.
         """
-        return run_with_watchdog(work, self._over)
+        return run_with_watchdog(work, self._exceeded_limit)
 
-    def telling(self, work: Callable[[], _T]) -> _T:
+    def run_with_grace_period(self, work: Callable[[], _T]) -> _T:
         """Call `work`, which builds the result, with no memory limit and at least a grace period.
 
         Raises: `TimeLimitExceeded`.
         """
         self._deadline = max(self._deadline, time.monotonic() + _REPORT_GRACE_S - _GRACE_S)
-        return self.in_time(work)
+        return self.run_with_time_limit(work)
 
-    def in_time(self, work: Callable[[], _T]) -> _T:
+    def run_with_time_limit(self, work: Callable[[], _T]) -> _T:
         """Call `work` under the time limit alone.
 
         Raises: `TimeLimitExceeded`.
         """
-        return run_with_watchdog(work, self._late)
+        return run_with_watchdog(work, self._exceeded_time_limit)
 
-    def _late(self) -> type[LimitExceeded] | None:
+    def _exceeded_time_limit(self) -> type[LimitExceeded] | None:
         return TimeLimitExceeded if time.monotonic() >= self._deadline + _GRACE_S else None
 
-    def _over(self) -> type[LimitExceeded] | None:
+    def _exceeded_limit(self) -> type[LimitExceeded] | None:
         max_bytes = self._limits.memory_bytes
         is_over = max_bytes is not None and resident_bytes() > max_bytes
-        return self._late() or (MemoryLimitExceeded if is_over or is_memory_low() else None)
+        return self._exceeded_time_limit() or (
+            MemoryLimitExceeded if is_over or is_memory_low() else None
+        )

@@ -60,39 +60,41 @@ class Claims(ABC):
     """Evaluates a selection of safety claims and covers.  The defaults suit plain invariants."""
 
     @abstractmethod
-    def of_state(self, state: ModelState, /) -> list[Hit]:
+    def check_state(self, state: ModelState, /) -> list[Hit]:
         """Return the invariants that a state violates and the covers that it reaches."""
 
     @abstractmethod
-    def of_stuck(self, state: ModelState, /) -> list[Hit]:
+    def check_deadlock(self, state: ModelState, /) -> list[Hit]:
         """Return the hits of a state without successors: a deadlock, unless it is final."""
 
-    def of_start(self, _state: ModelState, /) -> list[Hit]:
+    def check_initial_state(self, _state: ModelState, /) -> list[Hit]:
         """Return the additional hits of an initial state."""
         return []
 
     @property
-    def looks_at_steps(self) -> bool:
+    def checks_steps(self) -> bool:
         """Whether `check_step` can return anything."""
         return False
 
-    def of_step(self, _before: ModelState, _after: ModelState, /) -> list[Hit]:
+    def check_step(self, _before: ModelState, _after: ModelState, /) -> list[Hit]:
         """Return the claims that a step violates and the covers that it reaches."""
         return []
 
-    def outside(self, _state: ModelState, /) -> tuple[bool, list[Hit]]:
+    def check_state_constraints(self, _state: ModelState, /) -> tuple[bool, list[Hit]]:
         """Return whether a constraint excludes the state, and the errors of the constraints."""
         return False, []
 
-    def cuts(self, _before: ModelState, _after: ModelState, /) -> bool:
+    def excludes_step(self, _before: ModelState, _after: ModelState, /) -> bool:
         """Return whether a step constraint excludes the step."""
         return False
 
-    def leaves(self, before: ModelState | None, after: ModelState, /) -> bool:
+    def excludes_step_or_state(self, before: ModelState | None, after: ModelState, /) -> bool:
         """Return whether a constraint excludes the step or the state that it leads to."""
-        return self.outside(after)[0] or (before is not None and self.cuts(before, after))
+        return self.check_state_constraints(after)[0] or (
+            before is not None and self.excludes_step(before, after)
+        )
 
-    def drop(self, _cover: str, /) -> None:
+    def retire_cover(self, _cover: str, /) -> None:
         """Note that a cover was reached, so it need not be evaluated again."""
         return
 

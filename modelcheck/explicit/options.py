@@ -23,4 +23,4 @@ class Options:
     properties: frozenset[str] | None = None
     needs_fairness: bool = False
     shows_covers: bool = False
-    is_read: bool = True
+    picks_best_traces: bool = True

@@ -18,19 +18,19 @@ from typing import Final, TypeAlias, cast
 
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
-from modelcheck.frontend.loader.user_modules import is_library
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import scope_statements
 from modelcheck.lang import Spec
 
-_LENGTH: Final = 8
+_DIGEST_LENGTH: Final = 8
 
-_STEPS: Final = frozenset({"action", "init"})
+_STEP_DECORATORS: Final = frozenset({"action", "init"})
 
-_Text: TypeAlias = tuple[str, ...]
+_Tokens: TypeAlias = tuple[str, ...]
 """A serialised syntax tree, in which each name is a token of its own."""
 
-_Named: TypeAlias = dict[str, list[_Text]]
+_Definitions: TypeAlias = dict[str, list[_Tokens]]
 """The serialised definitions of each name."""
 
 
@@ -40,50 +40,50 @@ def claim_digest(file: LoadedFile, spec: type) -> str:
     It depends only on the user's source, not on parameters or versions.
     """
     lineage = {(each.__module__, each.__name__) for each in spec.__mro__}
-    roots: list[_Text] = []
-    definitions: _Named = {}
+    roots: list[_Tokens] = []
+    definitions: _Definitions = {}
     modules = user_modules(file)
     for module in modules.values():
         api = find_api_imports(module.tree)
-        _name_conditions(module.tree, api, definitions)
+        _record_conditions(module.tree, api, definitions)
         for each in scope_statements(module.tree.body):
             if isinstance(each, ast.Import | ast.ImportFrom):
-                _name_imports(each, modules, definitions)
+                _record_imports(each, modules, definitions)
             elif not isinstance(each, ast.ClassDef) or (module.name, each.name) not in lineage:
-                _name(each, api, definitions, with_steps=_is_spec(each, module))
+                _record_definition(each, api, definitions, with_steps=_defines_spec(each, module))
             else:
                 _collect_class(each, api, roots, definitions)
     serialised = {"\0".join(each) for each in _dependency_closure(roots, definitions)}
-    return hashlib.sha256("\n".join(sorted(serialised)).encode()).hexdigest()[:_LENGTH]
+    return hashlib.sha256("\n".join(sorted(serialised)).encode()).hexdigest()[:_DIGEST_LENGTH]
 
 
 def user_modules(file: LoadedFile) -> dict[str, UserModule]:
     """Return the file's own module and the user modules that it imports, by name."""
-    names = [file.name, *file.imported, *file.executed.outside]
-    modules = {name: file.authored(name) for name in names if not is_library(name)}
+    names = [file.name, *file.imported, *file.executed.external]
+    modules = {name: file.user_module(name) for name in names if not is_component_module(name)}
     return {name: each for name, each in modules.items() if each is not None}
 
 
-def _is_spec(statement: ast.stmt, module: UserModule) -> bool:
+def _defines_spec(statement: ast.stmt, module: UserModule) -> bool:
     """Return whether `statement` defines a spec, whose actions count if it is refined."""
     value = module.namespace.get(statement.name) if isinstance(statement, ast.ClassDef) else None
     return isinstance(value, type) and issubclass(value, Spec)
 
 
 def _collect_class(
-    node: ast.ClassDef, api: ApiImports, roots: list[_Text], definitions: _Named
+    node: ast.ClassDef, api: ApiImports, roots: list[_Tokens], definitions: _Definitions
 ) -> None:
     """Add a class's fields and claims to `roots`, and its helpers to `definitions`."""
     for member in scope_statements(node.body):
-        if _is_ignored(member) or _is_step(member, api):
+        if _is_no_op(member) or _is_action_or_init(member, api):
             continue
-        if isinstance(member, ast.AnnAssign) or _marks(member, api):
-            roots.append(tuple(_tokens(member, api)))
+        if isinstance(member, ast.AnnAssign) or _api_decorators(member, api):
+            roots.append(tuple(_serialise(member, api)))
         else:
-            _name(member, api, definitions)
+            _record_definition(member, api, definitions)
 
 
-def _dependency_closure(roots: list[_Text], definitions: _Named) -> Iterator[_Text]:
+def _dependency_closure(roots: list[_Tokens], definitions: _Definitions) -> Iterator[_Tokens]:
     worklist, seen = [*roots], set[str]()
     while worklist:
         parts = worklist.pop()
@@ -93,20 +93,22 @@ def _dependency_closure(roots: list[_Text], definitions: _Named) -> Iterator[_Te
             worklist += definitions[name]
 
 
-def _name(
-    statement: ast.stmt, api: ApiImports, definitions: _Named, *, with_steps: bool = False
+def _record_definition(
+    statement: ast.stmt, api: ApiImports, definitions: _Definitions, *, with_steps: bool = False
 ) -> None:
     """Record a statement under each name that it defines or mutates; variants are skipped."""
-    if "variant" in _marks(statement, api):
+    if "variant" in _api_decorators(statement, api):
         return
-    for name in _defined(statement):
+    for name in _defined_names(statement):
         definitions.setdefault(name, []).append(
-            tuple(_tokens(statement, api, with_steps=with_steps))
+            tuple(_serialise(statement, api, with_steps=with_steps))
         )
 
 
-def _name_imports(
-    statement: ast.Import | ast.ImportFrom, modules: Mapping[str, UserModule], definitions: _Named
+def _record_imports(
+    statement: ast.Import | ast.ImportFrom,
+    modules: Mapping[str, UserModule],
+    definitions: _Definitions,
 ) -> None:
     """Record which user module each imported name comes from, wherever the import stands."""
     origin, level = "", 0
@@ -118,19 +120,19 @@ def _name_imports(
             definitions.setdefault(alias.asname or alias.name, []).append(text)
 
 
-def _name_conditions(tree: ast.Module, api: ApiImports, definitions: _Named) -> None:
+def _record_conditions(tree: ast.Module, api: ApiImports, definitions: _Definitions) -> None:
     """Record, for each name defined under an `if`, the condition and the branch."""
     for each in scope_statements(tree.body):
         if isinstance(each, ast.If):
-            condition = tuple(_tokens(each.test, api))
+            condition = tuple(_serialise(each.test, api))
             for branch, body in (("if", each.body), ("else", each.orelse)):
                 for inner in scope_statements(body):
-                    for name in _defined(inner):
-                        text = (branch, *condition, *_tokens(inner, api))
+                    for name in _defined_names(inner):
+                        text = (branch, *condition, *_serialise(inner, api))
                         definitions.setdefault(name, []).append(text)
 
 
-def _defined(statement: ast.stmt) -> set[str]:
+def _defined_names(statement: ast.stmt) -> set[str]:
     """Return the names that a simple statement, function or class defines or mutates."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name):
@@ -149,7 +151,7 @@ def _defined(statement: ast.stmt) -> set[str]:
     return {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
-def _tokens(node: ast.AST, api: ApiImports, *, with_steps: bool = False) -> Iterator[str]:
+def _serialise(node: ast.AST, api: ApiImports, *, with_steps: bool = False) -> Iterator[str]:
     """Serialise a tree, without docstrings and, unless `with_steps`, without actions."""
     yield f"{type(node).__name__}("
     for field, value in ast.iter_fields(node):
@@ -158,19 +160,23 @@ def _tokens(node: ast.AST, api: ApiImports, *, with_steps: bool = False) -> Iter
         kept = [
             each
             for each in items
-            if not (each is None or _is_ignored(each) or (_is_step(each, api) and not with_steps))
+            if not (
+                each is None
+                or _is_no_op(each)
+                or (_is_action_or_init(each, api) and not with_steps)
+            )
         ]
         if kept:
             yield f"{field}="
         for each in kept:
             if isinstance(each, ast.AST):
-                yield from _tokens(each, api)
+                yield from _serialise(each, api)
             else:
                 yield from (type(each).__name__, str(each))
     yield ")"
 
 
-def _is_ignored(item: object) -> bool:
+def _is_no_op(item: object) -> bool:
     """Return whether `item` is a docstring, `...` or `pass`."""
     match item:
         case ast.Pass() | ast.Expr(value=ast.Constant()):
@@ -179,11 +185,13 @@ def _is_ignored(item: object) -> bool:
             return False
 
 
-def _is_step(item: object, api: ApiImports) -> bool:
-    return isinstance(item, ast.FunctionDef) and not _STEPS.isdisjoint(_marks(item, api))
+def _is_action_or_init(item: object, api: ApiImports) -> bool:
+    return isinstance(item, ast.FunctionDef) and not _STEP_DECORATORS.isdisjoint(
+        _api_decorators(item, api)
+    )
 
 
-def _marks(statement: ast.stmt, api: ApiImports) -> set[str]:
+def _api_decorators(statement: ast.stmt, api: ApiImports) -> set[str]:
     """Return the names of the language's decorators on a class or method."""
     decorators = (
         statement.decorator_list if isinstance(statement, ast.ClassDef | ast.FunctionDef) else []

@@ -18,7 +18,7 @@ from collections.abc import Set as AbstractSet
 from typing import Final
 
 from modelcheck.frontend.loader.execution import UserModule
-from modelcheck.frontend.loader.user_modules import is_library
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.frontend.syntax.traversal import walk
@@ -26,7 +26,7 @@ from modelcheck.frontend.syntax.traversal import walk
 ALLOWED_PACKAGES: Final = frozenset({"annotated_types"})
 """Third-party packages that may be imported; the source does not fix their versions."""
 
-_MODULES: Final = ALLOWED_PACKAGES | {
+_ALLOWED_MODULES: Final = ALLOWED_PACKAGES | {
     "__future__",
     "collections",
     "collections.abc",
@@ -35,12 +35,14 @@ _MODULES: Final = ALLOWED_PACKAGES | {
     "modelcheck.lang",
     "typing",
 }
-_TYPES: Final = frozenset({"bool", "dict", "frozenset", "int", "list", "object", "set", "tuple"})
-_FUNCTIONS: Final = frozenset(
+_ALLOWED_TYPES: Final = frozenset(
+    {"bool", "dict", "frozenset", "int", "list", "object", "set", "tuple"}
+)
+_PURE_FUNCTIONS: Final = frozenset(
     {"abs", "all", "any", "divmod", "len", "max", "min", "pow", "range", "sorted", "sum", "tuple"}
 )
-_DECORATORS: Final = frozenset({"classmethod", "property", "staticmethod"})
-_METHODS: Final = frozenset({"items", "keys", "values"})
+_ALLOWED_DECORATORS: Final = frozenset({"classmethod", "property", "staticmethod"})
+_PURE_METHODS: Final = frozenset({"items", "keys", "values"})
 
 _PURE_NODES: Final = (
     *(ast.Constant, ast.Tuple, ast.List, ast.Dict, ast.Subscript, ast.Slice, ast.Starred),
@@ -57,12 +59,12 @@ def is_hermetic(modules: Iterable[UserModule]) -> bool:
     If so, they import no other user module under any parameters.  Bundled components are trusted.
     """
     all_modules = tuple(modules)
-    own = [each for each in all_modules if not is_library(each.name)]
+    own = [each for each in all_modules if not is_component_module(each.name)]
     local = {each.name for each in all_modules}
-    return all(_HermeticityChecker(local).is_closed(each) for each in own)
+    return all(_HermeticityChecker(local).is_hermetic_module(each) for each in own)
 
 
-def _defined(body: list[ast.stmt]) -> Iterator[str]:
+def _defined_value_names(body: list[ast.stmt]) -> Iterator[str]:
     """Yield the names of classes and values; functions are left out, since they could be called."""
     for node in body:
         match node:
@@ -70,7 +72,7 @@ def _defined(body: list[ast.stmt]) -> Iterator[str]:
                 yield name
             case ast.ClassDef(name=name):
                 yield name
-                yield from _defined(node.body)
+                yield from _defined_value_names(node.body)
             case _:
                 pass
 
@@ -80,45 +82,49 @@ class _HermeticityChecker:
 
     def __init__(self, local: AbstractSet[str]) -> None:
         self._local = local
-        self._called = set(_FUNCTIONS)
+        self._callable_names = set(_PURE_FUNCTIONS)
         """The names that may be called."""
-        self._named = {*_FUNCTIONS, *_TYPES}
+        self._readable_names = {*_PURE_FUNCTIONS, *_ALLOWED_TYPES}
 
-    def is_closed(self, module: UserModule) -> bool:
+    def is_hermetic_module(self, module: UserModule) -> bool:
         """Return whether the module's source determines all of its definitions."""
         tree = normalise_annotations(parse(module.source))
-        self._know(_defined(tree.body))
-        self._called -= {each.name for each in tree.body if isinstance(each, ast.FunctionDef)}
-        return self._run(tree.body)
+        self._declare_values(_defined_value_names(tree.body))
+        self._callable_names -= {
+            each.name for each in tree.body if isinstance(each, ast.FunctionDef)
+        }
+        return self._is_hermetic_block(tree.body)
 
-    def _know(self, names: Iterable[str]) -> None:
+    def _declare_values(self, names: Iterable[str]) -> None:
         """Declare names that may be read but not called."""
         names = {*names}
-        self._named |= names
-        self._called -= names
+        self._readable_names |= names
+        self._callable_names -= names
 
-    def _run(self, body: list[ast.stmt], *, is_component: bool = False) -> bool:
-        return all(self._statement(each, is_component=is_component) for each in body)
+    def _is_hermetic_block(self, body: list[ast.stmt], *, is_component: bool = False) -> bool:
+        return all(self._is_hermetic_statement(each, is_component=is_component) for each in body)
 
-    def _statement(self, node: ast.stmt, *, is_component: bool) -> bool:
+    def _is_hermetic_statement(self, node: ast.stmt, *, is_component: bool) -> bool:
         match node:
             case ast.Pass() | ast.Expr(value=ast.Constant()):
                 return True
             case ast.Import(names=names):
-                self._know(each.asname or each.name for each in names)
+                self._declare_values(each.asname or each.name for each in names)
                 return all(each.name in self._local for each in names)
             case ast.ImportFrom(module=str(module), level=0):
                 names = {each.asname or each.name for each in node.names}
-                self._know(names)
-                if module not in _MODULES:
+                self._declare_values(names)
+                if module not in _ALLOWED_MODULES:
                     return module in self._local
-                self._called |= names
+                self._callable_names |= names
                 public: Iterable[str] = getattr(sys.modules.get(module), "__all__", ())
                 return {each.name for each in node.names} <= {*public}
             case ast.Assign(targets=[ast.Name()], value=value):
-                return self._is_known(value)
+                return self._is_hermetic_expression(value)
             case ast.AnnAssign(target=ast.Name(), annotation=type_, value=value):
-                return self._is_known(type_) and (value is None or self._is_known(value))
+                return self._is_hermetic_expression(type_) and (
+                    value is None or self._is_hermetic_expression(value)
+                )
             case ast.ClassDef(bases=bases, keywords=keywords):
                 is_component = any(
                     isinstance(each, ast.Name) and each.id == "Component" for each in bases
@@ -126,16 +132,16 @@ class _HermeticityChecker:
                 head = [*bases, *(each.value for each in keywords)]
                 return (
                     all(each.arg != "metaclass" for each in keywords)
-                    and all(map(self._is_known, head))
-                    and all(map(self._is_mark, node.decorator_list))
-                    and self._run(node.body, is_component=is_component)
+                    and all(map(self._is_hermetic_expression, head))
+                    and all(map(self._is_hermetic_decorator, node.decorator_list))
+                    and self._is_hermetic_block(node.body, is_component=is_component)
                 )
             case ast.FunctionDef():
-                return self._function(node, is_component=is_component)
+                return self._is_hermetic_signature(node, is_component=is_component)
             case _:
                 return False
 
-    def _function(self, node: ast.FunctionDef, *, is_component: bool) -> bool:
+    def _is_hermetic_signature(self, node: ast.FunctionDef, *, is_component: bool) -> bool:
         """Check decorators, defaults and annotations; the body does not run on import."""
         is_special_method = node.name.startswith("_") and node.name.endswith("_")
         if is_special_method and not (is_component and node.name == "__init__"):
@@ -148,30 +154,30 @@ class _HermeticityChecker:
         ]
         if node.returns is not None:
             types.append(node.returns)
-        return all(map(self._is_mark, node.decorator_list)) and all(
-            map(self._is_known, [*defaults, *types])
+        return all(map(self._is_hermetic_decorator, node.decorator_list)) and all(
+            map(self._is_hermetic_expression, [*defaults, *types])
         )
 
-    def _is_mark(self, node: ast.expr) -> bool:
+    def _is_hermetic_decorator(self, node: ast.expr) -> bool:
         if isinstance(node, ast.Name):
-            return node.id in self._called | _DECORATORS
-        return self._is_known(node)
+            return node.id in self._callable_names | _ALLOWED_DECORATORS
+        return self._is_hermetic_expression(node)
 
-    def _is_known(self, root: ast.expr) -> bool:
+    def _is_hermetic_expression(self, root: ast.expr) -> bool:
         nodes = walk(root)
         names = [each for each in nodes if isinstance(each, ast.Name)]
         bound = {each.id for each in names if isinstance(each.ctx, ast.Store)}
-        return all(self._is_plain(each, bound) for each in nodes)
+        return all(self._is_pure_node(each, bound) for each in nodes)
 
-    def _is_plain(self, node: ast.AST, bound: AbstractSet[str]) -> bool:
+    def _is_pure_node(self, node: ast.AST, bound: AbstractSet[str]) -> bool:
         match node:
             case ast.Name(id=name):
-                return name in self._named or name in bound
+                return name in self._readable_names or name in bound
             case ast.Attribute(attr=name):
                 return not name.startswith("_")
             case ast.Call(func=ast.Name(id=name)):
-                return name in self._called
+                return name in self._callable_names
             case ast.Call(func=ast.Attribute(value=ast.Name(), attr=name), args=[], keywords=[]):
-                return name in _METHODS
+                return name in _PURE_METHODS
             case _:
                 return isinstance(node, _PURE_NODES)

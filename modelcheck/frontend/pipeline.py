@@ -12,11 +12,11 @@ from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
 from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
-from modelcheck.frontend.lowering.declarations.parameter_usage import parameter_usage
+from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.declarations.refinement_mapping import (
-    as_claim,
-    decorator_span,
     lower_refinement_mapping,
+    mapping_as_claim,
+    refines_argument_span,
     resolve_abstract_spec,
 )
 from modelcheck.frontend.lowering.declarations.spec_class import (
@@ -31,7 +31,10 @@ from modelcheck.frontend.lowering.declarations.unused_methods import find_unused
 from modelcheck.frontend.lowering.declarations.variants import check_variant
 from modelcheck.frontend.lowering.expression_visitor import lower_expression
 from modelcheck.frontend.lowering.resolution.class_members import Members, Method, collect_members
-from modelcheck.frontend.lowering.resolution.constants import declared_constants, named_constants
+from modelcheck.frontend.lowering.resolution.constants import (
+    convert_named_constants,
+    declared_constants,
+)
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
@@ -65,7 +68,7 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
     skipped.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    spec = loaded.named(name)
+    spec = loaded.get_spec(name)
     context = LoweringContext(
         loaded, spec.cls, Instance(spec.cls), Visitors(lower_expression, lower_block)
     )
@@ -79,18 +82,18 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
     refined = () if is_refined else _lower_refinements(members, context)
     check_unused_helpers(members, context)
     uncalled = find_unused_methods(members, context)
-    if context.findings or init is None:
-        raise SpecError(*context.findings, *uncalled)
-    usage = parameter_usage(loaded, spec.cls)
+    if context.diagnostics or init is None:
+        raise SpecError(*context.diagnostics, *uncalled)
+    usage = analyse_parameter_usage(loaded, spec.cls)
     parameters = [(each.name, each.value) for each in (*loaded.parameters, *usage.imported)]
     module = Typed(
         Module(
             name=name,
             path=loaded.path,
             doc=ast.get_docstring(spec.node) or "",
-            named=tuple(context.named.values()),
+            named=tuple(context.named_types.values()),
             constants=declared_constants(context),
-            parameters=named_constants(parameters, context),
+            parameters=convert_named_constants(parameters, context),
             fields=members.fields,
             init=init,
             actions=actions,
@@ -98,8 +101,8 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
             refinements=tuple(refinement for refinement, _ in refined),
             temporal=temporal,
             fair=fair,
-            idle=usage.idle,
-            fixed=named_constants(usage.fixed, context),
+            unused_parameters=usage.unused,
+            fixed=convert_named_constants(usage.fixed, context),
             span=spec.span,
         )
     )
@@ -110,8 +113,8 @@ def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedS
         spec.cls,
         context.classes,
         domains,
-        tuple(part.wiring for part in context.root.child() if part.wiring is not None),
-        _sources(loaded),
+        tuple(part.wiring for part in context.root.descendants() if part.wiring is not None),
+        _sources_by_path(loaded),
         loaded.hash,
         loaded,
         {refinement.name: abstract for refinement, abstract in refined},
@@ -123,11 +126,11 @@ def _with_all_claim_bodies(module: Typed) -> Typed:
     bodies = [each for claim in module.temporal for each in claim.bodies]
     bodies += [each.function for each in module.fair]
     claims = [Claim(ClaimKind.STEP_INVARIANT, each, over_steps=True) for each in bodies]
-    claims += map(as_claim, module.refinements)
+    claims += map(mapping_as_claim, module.refinements)
     return Typed(replace(module, claims=(*module.claims, *claims))) if claims else module
 
 
-def _sources(loaded: LoadedFile) -> dict[str, SourceFile]:
+def _sources_by_path(loaded: LoadedFile) -> dict[str, SourceFile]:
     files = [loaded.source, *(each.source for each in loaded.imported.values())]
     return {each.path: each for each in files}
 
@@ -145,7 +148,7 @@ def _lower_refinements(
 def _lower_refinement(
     method: Method, mark: Mark, context: LoweringContext
 ) -> tuple[Refinement, LoadedSpec] | None:
-    span = decorator_span(method)
+    span = refines_argument_span(method)
     try:
         abstract_class, module = resolve_abstract_spec(method, mark, context)
         file = load_abstract_module(context.loaded, module)
@@ -159,6 +162,6 @@ def _lower_refinement(
             method, mark, abstract_class, abstract.module, context
         )
     except LoweringError as error:
-        context.keep(error)
+        context.report_error(error)
         return None
     return refinement, abstract

@@ -7,25 +7,30 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.common.exit_status import exit_of, to_declare
+from modelcheck.commands.common.exit_status import exit_code_for_error, required_breaks
 from modelcheck.commands.common.isolation import call_isolated
-from modelcheck.commands.common.loader import Target, applicable_parameters, load_target, twins
+from modelcheck.commands.common.loader import (
+    Target,
+    applicable_parameters,
+    find_variants,
+    load_target,
+)
 from modelcheck.frontend.claim_digest import claim_digest, user_modules
-from modelcheck.frontend.errors.loading import InvalidSortSize, SeveralSpecs, WrongLength
+from modelcheck.frontend.errors.loading import EachLengthMismatch, InvalidSortSize, SeveralSpecs
 from modelcheck.frontend.exempt_claims import exempt_claims
 from modelcheck.frontend.syntax.parser import parse, read_source
 from modelcheck.gate.cache import source_digest
-from modelcheck.gate.comparison import unknown_name
+from modelcheck.gate.comparison import unknown_name_diagnostic
 from modelcheck.gate.job import Job
 from modelcheck.gate.manifest_warnings import manifest_warnings
 from modelcheck.gate.variant_check import format_claim_names
 from modelcheck.manifests.discovery import DiscoveryResult, discover, format_paths
 from modelcheck.manifests.errors import (
+    BreaksMismatch,
     ClaimsChanged,
     FewerThanDeclared,
-    NoSpecBeside,
-    NothingRuns,
-    OtherBreaks,
+    NoFastModel,
+    OrphanManifest,
     UnlistedVariant,
 )
 from modelcheck.manifests.folder import FolderManifest
@@ -44,52 +49,56 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Plan:
+class GatePlan:
     """The gate's jobs in a fixed order. A spec that cannot be checked has an error row instead."""
 
     steps: tuple[Job | GateRow, ...]
-    not_run: tuple[SkippedModel, ...]
+    skipped: tuple[SkippedModel, ...]
     notes: tuple[str, ...]
     """Notes on skipped paths."""
-    unmissed: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
     """Warnings about regressions that the manifests would not detect."""
     specs: tuple[Path, ...] = ()
     folder: FolderManifest | None = None
     """The manifest of the top-level folder, if any."""
 
 
-def collect_jobs(path: Path, *, slow: bool) -> Plan:
+def collect_jobs(path: Path, *, slow: bool) -> GatePlan:
     """Collect the jobs for a folder or a single spec. `slow` includes the slow models.
 
     Raises: `ConfigError` if the folder does not exist (MC101), contains no spec (MC102), or has an
     invalid folder manifest.
     """
     if path.is_file():
-        steps = tuple(_of_spec(path, slow=slow))
-        return Plan(_to_run(steps), _slow(steps), (), specs=(path,))
+        steps = tuple(_collect_spec_or_error(path, slow=slow))
+        return GatePlan(_without_skipped(steps), _skipped_models(steps), (), specs=(path,))
     folder = discover(path)
-    steps_by_spec = {each: tuple(_of_spec(each, slow=slow)) for each in folder.specs}
+    steps_by_spec = {each: tuple(_collect_spec_or_error(each, slow=slow)) for each in folder.specs}
     steps = tuple(step for each in steps_by_spec.values() for step in each)
-    too_few = [row for each in folder.declared for row in _too_few(each, steps_by_spec)]
-    runnable = (*_to_run(steps), *_orphan_manifests(folder), *too_few)
+    too_few = [
+        row for each in folder.declared for row in _check_minimum_counts(each, steps_by_spec)
+    ]
+    runnable = (*_without_skipped(steps), *_orphan_manifests(folder), *too_few)
     jobs = {
         spec: [each for each in spec_steps if isinstance(each, Job)]
         for spec, spec_steps in steps_by_spec.items()
     }
     warnings = tuple(manifest_warnings(path, folder.declared, jobs, slow=slow))
     folder_manifest = next((each for each in folder.declared if each.folder == path), None)
-    return Plan(runnable, _slow(steps), folder.notes, warnings, folder.specs, folder_manifest)
+    return GatePlan(
+        runnable, _skipped_models(steps), folder.notes, warnings, folder.specs, folder_manifest
+    )
 
 
-def _to_run(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[Job | GateRow, ...]:
+def _without_skipped(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[Job | GateRow, ...]:
     return tuple(each for each in steps if not isinstance(each, SkippedModel))
 
 
-def _slow(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[SkippedModel, ...]:
+def _skipped_models(steps: tuple[Job | GateRow | SkippedModel, ...]) -> tuple[SkippedModel, ...]:
     return tuple(each for each in steps if isinstance(each, SkippedModel))
 
 
-def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
+def _collect_spec_or_error(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
     try:
         source = read_source(path, str(path))
         if not manifest_path(path).exists():
@@ -101,23 +110,25 @@ def _of_spec(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel
 
 def error_row(spec: str, model: str | None, error: SpecError | ConfigError) -> GateRow:
     """Return the result row for a spec or model that could not be checked."""
-    return GateRow(spec, model, None, None, None, 0.0, error.diagnostics, exit_of(error))
+    return GateRow(
+        spec, model, None, None, None, 0.0, error.diagnostics, exit_code_for_error(error)
+    )
 
 
 def _list_jobs(path: Path, slow: bool) -> list[Job | GateRow | SkippedModel]:
-    return list(_jobs(path, slow=slow))
+    return list(_collect_spec_jobs(path, slow=slow))
 
 
-def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
+def _collect_spec_jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
     manifest = read_manifest(path)
     default = next(each for each in manifest.models if each.name == DEFAULT_MODEL)
-    file, main, variants = classes_of(path, default)
+    file, main, variants = load_spec_and_variants(path, default)
     if diagnostics := tuple(_variant_mismatches(path, manifest, main, variants)):
         yield GateRow(str(path), None, None, None, None, 0.0, diagnostics, ExitCode.UNREACHED)
         return
     if not slow and all(each.time is TimeClass.SLOW for each in manifest.models):
-        raise ConfigError(NothingRuns(manifest.path, span=file_span(manifest.path)))
-    changed, source_hash = tuple(_other_claims(manifest, file, main)), source_digest(file)
+        raise ConfigError(NoFastModel(manifest.path, span=file_span(manifest.path)))
+    changed, source_hash = tuple(_check_claim_digest(manifest, file, main)), source_digest(file)
     for model in manifest.models:
         if model.time is TimeClass.SLOW and not slow:
             yield SkippedModel(f"{path}::{main.name}", model.name)
@@ -139,7 +150,7 @@ def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
             is_slow,
         )
         changed = ()  # report this for the first model only
-        for name, expected in _twins(model, variants):
+        for name, expected in _variant_expectations(model, variants):
             parameters = applicable_parameters(model.parameters, variants[name])
             yield Job(
                 path,
@@ -148,15 +159,17 @@ def _jobs(path: Path, *, slow: bool) -> Iterator[Job | GateRow | SkippedModel]:
                 parameters,
                 expected,
                 claims,
-                text=source_hash,
+                source_hash=source_hash,
                 is_slow=is_slow,
             )
 
 
-def _twins(model: Model, variants: dict[str, SpecClass]) -> Iterator[tuple[str, Expectation]]:
+def _variant_expectations(
+    model: Model, variants: dict[str, SpecClass]
+) -> Iterator[tuple[str, Expectation]]:
     """Yield the variants of `model` with their expectations; a brief `default` uses `breaks`."""
-    yield from model.twins
-    if _speaks_of_twins(model):
+    yield from model.variants
+    if _lists_variants(model):
         return
     for name, variant in variants.items():
         yield name, default_variant_expectation(variant)
@@ -167,33 +180,37 @@ def default_variant_expectation(variant: SpecClass) -> Expectation:
     return expect_violations(variant.breaks, exempt_claims(variant.cls), variant.span)
 
 
-def _speaks_of_twins(model: Model) -> bool:
+def _lists_variants(model: Model) -> bool:
     """Return whether `model` determines which variants are checked; a brief `default` need not."""
-    return bool(model.twins) or model.name != DEFAULT_MODEL or not model.expected.is_brief
+    return bool(model.variants) or model.name != DEFAULT_MODEL or not model.expected.is_brief
 
 
-def _other_claims(manifest: Manifest, file: LoadedFile, main: SpecClass) -> Iterator[Diagnostic]:
+def _check_claim_digest(
+    manifest: Manifest, file: LoadedFile, main: SpecClass
+) -> Iterator[Diagnostic]:
     """Yield a diagnostic if the digest of the claims differs from the manifest's."""
     digest = claim_digest(file, main.cls)
     if manifest.claims not in {None, digest}:
         files = format_paths([Path(each.source.path) for each in user_modules(file).values()])
         review = f"review the changes in {files}; if they are intended, "
         hint = f'{review if manifest.claims else ""}write `claims = "{digest}"`'
-        yield ClaimsChanged(main.name, hint, span=manifest.place)
+        yield ClaimsChanged(main.name, hint, span=manifest.claims_span)
 
 
-def classes_of(path: Path, model: Model) -> tuple[LoadedFile, SpecClass, dict[str, SpecClass]]:
+def load_spec_and_variants(
+    path: Path, model: Model
+) -> tuple[LoadedFile, SpecClass, dict[str, SpecClass]]:
     """Load `path` and return the file, its only spec, and that spec's variants by name."""
     try:
         file, (main,) = load_target(Target(path, None), model.parameters)
     except ConfigError as error:
         raise locate_in_manifest(error, model.expected, model.parameters) from None
     except SpecError as error:
-        raise SpecError(*map(_one_each, error.diagnostics)) from None
-    return file, main, {each.name: each for each in twins(file, main)}
+        raise SpecError(*map(_adapt_several_specs_hint, error.diagnostics)) from None
+    return file, main, {each.name: each for each in find_variants(file, main)}
 
 
-def _one_each(diagnostic: Diagnostic) -> Diagnostic:
+def _adapt_several_specs_hint(diagnostic: Diagnostic) -> Diagnostic:
     """Replace the hint of `SeveralSpecs`, because a manifest describes only one spec."""
     if isinstance(diagnostic, SeveralSpecs):
         return replace(diagnostic, advice="put each spec in its own file, with its own manifest")
@@ -204,10 +221,13 @@ def locate_in_manifest(
     error: ConfigError, expected: Expectation, parameters: RawParameters
 ) -> ConfigError:
     """Relocate diagnostics about parameters, or without a span, to the manifest's `parameters`."""
-    span, names = expected.place("parameters"), dict(parameters)
+    span, names = expected.key_span("parameters"), dict(parameters)
 
     def is_about_parameter(diagnostic: Diagnostic) -> bool:
-        return isinstance(diagnostic, InvalidSortSize | WrongLength) and diagnostic.name in names
+        return (
+            isinstance(diagnostic, InvalidSortSize | EachLengthMismatch)
+            and diagnostic.name in names
+        )
 
     return ConfigError(
         *(
@@ -222,21 +242,23 @@ def _variant_mismatches(
 ) -> Iterator[Diagnostic]:
     """Yield a diagnostic for each disagreement between the manifest's variants and the spec's."""
     for model in manifest.models:
-        listed = dict(model.twins)
-        for name, expected in model.twins:
-            span = expected.place("")
+        listed = dict(model.variants)
+        for name, expected in model.variants:
+            span = expected.key_span("")
             if name not in variants:
-                yield unknown_name(main.name, "variant", name, list(variants), span)
+                yield unknown_name_diagnostic(main.name, "variant", name, list(variants), span)
                 continue
             breaks = variants[name].breaks
             violated = tuple(claim for claim, _ in expected.violated)
-            if set(breaks) != set(to_declare(violated, breaks, exempt_claims(variants[name].cls))):
-                span = expected.place("violated")
-                yield OtherBreaks(
+            if set(breaks) != set(
+                required_breaks(violated, breaks, exempt_claims(variants[name].cls))
+            ):
+                span = expected.key_span("violated")
+                yield BreaksMismatch(
                     name, format_claim_names(violated), format_claim_names(breaks), span=span
                 )
-        if model.name == DEFAULT_MODEL and _speaks_of_twins(model):
-            span = model.expected.place("")
+        if model.name == DEFAULT_MODEL and _lists_variants(model):
+            span = model.expected.key_span("")
             yield from (
                 UnlistedVariant(main.name, n, str(path), span=span)
                 for n in variants
@@ -248,18 +270,18 @@ def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:
     """Yield an error row for each manifest without a spec. Excluded specs count as present."""
     expected_paths = {manifest_path(path) for path in (*folder.specs, *folder.left_out)}
     for path in folder.tables:
-        if path not in expected_paths and _speaks_of_models(path):
+        if path not in expected_paths and _looks_like_manifest(path):
             spec = path.with_suffix(".py")
-            diagnostic = NoSpecBeside(str(path), str(spec), span=file_span(str(path)))
+            diagnostic = OrphanManifest(str(path), str(spec), span=file_span(str(path)))
             yield error_row(str(path), None, ConfigError(diagnostic))
 
 
-def _speaks_of_models(path: Path) -> bool:
+def _looks_like_manifest(path: Path) -> bool:
     """Return whether a TOML file, in any Unicode encoding, has a `[models` header."""
     return b"[models" in path.read_bytes().replace(b"\0", b"")
 
 
-def _too_few(
+def _check_minimum_counts(
     manifest: FolderManifest, steps_by_spec: Mapping[Path, tuple[Job | GateRow | SkippedModel, ...]]
 ) -> Iterator[GateRow]:
     """Yield an error row if a folder has fewer specs or jobs than its manifest requires.
@@ -272,10 +294,10 @@ def _too_few(
     steps = [each for spec_steps in below.values() for each in spec_steps]
     runs = sum(isinstance(each, Job) for each in steps)
     all_loaded = not any(isinstance(each, GateRow) for each in steps)
-    counts = [("leastSpecs", manifest.least_specs, len(below))]
-    counts += [("leastRuns", manifest.least_runs, runs)] if all_loaded else []
+    counts = [("leastSpecs", manifest.min_specs, len(below))]
+    counts += [("leastRuns", manifest.min_runs, runs)] if all_loaded else []
     diagnostics = tuple(
-        FewerThanDeclared(key, minimum, str(manifest.folder), count, span=manifest.places[key])
+        FewerThanDeclared(key, minimum, str(manifest.folder), count, span=manifest.spans[key])
         for key, minimum, count in counts
         if count < minimum
     )

@@ -10,9 +10,9 @@ from modelcheck.commands.common.exit_status import spec_status
 from modelcheck.gate.variant_check import breaks_mismatches
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.manifests.errors import (
+    IncompleteCheck,
     MissingKey,
     UnexpectedResult,
-    Unfinished,
     UnknownName,
     UnmetExpectation,
     ValueMismatch,
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
 
-_KINDS = {
+_RESULT_KINDS = {
     ExitCode.SAFETY: ResultKind.SAFETY,
     ExitCode.DEADLOCK: ResultKind.DEADLOCK,
     ExitCode.LIVENESS: ResultKind.LIVENESS,
@@ -48,30 +48,30 @@ class ActualResult:
 
     spec: str
     module: Module
-    every_state: Result
+    unreduced: Result
     orbits: Result | None
-    look: str
+    command: str
 
     @property
-    def look_at_every_state(self) -> str:
+    def unreduced_command(self) -> str:
         """The command line that reproduces the check without symmetry reduction."""
-        return self.look if self.orbits is None else f"{self.look} --symmetry off"
+        return self.command if self.orbits is None else f"{self.command} --symmetry off"
 
     @property
-    def stopped(self) -> Reason | None:
+    def stop_reason(self) -> Reason | None:
         """The reason why either search was incomplete, if any."""
-        results = [each for each in (self.every_state, self.orbits) if each is not None]
+        results = [each for each in (self.unreduced, self.orbits) if each is not None]
         reasons = [reason for each in results if (reason := each.cutoff or each.stopped)]
         return min(reasons, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
-    def constraints(self) -> tuple[str, ...]:
-        return tuple(each.name for each in self.module.of_kind(ClaimKind.CONSTRAINT))
+    def constraint_names(self) -> tuple[str, ...]:
+        return tuple(each.name for each in self.module.claims_of_kind(ClaimKind.CONSTRAINT))
 
 
 def result_kind(result: Result) -> ResultKind:
     """Classify a finished check. A violation takes precedence over a false assumption."""
-    kind = _KINDS.get(spec_status(result).exit_code)
+    kind = _RESULT_KINDS.get(spec_status(result).exit_code)
     if kind is not None:
         return kind
     assumed = all(each.holds for each in result.assumptions)
@@ -80,11 +80,11 @@ def result_kind(result: Result) -> ResultKind:
 
 def incomplete_reason(expected: Expectation, actual: ActualResult) -> Reason | None:
     """Return why the check is incomplete, if it is. Accepted constraints do not count."""
-    stopped = actual.stopped
+    stopped = actual.stop_reason
     if stopped is not Reason.CONSTRAINT:
         return stopped
-    is_accepted = bool(actual.every_state.within)  # the spec itself accepts its constraints
-    return None if is_accepted or {*actual.constraints} == {*expected.within} else stopped
+    is_accepted = bool(actual.unreduced.within)  # the spec itself accepts its constraints
+    return None if is_accepted or {*actual.constraint_names} == {*expected.within} else stopped
 
 
 def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagnostic, ...]:
@@ -92,48 +92,50 @@ def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagno
 
     Unknown names suppress all other diagnostics; failing that, so does an incomplete search.
     """
-    unknown = tuple(_unknown_names(expected, actual.module))
+    unknown = tuple(_check_names_exist(expected, actual.module))
     if unknown:
         return unknown
     reason = incomplete_reason(expected, actual)
     if reason is not None:
-        return (_unfinished(expected, actual, reason),)
-    command = actual.look_at_every_state
+        return (_incomplete_diagnostic(expected, actual, reason),)
+    command = actual.unreduced_command
     if expected.is_brief and expected.holds is None:  # a variant with only `breaks`
-        both = (actual.every_state, actual.orbits or actual.every_state)
+        both = (actual.unreduced, actual.orbits or actual.unreduced)
         name = actual.module.name
         mismatches = (
             each
             for result in both
-            for each in breaks_mismatches(name, _violated(result), expected, command)
+            for each in breaks_mismatches(name, _violation_lengths(result), expected, command)
         )
         return tuple(dict.fromkeys(mismatches))
     mismatches = [
         *_count_mismatches(expected, actual),
-        *_named(expected, actual.every_state, command),
+        *_claim_mismatches(expected, actual.unreduced, command),
     ]
-    mismatches += _dead(expected, actual)
-    if actual.stopped is None:
+    mismatches += _dead_action_mismatches(expected, actual)
+    if actual.stop_reason is None:
         for name in expected.within:
-            span = expected.place("within", name)
+            span = expected.key_span("within", name)
             what = "it excludes no state"
             mismatches.append(UnmetExpectation("within", name, what, command, span=span))
     if actual.orbits is not None:
         reported = set(mismatches)
-        same = _named(expected, actual.orbits, command)
-        other = _named(expected, actual.orbits, actual.look)
+        same = _claim_mismatches(expected, actual.orbits, command)
+        other = _claim_mismatches(expected, actual.orbits, actual.command)
         pairs = zip(same, other, strict=True)
-        mismatches += [_with_symmetry(each) for without, each in pairs if without not in reported]
+        mismatches += [
+            _mention_symmetry(each) for without, each in pairs if without not in reported
+        ]
     return tuple(mismatches)
 
 
-def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic]:
+def _check_names_exist(expected: Expectation, module: Module) -> Iterator[Diagnostic]:
     claims = [each.name for each in module.claims if each.kind.has_counterexamples]
     claims += [each.name for each in module.temporal]
-    covers = [each.name for each in module.of_kind(ClaimKind.COVER)]
-    finals = [each.name for each in module.of_kind(ClaimKind.FINAL)]
+    covers = [each.name for each in module.claims_of_kind(ClaimKind.COVER)]
+    finals = [each.name for each in module.claims_of_kind(ClaimKind.FINAL)]
     fair = [each.name for each in module.fair]
-    constraints = [each.name for each in module.of_kind(ClaimKind.CONSTRAINT)]
+    constraints = [each.name for each in module.claims_of_kind(ClaimKind.CONSTRAINT)]
     claims += [each.name for each in module.refinements]
     mapped = [f"{each.name}.{a.name}" for each in module.refinements for a in each.abstract.actions]
     references = (
@@ -150,32 +152,36 @@ def _unknown_names(expected: Expectation, module: Module) -> Iterator[Diagnostic
     for key, kind, names, defined in references:
         for name in names:
             if name not in defined:
-                span = expected.place(key, name)
-                yield unknown_name(module.name, kind, name, defined, span)
+                span = expected.key_span(key, name)
+                yield unknown_name_diagnostic(module.name, kind, name, defined, span)
 
 
-def unknown_name(spec: str, kind: str, name: str, known: list[str], span: Span) -> UnknownName:
+def unknown_name_diagnostic(
+    spec: str, kind: str, name: str, known: list[str], span: Span
+) -> UnknownName:
     """Return the diagnostic for a name that the manifest uses but the spec does not define."""
     present = ", ".join(f"`{each}`" for each in known) or "none"
     hint = did_you_mean(name, known) or "choose one of these, or remove it"
     return UnknownName(spec, kind, name, present, hint, span=span)
 
 
-def _unfinished(expected: Expectation, actual: ActualResult, reason: Reason) -> Diagnostic:
+def _incomplete_diagnostic(
+    expected: Expectation, actual: ActualResult, reason: Reason
+) -> Diagnostic:
     hint = "raise the limit, or make the model smaller"
     if reason is Reason.CONSTRAINT:
-        names = ", ".join(f'"{each}"' for each in actual.constraints)
+        names = ", ".join(f'"{each}"' for each in actual.constraint_names)
         hint = f"to accept the constraint as a bound, add `within = [{names}]`"
-    span = expected.place("")
-    return Unfinished(actual.spec, f"reason {reason.value}", hint, span=span)
+    span = expected.key_span("")
+    return IncompleteCheck(actual.spec, f"reason {reason.value}", hint, span=span)
 
 
 def _count_mismatches(expected: Expectation, actual: ActualResult) -> Iterator[Diagnostic]:
-    figures = actual.every_state.figures
-    if expected.is_brief and result_kind(actual.every_state) is not ResultKind.ASSUMPTION:
+    figures = actual.unreduced.statistics
+    if expected.is_brief and result_kind(actual.unreduced) is not ResultKind.ASSUMPTION:
         return
     pairs = [
-        ("result", f'"{expected.result.value}"', f'"{result_kind(actual.every_state).value}"'),
+        ("result", f'"{expected.result.value}"', f'"{result_kind(actual.unreduced).value}"'),
         ("distinctStates", str(expected.distinct), str(figures.distinct)),
         ("totalStates", str(expected.generated), str(figures.generated)),
         ("stateDepth", str(expected.depth), str(figures.depth)),
@@ -183,57 +189,65 @@ def _count_mismatches(expected: Expectation, actual: ActualResult) -> Iterator[D
     if expected.is_brief:
         pass
     elif actual.orbits is not None:
-        orbits = actual.orbits.figures.distinct
+        orbits = actual.orbits.statistics.distinct
         if expected.orbits is None:
             table = f"the model of `{actual.module.name}`"
-            yield MissingKey(table, "orbits", f"orbits = {orbits}", span=expected.place("orbits"))
+            yield MissingKey(
+                table, "orbits", f"orbits = {orbits}", span=expected.key_span("orbits")
+            )
         else:
             pairs.append(("orbits", str(expected.orbits), str(orbits)))
     elif expected.orbits is not None:
         pairs.append(("orbits", str(expected.orbits), "none (no sort is symmetric)"))
     for key, declared, value in pairs:
         if declared != value:
-            span, command = expected.place(key), actual.look_at_every_state
-            shown = actual.look if key == "orbits" else command
+            span, command = expected.key_span(key), actual.unreduced_command
+            shown = actual.command if key == "orbits" else command
             yield ValueMismatch(key, declared, value, "", shown, span=span)
 
 
-def _violated(result: Result) -> dict[str, TraceLength]:
+def _violation_lengths(result: Result) -> dict[str, TraceLength]:
     """Return the counterexample length of each violated claim."""
     return {
-        each.name: length_of(each.verdict)
+        each.name: counterexample_length(each.verdict)
         for each in result.properties
         if isinstance(each.verdict, Violated)
     }
 
 
-def _named(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+def _claim_mismatches(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
     """Yield the mismatches in verdicts, covers, trace lengths and vacuity."""
-    violated = _violated(result)
+    violated = _violation_lengths(result)
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
-    yield from _holding(expected, result, violated, command)
-    exempt = expected.excused.difference(dict(expected.violated))
+    yield from _holds_mismatches(expected, result, violated, command)
+    exempt = expected.exempt.difference(dict(expected.violated))
     reported: dict[str, TraceLength] = {
         name: length for name, length in violated.items() if name not in exempt
     }
-    yield from _lengths(expected, "violated", dict(expected.violated), reported, command)
+    yield from _trace_length_mismatches(
+        expected, "violated", dict(expected.violated), reported, command
+    )
     if expected.has_covers:
-        yield from _lengths(expected, "covers", dict(expected.covers), reached, command)
+        yield from _trace_length_mismatches(
+            expected, "covers", dict(expected.covers), reached, command
+        )
     for each in result.covers:
         name = each.name
         if each.witness is None and name not in (*expected.unreachable, *dict(expected.covers)):
             line, what = f'unreachable = ["{name}"]', f"the cover `{name}` is not reached"
-            yield UnexpectedResult(what, line, command, span=expected.place("unreachable"))
+            yield UnexpectedResult(what, line, command, span=expected.key_span("unreachable"))
         elif each.witness is not None and name in expected.unreachable:
-            span = expected.place("unreachable", name)
-            what = f"it is reached after {_steps(each.witness.depth)}"
+            span = expected.key_span("unreachable", name)
+            what = f"it is reached after {_format_trace_length(each.witness.depth)}"
             yield UnmetExpectation("unreachable", name, what, command, span=span)
-    yield from _matched(expected, result, command)
-    yield from _untested(expected, result, command)
-    yield from _vacuous(expected, result, command)
+    yield from _abstract_action_mismatches(expected, result, command)
+    yield from _untested_mismatches(expected, result, command)
+    yield from _vacuous_mismatches(expected, result, command)
 
 
-def _untested(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+def _untested_mismatches(
+    expected: Expectation, result: Result, command: str
+) -> Iterator[Diagnostic]:
     """Yield the mismatches in vacuous claims, if the manifest has `untested`."""
     if expected.untested is None:
         return
@@ -241,23 +255,25 @@ def _untested(expected: Expectation, result: Result, command: str) -> Iterator[D
     for name in untested:
         if name not in expected.untested:
             what, line = f"no state exercises `{name}`", f'untested = ["{name}"]'
-            yield UnexpectedResult(what, line, command, span=expected.place("untested"))
+            yield UnexpectedResult(what, line, command, span=expected.key_span("untested"))
     for name in expected.untested:
         if name not in (*untested, *vacuous_names(result)):
-            span = expected.place("untested", name)
+            span = expected.key_span("untested", name)
             yield UnmetExpectation("untested", name, "it is exercised", command, span=span)
 
 
-def _vacuous(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+def _vacuous_mismatches(
+    expected: Expectation, result: Result, command: str
+) -> Iterator[Diagnostic]:
     """Yield the differences in vacuous liveness, if the manifest opts in."""
     if expected.vacuous is None:
         return
     for name in _undeclared_vacuous(expected, result):
         what, line = f"the claim `{name}` holds vacuously", f'vacuous = ["{name}"]'
-        yield UnexpectedResult(what, line, command, span=expected.place("vacuous"))
+        yield UnexpectedResult(what, line, command, span=expected.key_span("vacuous"))
     for name in expected.vacuous:
         if name not in vacuous_names(result):
-            span = expected.place("vacuous", name)
+            span = expected.key_span("vacuous", name)
             yield UnmetExpectation("vacuous", name, "it is exercised", command, span=span)
 
 
@@ -283,7 +299,7 @@ def vacuity_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
     if expected.vacuous is not None or expected.holds is None:
         return ()
     listed = ", ".join(f'"{each}"' for each in names)
-    hint = f"if this is intended, add `vacuous = [{listed}]` to {expected.place('').path}"
+    hint = f"if this is intended, add `vacuous = [{listed}]` to {expected.key_span('').path}"
     return tuple(
         f"{untested_message(each, actual.module, actual.sources)}: {hint}"
         for each in actual.result.untested
@@ -291,33 +307,35 @@ def vacuity_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
     )
 
 
-def unsaid(expected: Expectation, result: Result) -> tuple[str, ...]:
+def untested_notes(expected: Expectation, result: Result) -> tuple[str, ...]:
     """Return a note on vacuous claims if the model omits `untested`. Variants get none."""
     names = untested_names(result)
     if expected.untested is not None or expected.holds is None or not names:
         return ()
     quoted, listed = ", ".join(f"`{each}`" for each in names), ", ".join(f'"{n}"' for n in names)
-    hint = f"if this is intended, add `untested = [{listed}]` to {expected.place('').path}"
+    hint = f"if this is intended, add `untested = [{listed}]` to {expected.key_span('').path}"
     return (f"no state exercises {quoted}: {hint}",)
 
 
-def _matched(expected: Expectation, result: Result, command: str) -> Iterator[Diagnostic]:
+def _abstract_action_mismatches(
+    expected: Expectation, result: Result, command: str
+) -> Iterator[Diagnostic]:
     """Yield the mismatches in abstract actions: each must be taken unless listed as unreachable."""
-    for matched in result.matched:
+    for matched in result.refinement_coverage:
         for action in matched.missed:
             name = f"{matched.name}.{action}"
             if name not in expected.unreachable:
                 what = f"the action `{action}` of `{matched.abstract}` is never taken"
-                line, span = f'unreachable = ["{name}"]', expected.place("unreachable")
+                line, span = f'unreachable = ["{name}"]', expected.key_span("unreachable")
                 yield UnexpectedResult(what, line, command, span=span)
         for action in matched.taken:
             name = f"{matched.name}.{action}"
             if name in expected.unreachable:
-                span = expected.place("unreachable", name)
+                span = expected.key_span("unreachable", name)
                 yield UnmetExpectation("unreachable", name, "it is taken", command, span=span)
 
 
-def _holding(
+def _holds_mismatches(
     expected: Expectation, result: Result, violated: Mapping[str, TraceLength], command: str
 ) -> Iterator[Diagnostic]:
     if expected.holds is None:
@@ -331,16 +349,20 @@ def _holding(
     ]
     for name in expected.holds:
         if name not in holding:
-            what = f"is violated {_after(violated[name])}" if name in violated else "raises"
-            span = expected.place("holds", name)
+            what = (
+                f"is violated {_format_when_reached(violated[name])}"
+                if name in violated
+                else "raises"
+            )
+            span = expected.key_span("holds", name)
             yield UnmetExpectation("holds", name, f"it {what}", command, span=span)
     for name in holding:
         if name not in expected.holds:
             what, line = f"the claim `{name}` holds", f'holds = ["{name}"]'
-            yield UnexpectedResult(what, line, command, span=expected.place("holds"))
+            yield UnexpectedResult(what, line, command, span=expected.key_span("holds"))
 
 
-def _lengths(
+def _trace_length_mismatches(
     expected: Expectation,
     key: str,
     declared: Mapping[str, TraceLength | None],
@@ -350,34 +372,39 @@ def _lengths(
     happens = "is violated" if key == "violated" else "is reached"
     noun = "claim" if key == "violated" else "cover"
     for name, steps in declared.items():
-        span = expected.place(key, name)
+        span = expected.key_span(key, name)
         if name not in actual_lengths:
             problem = "it holds" if key == "violated" else "it is not reached"
             yield UnmetExpectation(key, name, problem, command, span=span)
         elif steps is not None and actual_lengths[name] != steps:
             yield ValueMismatch(
-                f"{key}.{name}", _steps(steps), _steps(actual_lengths[name]), "", command, span=span
+                f"{key}.{name}",
+                _format_trace_length(steps),
+                _format_trace_length(actual_lengths[name]),
+                "",
+                command,
+                span=span,
             )
     for name, steps in actual_lengths.items():
         if name not in declared and not (key == "covers" and name in expected.unreachable):
-            description = f"the {noun} `{name}` {happens} {_after(steps)}"
+            description = f"the {noun} `{name}` {happens} {_format_when_reached(steps)}"
             line = f"{key} = {inline_toml({name: steps})}"
-            yield UnexpectedResult(description, line, command, span=expected.place(key))
+            yield UnexpectedResult(description, line, command, span=expected.key_span(key))
 
 
-def _dead(expected: Expectation, actual: ActualResult) -> Iterator[Diagnostic]:
-    for each in actual.every_state.actions:
+def _dead_action_mismatches(expected: Expectation, actual: ActualResult) -> Iterator[Diagnostic]:
+    for each in actual.unreduced.actions:
         if not each.taken and each.name not in expected.dead:
             what = f"the action `{each.name}` is never taken"
-            line, span = f'dead = ["{each.name}"]', expected.place("dead")
-            yield UnexpectedResult(what, line, actual.look, span=span)
+            line, span = f'dead = ["{each.name}"]', expected.key_span("dead")
+            yield UnexpectedResult(what, line, actual.command, span=span)
         elif each.taken and each.name in expected.dead:
-            span = expected.place("dead", each.name)
+            span = expected.key_span("dead", each.name)
             times = f"it is taken {each.taken:,} times"
-            yield UnmetExpectation("dead", each.name, times, actual.look, span=span)
+            yield UnmetExpectation("dead", each.name, times, actual.command, span=span)
 
 
-def _with_symmetry(diagnostic: Diagnostic) -> Diagnostic:
+def _mention_symmetry(diagnostic: Diagnostic) -> Diagnostic:
     match diagnostic:
         case ValueMismatch():
             return replace(diagnostic, how=" with symmetry")
@@ -387,16 +414,16 @@ def _with_symmetry(diagnostic: Diagnostic) -> Diagnostic:
             return diagnostic
 
 
-def length_of(verdict: Violated) -> TraceLength:
+def counterexample_length(verdict: Violated) -> TraceLength:
     """Return the number of steps, or `LOOP` for a lasso, whose length is not meaningful."""
     return verdict.trace.depth if verdict.loop is None else LOOP
 
 
-def _after(length: TraceLength) -> str:
-    return "by a loop" if length == LOOP else f"after {_steps(length)}"
+def _format_when_reached(length: TraceLength) -> str:
+    return "by a loop" if length == LOOP else f"after {_format_trace_length(length)}"
 
 
-def _steps(length: TraceLength) -> str:
+def _format_trace_length(length: TraceLength) -> str:
     if length == LOOP:
         return "a loop"
     return "1 step" if length == 1 else f"{length} steps"

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 class Job:
     """One check for the gate to run: a spec or variant, parameter values and the expected result.
 
-    `findings` holds the mismatches detected during collection. `claims` is the manifest's claim
-    digest, and `text` the hash of the sources, or `None` if the spec is not hermetic.
+    `diagnostics` holds the mismatches detected during collection. `claims` is the manifest's claim
+    digest, and `source_hash` the hash of the sources, or `None` if the spec is not hermetic.
     """
 
     path: Path
@@ -28,12 +28,12 @@ class Job:
     parameters: RawParameters
     expected: Expectation
     claims: str | None = None
-    findings: tuple[Diagnostic, ...] = ()
-    text: str | None = None
+    diagnostics: tuple[Diagnostic, ...] = ()
+    source_hash: str | None = None
     is_slow: bool = False
 
     @property
-    def is_twin(self) -> bool:
+    def is_variant(self) -> bool:
         return self.expected.holds is None
 
     @property
@@ -42,7 +42,7 @@ class Job:
         return f"{self.path}::{self.class_name}"
 
     @property
-    def look(self) -> str:
+    def command(self) -> str:
         """The command line that reproduces this job."""
         model = f" --model {self.model}" if self.parameters else ""  # there may be no manifest
         return f"mc check {shell_quote(self.spec)}{model} --keep-going"

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.gate.comparison import length_of, result_kind, untested_names, vacuous_names
+from modelcheck.gate.comparison import (
+    counterexample_length,
+    result_kind,
+    untested_names,
+    vacuous_names,
+)
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
@@ -14,7 +19,7 @@ if TYPE_CHECKING:
 
 def manifest_entries(actual: ActualResult, *, is_variant: bool) -> dict[str, TomlValue]:
     """Return the manifest entries that describe `actual`, in the conventional key order."""
-    result, figures = actual.every_state, actual.every_state.figures
+    result, figures = actual.unreduced, actual.unreduced.statistics
     entries: dict[str, TomlValue] = {
         "result": result_kind(result).value,
         "distinctStates": figures.distinct,
@@ -22,7 +27,7 @@ def manifest_entries(actual: ActualResult, *, is_variant: bool) -> dict[str, Tom
         "stateDepth": figures.depth,
     }
     if actual.orbits is not None:
-        entries["orbits"] = actual.orbits.figures.distinct
+        entries["orbits"] = actual.orbits.statistics.distinct
     within = Inconclusive(Reason.CONSTRAINT)
     if not is_variant:
         entries["holds"] = [
@@ -30,10 +35,12 @@ def manifest_entries(actual: ActualResult, *, is_variant: bool) -> dict[str, Tom
             for each in result.properties
             if isinstance(each.verdict, Holds) or each.verdict == within
         ]
-    missed = (f"{each.name}.{action}" for each in result.matched for action in each.missed)
+    missed = (
+        f"{each.name}.{action}" for each in result.refinement_coverage for action in each.missed
+    )
     optional: dict[str, TomlValue] = {
         "violated": {
-            each.name: length_of(each.verdict)
+            each.name: counterexample_length(each.verdict)
             for each in result.properties
             if isinstance(each.verdict, Violated)
         },
@@ -43,8 +50,8 @@ def manifest_entries(actual: ActualResult, *, is_variant: bool) -> dict[str, Tom
         "unreachable": [*(each.name for each in result.covers if each.witness is None), *missed],
         "dead": [each.name for each in result.actions if not each.taken],
     }
-    if actual.stopped is Reason.CONSTRAINT and not result.within:
-        optional["within"] = list(actual.constraints)
+    if actual.stop_reason is Reason.CONSTRAINT and not result.within:
+        optional["within"] = list(actual.constraint_names)
     entries |= {key: value for key, value in optional.items() if value}
     if not is_variant:
         entries["untested"] = list(untested_names(result))

@@ -11,22 +11,26 @@ from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import applicable_parameters
 from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.gate.cache import source_digest
-from modelcheck.gate.collection import classes_of, default_variant_expectation, error_row
+from modelcheck.gate.collection import (
+    default_variant_expectation,
+    error_row,
+    load_spec_and_variants,
+)
 from modelcheck.gate.job import Job
 from modelcheck.gate.request import GateRequest
-from modelcheck.gate.runner import Observer, cached_rows, run_jobs
-from modelcheck.gate.summary_pages import render_summary_pages, text_at
+from modelcheck.gate.runner import GateObserver, cached_rows, run_jobs
+from modelcheck.gate.summary_pages import read_page, render_summary_pages
 from modelcheck.gate.variant_check import breaks_mismatches
 from modelcheck.manifests.discovery import discover
-from modelcheck.manifests.errors import BrokenManifest
+from modelcheck.manifests.errors import UnreadableManifest
 from modelcheck.manifests.manifest import Mode, Model, TimeClass, expect_violations
 from modelcheck.manifests.parser import (
     DEFAULT_MODEL,
     EXPECTATION_KEYS,
     manifest_path,
-    manifest_source,
+    parse_root_table,
     read_manifest,
-    read_tables,
+    read_manifest_source,
 )
 from modelcheck.manifests.toml_editor import KeyPath, updated_toml
 from modelcheck.manifests.toml_spans import file_span
@@ -43,7 +47,9 @@ if TYPE_CHECKING:
     from modelcheck.source.toml import TomlValue
 
 _HOLDS: Final = "holds"
-_RECORDED: Final = "the manifest records this as the expected result, so the gate will pass"
+_VIOLATION_RECORDED: Final = (
+    "the manifest records this as the expected result, so the gate will pass"
+)
 
 
 @dataclass(frozen=True)
@@ -66,7 +72,7 @@ class UpdatePlan:
 
 
 @dataclass(frozen=True)
-class _Plan:
+class _SpecPlan:
     """The jobs needed to regenerate one spec's manifest."""
 
     path: Path
@@ -76,11 +82,11 @@ class _Plan:
     claims: str
     jobs: dict[tuple[str, str | None], Job]
     """Keyed by (model, variant); the variant is `None` for the spec itself."""
-    gone: tuple[tuple[str, str], ...]
+    removed_variants: tuple[tuple[str, str], ...]
     """The (model, variant) pairs in the manifest whose variant no longer exists."""
 
 
-def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
+def plan_updates(request: GateRequest, observer: GateObserver) -> UpdatePlan:
     """Run the requested checks and return the manifest updates that record their results.
 
     An existing manifest keeps its level of detail; a new one gets all keys. A manifest is left
@@ -89,10 +95,12 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
     """
     folder = None if request.path.is_file() else discover(request.path)
     paths = [request.path] if folder is None else list(folder.specs)
-    plans, failed = list[_Plan](), list[GateRow]()
+    plans, failed = list[_SpecPlan](), list[GateRow]()
     for path in paths:
         try:
-            plans.append(call_isolated(str(path), partial(_plan, path, slow=request.slow)))
+            plans.append(
+                call_isolated(str(path), partial(_plan_spec_jobs, path, slow=request.slow))
+            )
         except (SpecError, ConfigError) as error:
             failed.append(error_row(str(path), None, error))
     jobs = [job for plan in plans for job in plan.jobs.values()]
@@ -102,11 +110,13 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
     manifests: list[ManifestUpdate] = []
     for plan in plans:
         spec_rows = {key: rows[job] for key, job in plan.jobs.items()}
-        failures = [*filter(None, (_failed_row(job, rows[job]) for job in plan.jobs.values()))]
+        failures = [
+            *filter(None, (_unrecordable_row(job, rows[job]) for job in plan.jobs.values()))
+        ]
         failed += failures
         if not failures:
             try:
-                manifests += _of_spec(plan, spec_rows)
+                manifests += _spec_manifest_update(plan, spec_rows)
             except ConfigError as error:
                 failed.append(error_row(str(plan.path), None, error))
     declared = () if folder is None or failed else folder.declared
@@ -116,16 +126,16 @@ def plan_updates(request: GateRequest, observer: Observer) -> UpdatePlan:
     return UpdatePlan(tuple(manifests), tuple(failed))
 
 
-def _failed_row(job: Job, row: GateRow) -> GateRow | None:
+def _unrecordable_row(job: Job, row: GateRow) -> GateRow | None:
     """Return `row` with its diagnostics if its result must not be recorded, else `None`."""
     if row.found is None:
         return row
-    if not job.is_twin:
+    if not job.is_variant:
         return None
     violated = row.found.get("violated")
     # the key is absent if nothing is violated
     names = violated if isinstance(violated, dict) else {}
-    diagnostics = tuple(breaks_mismatches(job.class_name, names, job.expected, job.look))
+    diagnostics = tuple(breaks_mismatches(job.class_name, names, job.expected, job.command))
     return replace(row, findings=diagnostics, exit_code=ExitCode.UNREACHED) if diagnostics else None
 
 
@@ -133,25 +143,25 @@ def _folder_manifest_update(
     declared: FolderManifest, rows: dict[Job, GateRow]
 ) -> Iterator[ManifestUpdate]:
     """Yield the updates to a folder's minimum counts and summary pages."""
-    source = manifest_source(declared.path)
+    source = read_manifest_source(declared.path)
     if source is None:
         return
-    data = dict(read_tables(source).entries)
+    data = dict(parse_root_table(source).entries)
     runs = sum(not each.is_slow for each in rows)
     counts = {"leastSpecs": len({each.path for each in rows}), "leastRuns": runs}
-    entries = {key: number for key, number in counts.items() if key in declared.places}
-    _merge(_table_at(data, ("folder",)), entries)
-    after = _updated(declared.path, source.text, data)
+    entries = {key: number for key, number in counts.items() if key in declared.spans}
+    _merge_entries(_ensure_table(data, ("folder",)), entries)
+    after = _edit_manifest_text(declared.path, source.text, data)
     if after != source.text:
         yield ManifestUpdate(declared.path, source.text, after)
     for path, page in render_summary_pages(declared, rows.items()):
-        before = text_at(path) or ""
+        before = read_page(path) or ""
         if page != before:
             yield ManifestUpdate(path, before, page, is_page=True)
 
 
-def _plan(path: Path, *, slow: bool) -> _Plan:
-    source = manifest_source(manifest_path(path))
+def _plan_spec_jobs(path: Path, *, slow: bool) -> _SpecPlan:
+    source = read_manifest_source(manifest_path(path))
     before, manifest = ("", None) if source is None else (source.text, read_manifest(path))
     span = file_span(str(manifest_path(path)))
     empty = replace(expect_violations((), frozenset(), span), holds=())
@@ -160,31 +170,33 @@ def _plan(path: Path, *, slow: bool) -> _Plan:
         if manifest is None
         else manifest.models
     )
-    file, main, variants = classes_of(path, models[0])
+    file, main, variants = load_spec_and_variants(path, models[0])
     source_hash = source_digest(file)
     jobs: dict[tuple[str, str | None], Job] = {}
     removed: list[tuple[str, str]] = []
     for model in models:
-        listed = [name for name, _ in model.twins]
+        listed = [name for name, _ in model.variants]
         removed += [(model.name, name) for name in listed if name not in variants]
         if model.time is TimeClass.SLOW and not slow:
             continue
         is_slow = model.time is TimeClass.SLOW
-        make_job = partial(Job, path, text=source_hash, is_slow=is_slow)
+        make_job = partial(Job, path, source_hash=source_hash, is_slow=is_slow)
         parameters, expected = model.parameters, model.expected
         jobs[model.name, None] = make_job(main.name, model.name, parameters, expected)
         names = [name for name in listed if name in variants]
         if model.name == DEFAULT_MODEL:
             names += [name for name in variants if name not in listed]
-        orbits = {name: each.orbits for name, each in model.twins}
+        orbits = {name: each.orbits for name, each in model.variants}
         for name in names:
             variant_parameters = applicable_parameters(parameters, variants[name])
             expected = replace(default_variant_expectation(variants[name]), orbits=orbits.get(name))
             jobs[model.name, name] = make_job(name, model.name, variant_parameters, expected)
-    return _Plan(path, before, manifest, claim_digest(file, main.cls), jobs, tuple(removed))
+    return _SpecPlan(path, before, manifest, claim_digest(file, main.cls), jobs, tuple(removed))
 
 
-def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], GateRow]) -> Iterator[ManifestUpdate]:
+def _spec_manifest_update(
+    plan: _SpecPlan, rows: dict[tuple[str, str | None], GateRow]
+) -> Iterator[ManifestUpdate]:
     """Yield the manifest that records `rows`, unless it does already."""
     manifest = plan.manifest
     data: dict[str, TomlValue] = tomllib.loads(plan.before)
@@ -199,20 +211,22 @@ def _of_spec(plan: _Plan, rows: dict[tuple[str, str | None], GateRow]) -> Iterat
         if variant is None:
             warnings += _violation_warnings(row, expected)
             if manifest is None or expected is None:
-                _merge(_table_at(data, path), {"time": "fast", **actual})
+                _merge_entries(_ensure_table(data, path), {"time": "fast", **actual})
             else:
-                entries = {key: value for key, value in actual.items() if _keeps_key(expected, key)}
-                table = _table_at(data, () if manifest.is_short else path)
-                _merge(table, entries, (*EXPECTATION_KEYS, _HOLDS))
+                entries = {
+                    key: value for key, value in actual.items() if _should_record_key(expected, key)
+                }
+                table = _ensure_table(data, () if manifest.is_short else path)
+                _merge_entries(table, entries, (*EXPECTATION_KEYS, _HOLDS))
         elif expected is None or not expected.is_brief:
             headers.add((*path, "twins", variant))
-            _merge(_table_at(data, (*path, "twins", variant)), actual, EXPECTATION_KEYS)
-    for model, variant in plan.gone:
-        variants = _table_at(data, ("models", model, "twins"))
+            _merge_entries(_ensure_table(data, (*path, "twins", variant)), actual, EXPECTATION_KEYS)
+    for model, variant in plan.removed_variants:
+        variants = _ensure_table(data, ("models", model, "twins"))
         del variants[variant]
         if not variants:
-            del _table_at(data, ("models", model))["twins"]
-    after = _updated(manifest_path(plan.path), plan.before, data, headers)
+            del _ensure_table(data, ("models", model))["twins"]
+    after = _edit_manifest_text(manifest_path(plan.path), plan.before, data, headers)
     if after != plan.before:
         yield ManifestUpdate(manifest_path(plan.path), plan.before, after, warnings=tuple(warnings))
 
@@ -225,11 +239,11 @@ def _violation_warnings(row: GateRow, expected: Expectation | None) -> Iterator[
     new = ", ".join(f"`{name}`" for name in names if name not in declared)
     if new:
         is_brief = expected is not None and expected.is_brief
-        effect = "the gate keeps failing" if is_brief else _RECORDED
+        effect = "the gate keeps failing" if is_brief else _VIOLATION_RECORDED
         yield f"{row.title} violates {new}, and it is not a variant: {effect}"
 
 
-def _table_at(data: dict[str, TomlValue], path: KeyPath) -> dict[str, TomlValue]:
+def _ensure_table(data: dict[str, TomlValue], path: KeyPath) -> dict[str, TomlValue]:
     """Return the table at `path`, creating it if it is missing."""
     for key in path:
         inner = data.get(key)
@@ -238,7 +252,7 @@ def _table_at(data: dict[str, TomlValue], path: KeyPath) -> dict[str, TomlValue]
     return data
 
 
-def _merge(
+def _merge_entries(
     table: dict[str, TomlValue], entries: Mapping[str, TomlValue], owned: Collection[str] = ()
 ) -> None:
     """Set `entries` and delete the other `owned` keys; existing names keep their order."""
@@ -247,7 +261,7 @@ def _merge(
     for key, new in entries.items():
         old = table.get(key)
         if isinstance(old, dict) and isinstance(new, dict):
-            _merge(old, new, old)
+            _merge_entries(old, new, old)
         elif isinstance(old, list) and isinstance(new, list):
             kept = [each for each in old if each in new]
             table[key] = [*kept, *(each for each in new if each not in kept)]
@@ -255,7 +269,7 @@ def _merge(
             table[key] = new
 
 
-def _updated(
+def _edit_manifest_text(
     path: Path, text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath] = ()
 ) -> str:
     """Return `updated_toml`.  Raises: `ConfigError` (MC314) if that fails."""
@@ -264,10 +278,10 @@ def _updated(
     except ValueError as error:
         why, advice = f"cannot be updated: {error}", "write each table with its own `[header]`"
         raise ConfigError(
-            BrokenManifest(str(path), why, advice, span=file_span(str(path)))
+            UnreadableManifest(str(path), why, advice, span=file_span(str(path)))
         ) from error
 
 
-def _keeps_key(expected: Expectation, key: str) -> bool:
+def _should_record_key(expected: Expectation, key: str) -> bool:
     """Return whether `key` belongs in a manifest with the level of detail of `expected`."""
-    return key in expected.places or not (expected.is_brief or key in {"untested", "vacuous"})
+    return key in expected.spans or not (expected.is_brief or key in {"untested", "vacuous"})

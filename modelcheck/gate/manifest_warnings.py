@@ -23,9 +23,9 @@ def manifest_warnings(
 
     `jobs` maps each spec to its jobs, including those of slow models if `slow` is set.
     """
-    yield from _missing_minimums(path, declared, jobs)
+    yield from _missing_minimum_warnings(path, declared, jobs)
     for each in declared:
-        yield from _stale_minimums(each, jobs, slow=slow)
+        yield from _stale_minimum_warnings(each, jobs, slow=slow)
     without_digest = [
         spec for spec, runs in jobs.items() if any(each.claims is None for each in runs)
     ]
@@ -45,11 +45,13 @@ def manifest_warnings(
         yield (
             f"to fail when a claim becomes vacuous, set `untested = []` in the models of {where}"
         )
-    yield from _duplicates(jobs)
+    yield from _duplicate_warnings(jobs)
 
 
-def _missing_minimums(path: Path, declared: Sequence[FolderManifest], jobs: Jobs) -> Iterator[str]:
-    counted = [each.folder for each in declared if each.least_specs and each.least_runs]
+def _missing_minimum_warnings(
+    path: Path, declared: Sequence[FolderManifest], jobs: Jobs
+) -> Iterator[str]:
+    counted = [each.folder for each in declared if each.min_specs and each.min_runs]
     if not all(any(spec.is_relative_to(below) for below in counted) for spec in jobs):
         runs = sum(map(len, jobs.values()))
         settings = f"`leastSpecs = {len(jobs)}` and `leastRuns = {runs}`"
@@ -57,17 +59,17 @@ def _missing_minimums(path: Path, declared: Sequence[FolderManifest], jobs: Jobs
         yield f"to detect deleted specs, set {settings} {where}"
 
 
-def _stale_minimums(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> Iterator[str]:
+def _stale_minimum_warnings(declared: FolderManifest, jobs: Jobs, *, slow: bool) -> Iterator[str]:
     below = [runs for spec, runs in jobs.items() if spec.is_relative_to(declared.folder)]
-    counts = [("leastSpecs", declared.least_specs, len(below))]
-    counts += [] if slow else [("leastRuns", declared.least_runs, sum(map(len, below)))]
+    counts = [("leastSpecs", declared.min_specs, len(below))]
+    counts += [] if slow else [("leastRuns", declared.min_runs, sum(map(len, below)))]
     more = [f"`{key} = {count}`" for key, minimum, count in counts if 0 < minimum < count]
     if more:
         what = f"`{declared.folder}` has more than `{declared.path}` declares"
         yield f"{what}; to detect deletions, set {' and '.join(more)}"
 
 
-def _duplicates(jobs: Jobs) -> Iterator[str]:
+def _duplicate_warnings(jobs: Jobs) -> Iterator[str]:
     """Yield a warning for identical spec files and for models with identical parameters."""
     texts: dict[bytes, list[Path]] = {}
     for spec, runs in jobs.items():

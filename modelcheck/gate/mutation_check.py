@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.mutate import MutateRequest, mutate
 from modelcheck.gate.collection import error_row
-from modelcheck.manifests.errors import Unfinished, ValueMismatch
+from modelcheck.manifests.errors import IncompleteCheck, ValueMismatch
 from modelcheck.report.results.gate import GateRow
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import shell_quote
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Manifest
     from modelcheck.report.results.mutants import MutationResult
 
-_MODEL = "mutants"
+_MODEL_LABEL = "mutants"
 """Shown in the model column of the report."""
 
 
@@ -31,28 +31,28 @@ def check_mutation_scores(
         mutate_request = MutateRequest(path, limits=request.limits, processes=request.processes)
         for result in mutate(mutate_request, lambda _, __: None):
             if isinstance(result, RejectedSpec):
-                yield error_row(result.spec, _MODEL, result.error)
+                yield error_row(result.spec, _MODEL_LABEL, result.error)
             else:
-                yield _row(result, manifest)
+                yield _mutation_row(result, manifest)
 
 
-def _row(result: MutationResult, manifest: Manifest) -> GateRow:
+def _mutation_row(result: MutationResult, manifest: Manifest) -> GateRow:
     command, span, code = (
         f"mc mutate {shell_quote(result.spec)}",
-        manifest.floor_place,
+        manifest.min_score_span,
         result.exit_code,
     )
     diagnostics = {
         ExitCode.UNREACHED: ValueMismatch(
-            "floor", str(manifest.floor), str(result.score), "", command, span=span
+            "floor", str(manifest.min_mutation_score), str(result.score), "", command, span=span
         ),
-        ExitCode.INCONCLUSIVE: Unfinished(
+        ExitCode.INCONCLUSIVE: IncompleteCheck(
             result.spec, "a limit was reached", "raise the limits", span=span
         ),
     }
     return GateRow(
         spec=result.spec,
-        model=_MODEL,
+        model=_MODEL_LABEL,
         result=f"{result.score} % noticed",
         figures=None,
         orbits=None,

@@ -36,6 +36,6 @@ def failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
     model += f" --for-all {','.join(for_all)}" if for_all else ""
     for name in names:
         if name not in proved:
-            span = job.expected.place("proved", name)
+            span = job.expected.key_span("proved", name)
             command = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
             yield UnmetExpectation("proved", name, problem, command, span=span)

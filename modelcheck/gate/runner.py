@@ -13,7 +13,7 @@ from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.commands.check import check_with
+from modelcheck.commands.check import check_with_search
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import (
     default_workers,
@@ -26,16 +26,16 @@ from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.store.memory import Budget
+from modelcheck.explicit.store.memory import MemoryBudget
 from modelcheck.explicit.symmetry.group import symmetry_group
-from modelcheck.gate.cache import load_cached_row, store_row
+from modelcheck.gate.cache import load_cached_row, store_cached_row
 from modelcheck.gate.collection import collect_jobs, error_row, locate_in_manifest
 from modelcheck.gate.comparison import (
     ActualResult,
     find_mismatches,
     incomplete_reason,
     result_kind,
-    unsaid,
+    untested_notes,
     vacuity_notes,
 )
 from modelcheck.gate.job import Job
@@ -46,7 +46,7 @@ from modelcheck.gate.request import GateRequest
 from modelcheck.gate.summary_pages import stale_pages
 from modelcheck.host.supervisor import ChildCrash, call_in_child, run_in_parallel
 from modelcheck.ir.module import Module
-from modelcheck.manifests.errors import Unfinished
+from modelcheck.manifests.errors import IncompleteCheck
 from modelcheck.manifests.folder import FolderManifest
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.descriptions import claim_docstring, first_paragraph
@@ -61,13 +61,13 @@ from modelcheck.source.toml import TomlValue
 if TYPE_CHECKING:
     from modelcheck.manifests.manifest import Manifest
 
-Observer: TypeAlias = Callable[[Collection[GateRow], int], None]
+GateObserver: TypeAlias = Callable[[Collection[GateRow], int], None]
 """Called with the finished rows, in any order, and the total number of jobs."""
 
 _NO_ORBITS: Final = "`orbits` is not compared: only the native engine counts them"
 
 
-def gate(request: GateRequest, observer: Observer) -> GateResult:
+def run_gate(request: GateRequest, observer: GateObserver) -> GateResult:
     """Check the requested models and compare all results with the manifests.
 
     Ctrl-C keeps the finished rows and fails the others.
@@ -93,13 +93,13 @@ def gate(request: GateRequest, observer: Observer) -> GateResult:
             all_rows += (row,)
             observer(all_rows, total)
     if plan.folder is not None and not any(row.findings for row in all_rows):
-        all_rows += tuple(_on_pages(plan.folder, rows))
+        all_rows += tuple(_check_summary_pages(plan.folder, rows))
     code = worst_exit_code(row.exit_code for row in all_rows)
     notes = [*plan.notes, *(each for row in all_rows for each in row.notes)]
-    notes += plan.unmissed if code is ExitCode.HOLDS else ()  # failures take priority
+    notes += plan.warnings if code is ExitCode.HOLDS else ()  # failures take priority
     seconds = time.perf_counter() - start
     return GateResult(
-        str(request.path), all_rows, seconds, code, plan.not_run, tuple(dict.fromkeys(notes))
+        str(request.path), all_rows, seconds, code, plan.skipped, tuple(dict.fromkeys(notes))
     )
 
 
@@ -109,11 +109,11 @@ def _manifests_with_min_score(specs: Iterable[Path]) -> list[tuple[str, Manifest
     for spec in specs:
         with suppress(ConfigError):  # already reported during collection
             manifest = read_manifest(spec)
-            manifests += [(str(spec), manifest)] if manifest.floor is not None else []
+            manifests += [(str(spec), manifest)] if manifest.min_mutation_score is not None else []
     return manifests
 
 
-def _on_pages(folder: FolderManifest, rows: Mapping[Job, GateRow]) -> Iterator[GateRow]:
+def _check_summary_pages(folder: FolderManifest, rows: Mapping[Job, GateRow]) -> Iterator[GateRow]:
     """Yield an error row if the folder's summary pages are out of date."""
     diagnostics = tuple(stale_pages(folder, rows.items()))
     if diagnostics:
@@ -135,9 +135,9 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     rows, not raised.
     """
     start = time.perf_counter()
-    unreduced, reduced = _explored(job, limits, workers)
+    unreduced, reduced = _search_with_and_without_symmetry(job, limits, workers)
     if isinstance(unreduced, RejectedSpec):
-        return _rejected(job, unreduced)
+        return _rejected_row(job, unreduced)
     ((spec, orbits),) = reduced
     expected = job.expected
     notes = [] if unreduced.result.note is None else [unreduced.result.note]
@@ -145,39 +145,39 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     if lacks_orbits:
         expected = replace(expected, orbits=None)
         notes.append(_NO_ORBITS)
-    actual = ActualResult(job.spec, unreduced.module, unreduced.result, orbits, job.look)
-    diagnostics = (*job.findings, *find_mismatches(expected, actual))
+    actual = ActualResult(job.spec, unreduced.module, unreduced.result, orbits, job.command)
+    diagnostics = (*job.diagnostics, *find_mismatches(expected, actual))
     stopped = incomplete_reason(expected, actual)
     diagnostics = diagnostics or tuple(failed_proofs(job, spec))
-    if actual.stopped is not None and stopped is None:
-        within = ", ".join(f"`{each}`" for each in actual.constraints)
+    if actual.stop_reason is not None and stopped is None:
+        within = ", ".join(f"`{each}`" for each in actual.constraint_names)
         notes.append(f"of `{job.spec}`, only the states within {within} were explored")
     code = ExitCode.UNREACHED if diagnostics else ExitCode.HOLDS
     row = GateRow(
         spec=job.spec,
         model=job.model,
         result=result_kind(unreduced.result).value if stopped is None else None,
-        figures=unreduced.result.figures,
-        orbits=None if orbits is None else orbits.figures.distinct,
+        figures=unreduced.result.statistics,
+        orbits=None if orbits is None else orbits.statistics.distinct,
         seconds=time.perf_counter() - start,
         findings=diagnostics,
         exit_code=ExitCode.INCONCLUSIVE if stopped is not None else code,
         stopped=stopped,
         notes=(
             *notes,
-            *unsaid(expected, unreduced.result),
+            *untested_notes(expected, unreduced.result),
             *vacuity_notes(expected, unreduced),
         ),
-        found=_entries(job, actual),
-        says=tuple(_descriptions(unreduced)),
+        found=_entries_if_complete(job, actual),
+        says=tuple(_docstring_summaries(unreduced)),
         lemmas=tuple(each.name for each in unreduced.module.claims if each.lemma),
     )
     if not lacks_orbits:
-        store_row(job, row, unreduced.spec_hash)
+        store_cached_row(job, row, unreduced.spec_hash)
     return row
 
 
-def _descriptions(outcome: Outcome) -> Iterator[tuple[str, str]]:
+def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:
     """Yield the docstrings of the class, under "", and of the claims that are not violated."""
     yield "", first_paragraph(outcome.module.doc)
     for each in outcome.result.properties:
@@ -185,13 +185,13 @@ def _descriptions(outcome: Outcome) -> Iterator[tuple[str, str]]:
             yield each.name, claim_docstring(outcome.module, each.name)
 
 
-def _entries(job: Job, actual: ActualResult) -> dict[str, TomlValue] | None:
+def _entries_if_complete(job: Job, actual: ActualResult) -> dict[str, TomlValue] | None:
     """Return the manifest entries for `actual`, or `None` if the search was incomplete."""
-    is_complete = actual.stopped in {None, Reason.CONSTRAINT}
+    is_complete = actual.stop_reason in {None, Reason.CONSTRAINT}
     return manifest_entries(actual, is_variant=job.expected.holds is None) if is_complete else None
 
 
-def _explored(
+def _search_with_and_without_symmetry(
     job: Job, limits: Limits, workers: int | None
 ) -> tuple[Outcome | RejectedSpec, list[tuple[PreparedSpec, Result | None]]]:
     """Search without symmetry reduction and then, if it applies and is available, with it.
@@ -202,9 +202,9 @@ def _explored(
 
     def search(spec: PreparedSpec, options: Options, _on_progress: object) -> Result:
         orbits: Result | None = None
-        options = replace(options, is_read=False)
+        options = replace(options, picks_best_traces=False)
         engine_options = EngineOptions(workers=workers, liveness_memo={})
-        unreduced = explore(spec, options, replace(engine_options, is_symmetric=False))
+        unreduced = explore(spec, options, replace(engine_options, uses_symmetry=False))
         module = spec.loaded.module
         if _has_orbits(job, module) and native_unavailable_reason() is None:
             result = explore(spec, options, engine_options)
@@ -213,28 +213,28 @@ def _explored(
         return unreduced
 
     request = CheckRequest(job.spec, job.parameters, limits, keep_going=True, regardless=True)
-    return next(check_with(request, search)), reduced
+    return next(check_with_search(request, search)), reduced
 
 
 def _has_orbits(job: Job, module: Module) -> bool:
     return job.expected.orbits is not None or symmetry_group(module).order > 1
 
 
-def _rejected(job: Job, rejected: RejectedSpec) -> GateRow:
+def _rejected_row(job: Job, rejected: RejectedSpec) -> GateRow:
     error = rejected.error
     if isinstance(error, ConfigError):
         error = locate_in_manifest(error, job.expected, job.parameters)
     return replace(error_row(job.spec, job.model, error), exit_code=rejected.exit_code)
 
 
-def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[GateRow]:
+def run_jobs(jobs: list[Job], request: GateRequest, observer: GateObserver) -> list[GateRow]:
     """Run `jobs` and return their rows in the same order."""
     processes = min(request.processes or default_workers(), len(jobs))
     rows: dict[int, GateRow] = {}
     if jobs:
         preload_engines()
     if processes > 1:
-        share = Budget.available(None).bytes // processes
+        share = MemoryBudget.available(None).bytes // processes
         memory_limit = min(share, request.limits.memory_bytes or share)
         limits = replace(request.limits, memory_bytes=memory_limit)
         first = _run_parallel(jobs, limits, processes, observer)
@@ -245,7 +245,7 @@ def run_jobs(jobs: list[Job], request: GateRequest, observer: Observer) -> list[
 
 
 def _run_serially(
-    jobs: list[Job], done: dict[int, GateRow], limits: Limits, observer: Observer
+    jobs: list[Job], done: dict[int, GateRow], limits: Limits, observer: GateObserver
 ) -> dict[int, GateRow]:
     """Run the jobs that are not `done` one at a time, each with the whole machine."""
     rows = dict(done)
@@ -258,18 +258,18 @@ def _run_serially(
                     break
     except KeyboardInterrupt:
         pass  # the remaining jobs are reported as interrupted
-    return rows | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in rows}
+    return rows | {n: _interrupted_row(job) for n, job in enumerate(jobs) if n not in rows}
 
 
 def _run_job_in_child(job: Job, limits: Limits) -> GateRow:
     try:
         return call_in_child(run_job, job, limits, None)
     except ChildCrash as crash:
-        return _lost(job, crash)
+        return _crashed_row(job, crash)
 
 
 def _run_parallel(
-    jobs: list[Job], limits: Limits, processes: int, observer: Observer
+    jobs: list[Job], limits: Limits, processes: int, observer: GateObserver
 ) -> dict[int, GateRow]:
     """Run each job in a child process, and return the rows by job index.
 
@@ -292,10 +292,10 @@ def _run_parallel(
                     rows[number] = row
                     observer(rows.values(), len(jobs))
     except KeyboardInterrupt:
-        return rows | {n: _interrupted(job) for n, job in enumerate(jobs) if n not in rows}
+        return rows | {n: _interrupted_row(job) for n, job in enumerate(jobs) if n not in rows}
     except OSError:
         pass  # the rest is run one at a time
-    return rows | {n: _lost(jobs[n], crash) for n, crash in crashes.items() if n not in rows}
+    return rows | {n: _crashed_row(jobs[n], crash) for n, crash in crashes.items() if n not in rows}
 
 
 def _longest_first(jobs: list[Job]) -> list[int]:
@@ -311,15 +311,15 @@ def _longest_first(jobs: list[Job]) -> list[int]:
     return sorted(range(len(jobs)), key=states, reverse=True)
 
 
-def _interrupted(job: Job) -> GateRow:
-    return _unfinished(job, Reason.INTERRUPTED.value, "run the gate again", Reason.INTERRUPTED)
+def _interrupted_row(job: Job) -> GateRow:
+    return _incomplete_row(job, Reason.INTERRUPTED.value, "run the gate again", Reason.INTERRUPTED)
 
 
-def _lost(job: Job, crash: ChildCrash) -> GateRow:
-    return _unfinished(job, str(crash), f"run `{job.look}` to reproduce the crash")
+def _crashed_row(job: Job, crash: ChildCrash) -> GateRow:
+    return _incomplete_row(job, str(crash), f"run `{job.command}` to reproduce the crash")
 
 
-def _unfinished(job: Job, reason: str, hint: str, stopped: Reason | None = None) -> GateRow:
-    diagnostic = Unfinished(job.spec, reason, hint, span=job.expected.place(""))
+def _incomplete_row(job: Job, reason: str, hint: str, stopped: Reason | None = None) -> GateRow:
+    diagnostic = IncompleteCheck(job.spec, reason, hint, span=job.expected.key_span(""))
     code = ExitCode.INCONCLUSIVE
     return GateRow(job.spec, job.model, None, None, None, 0.0, (diagnostic,), code, stopped=stopped)

@@ -6,7 +6,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.manifests.errors import OtherPage
+from modelcheck.manifests.errors import StaleSummaryPage
 from modelcheck.manifests.parser import DEFAULT_MODEL
 from modelcheck.report.markdown.summary_page import (
     ClaimSummary,
@@ -31,9 +31,9 @@ def stale_pages(
 ) -> Iterator[Diagnostic]:
     """Yield a diagnostic for each summary page that is missing or out of date."""
     for path, text in render_summary_pages(manifest, runs):
-        if text_at(path) != text:
-            span = manifest.places["pages"]
-            yield OtherPage(str(path), str(manifest.folder), span=span)
+        if read_page(path) != text:
+            span = manifest.spans["pages"]
+            yield StaleSummaryPage(str(path), str(manifest.folder), span=span)
 
 
 def render_summary_pages(
@@ -44,7 +44,7 @@ def render_summary_pages(
         return ()
     from modelcheck.report.html.render import summary_document  # slow to load
 
-    specs = tuple(_spec_summary(manifest.folder, runs))
+    specs = tuple(_spec_summaries(manifest.folder, runs))
     stem = manifest.folder / manifest.pages
     if not stem.name:  # `.` takes no suffix
         stem = stem.absolute()
@@ -54,7 +54,7 @@ def render_summary_pages(
     )
 
 
-def text_at(path: Path) -> str | None:
+def read_page(path: Path) -> str | None:
     """Return the text of a page, or `None` if it cannot be read."""
     try:
         return read_text(path)
@@ -62,38 +62,38 @@ def text_at(path: Path) -> str | None:
         return None
 
 
-def _spec_summary(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterator[SpecSummary]:
+def _spec_summaries(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterator[SpecSummary]:
     fast = (run for run in runs if not run[0].is_slow)
     for path, group in groupby(fast, lambda run: run[0].path):
         spec_runs = list(group)
-        main = [(job, row) for job, row in spec_runs if not job.is_twin]
+        main = [(job, row) for job, row in spec_runs if not job.is_variant]
         first, row = main[0]
         descriptions = dict(row.says)
         yield SpecSummary(
             (Path(folder.resolve().name) / path.relative_to(folder)).as_posix(),
             first.class_name,
             descriptions.get("", ""),
-            tuple(_claims(main, descriptions)),
+            tuple(_claim_summaries(main, descriptions)),
             tuple(_model_summary(job, row) for job, row in main),
             tuple(
                 _variant_summary(job, row)
                 for job, row in spec_runs
-                if job.is_twin and job.model == DEFAULT_MODEL
+                if job.is_variant and job.model == DEFAULT_MODEL
             ),
         )
 
 
-def _claims(
+def _claim_summaries(
     main: Sequence[tuple[Job, GateRow]], descriptions: Mapping[str, str]
 ) -> Iterator[ClaimSummary]:
     """Yield a summary of each claim that holds in at least one model."""
-    holding = {job.model: _names(row, "holds") for job, row in main}
+    holding = {job.model: _names_under_key(row, "holds") for job, row in main}
     for name in dict.fromkeys(name for each in holding.values() for name in each):
         missing = tuple(model for model, names in holding.items() if name not in names)
-        yield ClaimSummary(name, descriptions.get(name, ""), missing, _proof(main, name))
+        yield ClaimSummary(name, descriptions.get(name, ""), missing, _describe_proof(main, name))
 
 
-def _proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
+def _describe_proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
     """Describe how a claim is proved: for which parameters, by induction, or as a lemma."""
     proving = [job.expected for job, _ in main if job.expected.proved]
     proved = [each for each in proving if name in each.proved]
@@ -111,10 +111,12 @@ def _model_summary(job: Job, row: GateRow) -> ModelSummary:
 
 
 def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
-    return VariantSummary(job.class_name, dict(row.says).get("", ""), _names(row, "violated"))
+    return VariantSummary(
+        job.class_name, dict(row.says).get("", ""), _names_under_key(row, "violated")
+    )
 
 
-def _names(row: GateRow, key: str) -> tuple[str, ...]:
+def _names_under_key(row: GateRow, key: str) -> tuple[str, ...]:
     """Return the names in the row's actual result under the manifest key `key`."""
     value = (row.found or {}).get(key)
     return tuple(map(str, value)) if isinstance(value, (list, dict)) else ()

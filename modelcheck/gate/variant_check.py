@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.common.exit_status import to_declare
+from modelcheck.commands.common.exit_status import required_breaks
 from modelcheck.manifests.errors import VariantViolationMismatch
 
 if TYPE_CHECKING:
@@ -19,9 +19,9 @@ def breaks_mismatches(
 ) -> Iterator[Diagnostic]:
     """Yield a diagnostic if `violated` differs from the claims that the variant must violate."""
     breaks = tuple(each for each, _ in declared.violated)
-    actual = to_declare(violated, breaks, declared.excused)
+    actual = required_breaks(violated, breaks, declared.exempt)
     if set(actual) != set(breaks):
-        span = declared.place("")
+        span = declared.key_span("")
         line = f"breaks={_breaks_literal(actual)}"
         yield VariantViolationMismatch(
             name, format_claim_names(actual), format_claim_names(breaks), command, line, span=span

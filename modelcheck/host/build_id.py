@@ -21,7 +21,7 @@ def build_id() -> str:
     return _compute_build_id()
 
 
-def package_changed() -> bool:
+def has_package_changed() -> bool:
     """Return whether a file of the package has changed since the first call of `build_id`."""
     return _compute_build_id() != build_id()
 

@@ -21,11 +21,11 @@ class InterruptLatch:
 
     def __init__(self, debounce_s: float = 0.0) -> None:
         """Ignore signals that come within `debounce_s` of the last one counted."""
-        self.noted = False
+        self.is_set = False
         self.count = 0
         self._debounce_s = debounce_s
         self._ignore_until = -inf
-        self._holders = 0
+        self._defer_depth = 0
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         """Handle the signal."""
@@ -33,36 +33,36 @@ class InterruptLatch:
         if now < self._ignore_until:
             return
         self._ignore_until = now + self._debounce_s
-        self.noted = True
+        self.is_set = True
         self.count += 1
-        if not self._holders:
+        if not self._defer_depth:
             signal.default_int_handler(number, frame)
 
-    def are_noted(self) -> bool:
+    def was_interrupted(self) -> bool:
         """Return whether SIGINT has arrived."""
-        return self.noted
+        return self.is_set
 
-    def heed(self) -> None:
+    def raise_if_interrupted(self) -> None:
         """Raise `KeyboardInterrupt` if SIGINT has arrived, in case the original was swallowed."""
-        if self.noted:
+        if self.is_set:
             raise KeyboardInterrupt
 
     @contextmanager
-    def held(self) -> Generator[None]:
+    def deferred(self) -> Generator[None]:
         """Record SIGINT without raising, for code that must clean up before it stops."""
-        self._holders += 1
+        self._defer_depth += 1
         try:
             yield
         finally:
-            self._holders -= 1
+            self._defer_depth -= 1
 
     @contextmanager
     def critical_section(self) -> Generator[None]:
         """Postpone the `KeyboardInterrupt` of a SIGINT until the block has finished."""
         count = self.count
-        with self.held():
+        with self.deferred():
             yield
-        if self.count > count and not self._holders:
+        if self.count > count and not self._defer_depth:
             raise KeyboardInterrupt
 
 

@@ -28,30 +28,32 @@ _ROOT: Final = ""
 """The prefix of `/proc` and cgroup paths; tests pass another."""
 
 _KIB: Final = 1024
-_CACHED: Final = ("inactive_file", "active_file")
+_PAGE_CACHE_FIELDS: Final = ("inactive_file", "active_file")
 """The lines of `memory.stat` that count the page cache."""
 
-_Group: TypeAlias = tuple[str, bool]
+_Cgroup: TypeAlias = tuple[str, bool]
 """A cgroup's directory, and whether it is cgroup v2."""
 
 
 def total_bytes(root: Path | str = _ROOT) -> int:
     """Return the machine's memory, or the lowest cgroup limit."""
-    return min([_meminfo(root, "MemTotal"), *(limit for limit, _ in _memory_limits(root))])
+    return min(
+        [_read_meminfo(root, "MemTotal"), *(limit for limit, _ in _cgroup_memory_limits(root))]
+    )
 
 
 def available_bytes(root: Path | str = _ROOT) -> int:
     """Return how much more memory this process can allocate."""
-    headroom = [limit - used for limit, used in _memory_limits(root)]
-    return max(0, min([_meminfo(root, "MemAvailable"), *headroom]))
+    headroom = [limit - used for limit, used in _cgroup_memory_limits(root)]
+    return max(0, min([_read_meminfo(root, "MemAvailable"), *headroom]))
 
 
 def resident_bytes(root: Path | str = _ROOT) -> int:
     """Return the resident set size of this process."""
-    pages = _read(f"{root}/proc/self/statm").split()
+    pages = _read_or_empty(f"{root}/proc/self/statm").split()
     if len(pages) > 1:
         return int(pages[1]) * os.sysconf("SC_PAGE_SIZE")
-    psutil = _psutil()
+    psutil = _import_psutil()
     try:
         return psutil.Process().memory_info().rss
     except psutil.Error:
@@ -66,56 +68,60 @@ def usable_cpus(root: Path | str = _ROOT) -> int:
         allowed = len(os.sched_getaffinity(0))
     else:
         allowed = os.cpu_count() or 1
-    shares = [-(-quota // period) for quota, period in _cpu_quotas(root)]
+    shares = [-(-quota // period) for quota, period in _cgroup_cpu_quotas(root)]
     return max(1, min([allowed, *shares]))
 
 
-def _meminfo(root: Path | str, name: str) -> int:
+def _read_meminfo(root: Path | str, name: str) -> int:
     """Return a field of `/proc/meminfo` in bytes, or psutil's equivalent."""
-    counters = _read_counters(_read(f"{root}/proc/meminfo"))
+    counters = _parse_counters(_read_or_empty(f"{root}/proc/meminfo"))
     if name in counters:
         return counters[name] * _KIB
     try:
-        memory = _psutil().virtual_memory()
+        memory = _import_psutil().virtual_memory()
     except OSError:  # # Free memory is unknown, so assume half.
         total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
         return total if name == "MemTotal" else total // 2
     return memory.total if name == "MemTotal" else memory.available
 
 
-def _memory_limits(root: Path | str) -> Iterator[tuple[int, int]]:
+def _cgroup_memory_limits(root: Path | str) -> Iterator[tuple[int, int]]:
     """Yield each cgroup's memory limit and its usage without the page cache."""
-    for group, is_v2 in _cgroups(root, "memory"):
-        limit = _number(f"{group}/memory.{'max' if is_v2 else 'limit_in_bytes'}")
-        used = _number(f"{group}/memory.{'current' if is_v2 else 'usage_in_bytes'}")
+    for group, is_v2 in _find_cgroups(root, "memory"):
+        limit = _read_int(f"{group}/memory.{'max' if is_v2 else 'limit_in_bytes'}")
+        used = _read_int(f"{group}/memory.{'current' if is_v2 else 'usage_in_bytes'}")
         if limit is not None and used is not None:
-            counters = _read_counters(_read(f"{group}/memory.stat"))
+            counters = _parse_counters(_read_or_empty(f"{group}/memory.stat"))
             # # In cgroup v1, the `total_` lines include descendants.
-            cached = sum(counters.get(f"total_{each}", counters.get(each, 0)) for each in _CACHED)
+            cached = sum(
+                counters.get(f"total_{each}", counters.get(each, 0)) for each in _PAGE_CACHE_FIELDS
+            )
             yield limit, max(0, used - cached)
 
 
-def _cpu_quotas(root: Path | str) -> Iterator[tuple[int, int]]:
+def _cgroup_cpu_quotas(root: Path | str) -> Iterator[tuple[int, int]]:
     """Yield each cgroup's CPU quota and period."""
-    for group, is_v2 in _cgroups(root, "cpu"):
+    for group, is_v2 in _find_cgroups(root, "cpu"):
         if is_v2:
-            fields = _read(f"{group}/cpu.max").split()
+            fields = _read_or_empty(f"{group}/cpu.max").split()
         else:
-            fields = [_read(f"{group}/cpu.cfs_{each}_us").strip() for each in ("quota", "period")]
+            fields = [
+                _read_or_empty(f"{group}/cpu.cfs_{each}_us").strip() for each in ("quota", "period")
+            ]
         if len(fields) == 2 and all(each.isdecimal() and int(each) for each in fields):  # noqa: PLR2004
             yield int(fields[0]), int(fields[1])
 
 
-def _cgroups(root: Path | str, controller: str) -> Iterator[_Group]:
+def _find_cgroups(root: Path | str, controller: str) -> Iterator[_Cgroup]:
     """Yield this process's cgroups for `controller`, innermost first."""
-    paths = _paths(_read(f"{root}/proc/self/cgroup").splitlines())
-    for line in _read(f"{root}/proc/self/mountinfo").splitlines():
+    paths = _parse_cgroup_paths(_read_or_empty(f"{root}/proc/self/cgroup").splitlines())
+    for line in _read_or_empty(f"{root}/proc/self/mountinfo").splitlines():
         mount, _, kind = line.partition(" - cgroup")
         is_v2 = kind.startswith("2 ")
         path = paths.get("" if is_v2 else controller)
         if path is None or not (is_v2 or controller in kind.rpartition(" ")[2].split(",")):
             continue
-        mount_root, mount_point = map(_unescaped, mount.split()[3:5])
+        mount_root, mount_point = map(_unescape_mount_path, mount.split()[3:5])
         # # In a container, the mount may show only a subtree of the hierarchy.
         mount_root = mount_root.rstrip("/")
         is_under_mount = f"{path}/".startswith(f"{mount_root}/") and "/.." not in path
@@ -126,30 +132,30 @@ def _cgroups(root: Path | str, controller: str) -> Iterator[_Group]:
         yield f"{root}{mount_point}", is_v2
 
 
-def _paths(lines: Iterable[str]) -> dict[str, str]:
+def _parse_cgroup_paths(lines: Iterable[str]) -> dict[str, str]:
     """Parse `/proc/self/cgroup` into paths by controller; the v2 path has the empty name."""
     rows = (line.split(":", 2) for line in lines)
     return {name: row[2] for row in rows if len(row) == 3 for name in row[1].split(",")}  # noqa: PLR2004
 
 
-def _unescaped(path: str) -> str:
+def _unescape_mount_path(path: str) -> str:
     """Undo the octal escapes of spaces and backslashes in `mountinfo`."""
     return path.replace("\\040", " ").replace("\\134", "\\")
 
 
-def _read_counters(text: str) -> dict[str, int]:
+def _parse_counters(text: str) -> dict[str, int]:
     """Parse lines of a name and a number."""
     rows = (line.replace(":", " ").split() for line in text.splitlines())
     return {row[0]: int(row[1]) for row in rows if len(row) > 1 and row[1].isdecimal()}
 
 
-def _number(path: str) -> int | None:
+def _read_int(path: str) -> int | None:
     """Return the number in a file, or `None` if it holds something else, such as `max`."""
-    text = _read(path).strip()
+    text = _read_or_empty(path).strip()
     return int(text) if text.isdecimal() else None
 
 
-def _read(path: str) -> str:
+def _read_or_empty(path: str) -> str:
     """Return the content of a file, or `""` if it is unreadable."""
     try:
         with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # # five times faster
@@ -158,7 +164,7 @@ def _read(path: str) -> str:
         return ""
 
 
-def _psutil() -> ModuleType:
+def _import_psutil() -> ModuleType:
     import psutil  # # Slow to import, and rarely needed.
 
     return psutil

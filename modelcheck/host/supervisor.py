@@ -80,7 +80,7 @@ class Child(Generic[_T]):
         With `output`, the child is always spawned, has no standard input, and prints to that file.
         Raises: `KeyboardInterrupt` after an earlier Ctrl-C; `OSError` if no process can start.
         """
-        current_latch().heed()
+        current_latch().raise_if_interrupted()
         self._is_interruptible = is_interruptible
         self._forwarded_interrupts = 0
         self.connection: _Connection
@@ -134,7 +134,11 @@ class Child(Generic[_T]):
         Raises: what the work raises, with the child's traceback as a note; `ChildCrash`.
         """
         while True:
-            match self._receive() if self._is_interruptible else self._wait_for_message(None):
+            match (
+                self._wait_forwarding_interrupts()
+                if self._is_interruptible
+                else self._wait_for_message(None)
+            ):
                 case "result", result:
                     yield result
                 case "progress", arguments:
@@ -145,8 +149,8 @@ class Child(Generic[_T]):
                 case _:
                     return
 
-    def _receive(self) -> tuple[str, Any]:
-        with latch_interrupts() as latch, latch.held():
+    def _wait_forwarding_interrupts(self) -> tuple[str, Any]:
+        with latch_interrupts() as latch, latch.deferred():
             return self._wait_for_message(latch)
 
     def _wait_for_message(self, latch: InterruptLatch | None) -> tuple[str, Any]:
@@ -160,7 +164,7 @@ class Child(Generic[_T]):
                 return self.connection.recv()
         exit_code = self._process.wait()
         if latch is not None:
-            latch.heed()  # Ctrl-C kills a child that is still starting.
+            latch.raise_if_interrupted()  # Ctrl-C kills a child that is still starting.
         raise ChildCrash(exit_code)
 
 

@@ -20,21 +20,21 @@ _T = TypeVar("_T")
 
 LimitCheck: TypeAlias = Callable[[], type[BaseException] | None]
 """Returns the exception to raise once a limit is exceeded, else `None`."""
-GiveUp: TypeAlias = Callable[[FrameType | None], None]
+GiveUpCallback: TypeAlias = Callable[[FrameType | None], None]
 """Called with the worker's current frame if the worker cannot be stopped."""
 
 POLL_INTERVAL_S: Final = 0.1
 """The time between polls, and between attempts to raise."""
 _MAX_IGNORED_RAISES: Final = 20
 """The number of attempts after which the worker counts as unstoppable."""
-_OTHERWISE: Final = 4
+_ASYNC_RAISE_PERIOD: Final = 4
 """One attempt in this many bypasses the signal, whose handler the work may have replaced."""
 
 
 # # Bound at import, because the work may monkey-patch them.
-_raise: Final = ctypes.pythonapi.PyThreadState_SetAsyncExc
-_handle: Final = signal.signal
-_interrupt: Final = getattr(signal, "pthread_kill", None) if hasattr(signal, "SIGALRM") else None
+_set_async_exception: Final = ctypes.pythonapi.PyThreadState_SetAsyncExc
+_set_signal_handler: Final = signal.signal
+_pthread_kill: Final = getattr(signal, "pthread_kill", None) if hasattr(signal, "SIGALRM") else None
 """Interrupts a blocking call; `None` on systems without `SIGALRM`."""
 
 
@@ -43,7 +43,7 @@ class LimitExceeded(BaseException):
 
 
 def run_with_watchdog(
-    work: Callable[[], _T], check_limit: LimitCheck, give_up: GiveUp | None = None
+    work: Callable[[], _T], check_limit: LimitCheck, give_up: GiveUpCallback | None = None
 ) -> _T:
     """Return `work()`, or raise in it the exception that `check_limit` returns.
 
@@ -53,18 +53,18 @@ def run_with_watchdog(
     """
     watchdog = _Watchdog(check_limit, give_up)
     try:
-        watchdog.begin()
+        watchdog.start()
         try:
             return work()
         finally:
-            watchdog.end()
+            watchdog.stop()
     finally:  # # The exception may have hit just before the first `stop`.
-        watchdog.end()
+        watchdog.stop()
 
 
-def raise_in(thread: int, error: type[BaseException]) -> None:
+def raise_in_thread(thread: int, error: type[BaseException]) -> None:
     """Raise `error` asynchronously in a thread, replacing any pending exception."""
-    _raise(ctypes.c_ulong(thread), ctypes.py_object(error))
+    _set_async_exception(ctypes.c_ulong(thread), ctypes.py_object(error))
 
 
 class _Watchdog:
@@ -74,31 +74,31 @@ class _Watchdog:
     interrupted half-way.
     """
 
-    def __init__(self, check_limit: LimitCheck, give_up: GiveUp | None) -> None:
-        self._look = check_limit
+    def __init__(self, check_limit: LimitCheck, give_up: GiveUpCallback | None) -> None:
+        self._check_limit = check_limit
         self._give_up = give_up
         self._worker = threading.get_ident()
         self._error: type[BaseException] | None = None
-        self._is_over = False
-        self._turn = threading.Lock()
+        self._is_finished = False
+        self._lock = threading.Lock()
         """Guards raising the exception and marking the work as finished."""
-        self._bell = threading.Lock()
+        self._finished = threading.Lock()
         """Released when the work is finished."""
-        self._bell.acquire()
+        self._finished.acquire()
         is_main = threading.current_thread() is threading.main_thread()
-        self._interrupt = _interrupt if is_main else None
-        self._before = signal.getsignal(signal.SIGALRM) if self._interrupt else None
+        self._send_signal = _pthread_kill if is_main else None
+        self._previous_handler = signal.getsignal(signal.SIGALRM) if self._send_signal else None
 
-    def begin(self) -> None:
+    def start(self) -> None:
         """Start polling.  Raises: `MemoryError` if the thread cannot start."""
-        if self._interrupt is not None:
-            _handle(signal.SIGALRM, self._woken)
+        if self._send_signal is not None:
+            _set_signal_handler(signal.SIGALRM, self._handle_alarm)
         try:
-            start_daemon_thread(self._watch())
+            start_daemon_thread(self._poll_limits())
         except RuntimeError as error:
             raise MemoryError from error
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """Stop polling, and consume any pending exception.
 
         Cancelling it instead would leave CPython checking for it at every call, so that a traced
@@ -107,44 +107,47 @@ class _Watchdog:
         has_reraised = False
         while True:
             try:
-                with self._turn:
-                    self._is_over = True
+                with self._lock:
+                    self._is_finished = True
                 if self._error is not None and not has_reraised:
                     has_reraised = True
-                    raise_in(self._worker, self._error)
-                if self._bell.locked():
-                    self._bell.release()
-                if self._interrupt is not None:
-                    _handle(signal.SIGALRM, self._before or signal.SIG_DFL)
+                    raise_in_thread(self._worker, self._error)
+                if self._finished.locked():
+                    self._finished.release()
+                if self._send_signal is not None:
+                    _set_signal_handler(signal.SIGALRM, self._previous_handler or signal.SIG_DFL)
             except BaseException as error:
                 if type(error) is not self._error:
                     raise
             else:
                 return
 
-    def _woken(self, number: int, frame: FrameType | None) -> None:
+    def _handle_alarm(self, number: int, frame: FrameType | None) -> None:
         """Raise the exception in the main thread."""
-        is_ending = frame is not None and frame.f_code is _Watchdog.end.__code__
-        if self._error is not None and not self._is_over and not is_ending:
+        is_ending = frame is not None and frame.f_code is _Watchdog.stop.__code__
+        if self._error is not None and not self._is_finished and not is_ending:
             raise self._error
-        if callable(self._before):  # # An enclosing watchdog.
-            self._before(number, frame)
+        if callable(self._previous_handler):  # # An enclosing watchdog.
+            self._previous_handler(number, frame)
 
-    def _watch(self) -> Generator[None]:
+    def _poll_limits(self) -> Generator[None]:
         attempts = 0
-        while not self._bell.acquire(timeout=POLL_INTERVAL_S):
+        while not self._finished.acquire(timeout=POLL_INTERVAL_S):
             try:
-                self._error = self._error or self._look()
+                self._error = self._error or self._check_limit()
                 if self._error is None:
                     continue
-                with self._turn:
-                    if self._is_over:
+                with self._lock:
+                    if self._is_finished:
                         break
                     # # One mechanism at a time: `stop` absorbs only one exception.
-                    if self._interrupt is not None and attempts % _OTHERWISE != _OTHERWISE - 1:
-                        self._interrupt(self._worker, signal.SIGALRM)
+                    if (
+                        self._send_signal is not None
+                        and attempts % _ASYNC_RAISE_PERIOD != _ASYNC_RAISE_PERIOD - 1
+                    ):
+                        self._send_signal(self._worker, signal.SIGALRM)
                     else:
-                        raise_in(self._worker, self._error)
+                        raise_in_thread(self._worker, self._error)
                 attempts += 1
                 if attempts == _MAX_IGNORED_RAISES and self._give_up is not None:
                     self._give_up(sys._current_frames().get(self._worker))  # noqa: SLF001  # # no public API

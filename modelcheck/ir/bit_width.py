@@ -32,10 +32,10 @@ def cardinality(type_: Type) -> int:
 
     An unbounded type saturates.
     """
-    return min(_count(type_), SATURATION_LIMIT)
+    return min(_unclamped_cardinality(type_), SATURATION_LIMIT)
 
 
-def _count(type_: Type) -> int:
+def _unclamped_cardinality(type_: Type) -> int:
     match type_:
         case NeverType():
             return 0
@@ -54,11 +54,11 @@ def _count(type_: Type) -> int:
         case SortType(size=size):
             return size
         case RecordType(fields=fields):
-            return reduce(_product, (cardinality(field_type) for _, field_type in fields), 1)
+            return reduce(_saturating_mul, (cardinality(field_type) for _, field_type in fields), 1)
         case UnionType(options=alternatives):
             return sum(map(cardinality, alternatives))
         case MapType(key=key, value=value):
-            return _power(cardinality(value) + 1, cardinality(key))
+            return _saturating_pow(cardinality(value) + 1, cardinality(key))
         case _:
             return (
                 SATURATION_LIMIT
@@ -67,11 +67,11 @@ def _count(type_: Type) -> int:
             )
 
 
-def _product(left: int, right: int) -> int:
+def _saturating_mul(left: int, right: int) -> int:
     return min(left * right, SATURATION_LIMIT)
 
 
-def _power(base: int, exponent: int) -> int:
+def _saturating_pow(base: int, exponent: int) -> int:
     if base == 1:
         return 1
     return (
@@ -91,15 +91,17 @@ def bit_width(type_: Type) -> int:
         case SetType(element=element):
             return cardinality(element)
         case MapType(key=key, value=value):
-            return _product(cardinality(key), bit_width(value) + 1)
+            return _saturating_mul(cardinality(key), bit_width(value) + 1)
         case BagType(element=element, max_count=limit):
-            return _product(
+            return _saturating_mul(
                 cardinality(element), SATURATION_LIMIT if limit is None else limit.bit_length()
             )
         case ListType(element=element, max_length=limit):
             if limit is None:
                 return SATURATION_LIMIT
-            return min(_product(bit_width(element), limit) + limit.bit_length(), SATURATION_LIMIT)
+            return min(
+                _saturating_mul(bit_width(element), limit) + limit.bit_length(), SATURATION_LIMIT
+            )
         case RecordType(fields=fields):
             return min(sum(bit_width(field_type) for _, field_type in fields), SATURATION_LIMIT)
         case UnionType(options=members):

@@ -17,7 +17,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.values import Value, canonical_key
 
 
-def digest_of(module: Module) -> str:
+def module_digest(module: Module) -> str:
     """Return the SHA-256 of the module's structure.
 
     Cost: linear; shared nodes are visited once.
@@ -52,7 +52,7 @@ class _StructuralHasher:
         elif isinstance(node, Enum):
             text = f"{cls.__name__}.{node.name}"
         else:
-            get_fields = self._parts_of(cls)
+            get_fields = self._cached_field_getter(cls)
             if get_fields is None:
                 text = repr(node)
             else:
@@ -61,14 +61,14 @@ class _StructuralHasher:
         self._ids_by_identity[id(node)] = node_id
         return node_id
 
-    def _parts_of(self, cls: type) -> Callable[[object], tuple[object, ...]] | None:
+    def _cached_field_getter(self, cls: type) -> Callable[[object], tuple[object, ...]] | None:
         """Return a getter for the compared fields of a dataclass, or `None` for other classes."""
         if cls not in self._field_getters:
-            self._field_getters[cls] = _getter(cls) if is_dataclass(cls) else None
+            self._field_getters[cls] = _make_field_getter(cls) if is_dataclass(cls) else None
         return self._field_getters[cls]
 
 
-def _getter(cls: type) -> Callable[[object], tuple[object, ...]]:
+def _make_field_getter(cls: type) -> Callable[[object], tuple[object, ...]]:
     names = [each.name for each in fields(cls) if each.compare]
     if len(names) > 1:
         return attrgetter(*names)

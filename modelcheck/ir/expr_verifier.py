@@ -99,7 +99,7 @@ class VerifierError:
     """A malformed construct in the named body of an IR module; always a checker bug."""
 
     body: str
-    what: str
+    message: str
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
@@ -122,7 +122,7 @@ class Scope:
     locals: frozenset[str]
     old: bool
 
-    def fault(self, message: str, span: Span) -> VerifierError:
+    def error(self, message: str, span: Span) -> VerifierError:
         """Return an error located in this scope's body."""
         return VerifierError(self.body, message, span=span)
 
@@ -134,10 +134,12 @@ class Scope:
 def verify_expr(expr: Expr, scope: Scope, expected: Type | None = None) -> Iterator[VerifierError]:
     """Yield the errors in `expr`, whose type must be consistent with `expected`."""
     if expected is not None and not is_consistent(expr.type, expected):
-        message = f"{_word(expr)} is {show_type(expr.type)} where {show_type(expected)} is wanted"
-        yield scope.fault(message, expr.span)
-    yield from (scope.fault(message, expr.span) for message in _verify_node(expr, scope))
-    yield from _inner_faults(expr, scope)
+        message = (
+            f"{_node_name(expr)} is {show_type(expr.type)} where {show_type(expected)} is wanted"
+        )
+        yield scope.error(message, expr.span)
+    yield from (scope.error(message, expr.span) for message in _verify_node(expr, scope))
+    yield from _verify_subexpressions(expr, scope)
 
 
 def verify_generators(
@@ -150,7 +152,7 @@ def verify_generators(
             generator.targets, generator.iterable.type, unpack=generator.unpack
         )
         if message is not None:
-            yield scope.fault(message, generator.span)
+            yield scope.error(message, generator.span)
         scope = scope.binding(*generator.targets)
         for condition in generator.conditions:
             yield from verify_expr(condition, scope, BoolType())
@@ -169,7 +171,7 @@ def verify_targets(targets: tuple[str, ...], iterable: Type, *, unpack: bool) ->
     return f"{len(targets)} targets take {len(items)} parts"
 
 
-def _inner_faults(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
+def _verify_subexpressions(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
     match expr:
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
             inner_scope = scope
@@ -178,7 +180,7 @@ def _inner_faults(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
                     yield result
                 else:
                     inner_scope = result
-            yield from _all(replace(expr, generators=()), inner_scope)
+            yield from _verify_children(replace(expr, generators=()), inner_scope)
         case Let(name, value, body):
             yield from verify_expr(value, scope)
             yield from verify_expr(body, scope.binding(name))
@@ -190,10 +192,10 @@ def _inner_faults(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
             if until is not None:
                 yield from verify_expr(until, inner_scope, BoolType())
         case _:
-            yield from _all(expr, scope)
+            yield from _verify_children(expr, scope)
 
 
-def _all(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
+def _verify_children(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
     for child in children(expr):
         if is_expr(child):
             yield from verify_expr(child, scope)
@@ -201,8 +203,8 @@ def _all(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
 
 def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
     """Yield the errors in `expr` itself, without descending into its operands."""
-    yield from _misplaced(expr, scope)
-    yield from _mistyped(expr)
+    yield from _verify_allowed_in_stage(expr, scope)
+    yield from _verify_operand_types(expr)
     match expr:
         case Local(name) if name not in scope.locals:
             yield f"the local {name} is not bound"
@@ -212,7 +214,7 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
             if old and not scope.old:
                 yield f"{name} is read before a step where there is none"
         case And(operands) | Or(operands) if len(operands) < 2:  # noqa: PLR2004  # binary at least
-            yield f"{_word(expr)} of {len(operands)} operands"
+            yield f"{_node_name(expr)} of {len(operands)} operands"
         case Compare(op, left, right):
             if not is_consistent(left.type, right.type):
                 yield f"{show_type(left.type)} {op.value} {show_type(right.type)}"
@@ -221,7 +223,7 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
             ):
                 yield f"{show_type(left.type)} has no order for {op.value}"
         case Attribute(operand, name):
-            if not any(name in dict(each.fields) for each in _records(operand.type)):
+            if not any(name in dict(each.fields) for each in _record_members(operand.type)):
                 yield f"{show_type(operand.type)} has no field {name}"
         case MakeRecord(values, type_) if len(values) != len(type_.fields):
             yield f"{type_.name} of {len(values)} values, not {len(type_.fields)}"
@@ -246,10 +248,10 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
             pass
 
 
-def _misplaced(expr: Expr, scope: Scope) -> Iterator[str]:
+def _verify_allowed_in_stage(expr: Expr, scope: Scope) -> Iterator[str]:
     match expr:
         case Let() | Fold() | TupleItem() if scope.stage is Stage.TYPED:
-            yield f"{_word(expr)} is made by passes, but stands in a body as written"
+            yield f"{_node_name(expr)} is made by passes, but stands in a body as written"
         case Call(function) if scope.stage in {Stage.NORMAL, Stage.CHOICE}:
             yield f"{function.name} is not unfolded"
         case OneOf() if scope.stage is Stage.NORMAL:
@@ -261,10 +263,10 @@ def _misplaced(expr: Expr, scope: Scope) -> Iterator[str]:
 Operands: TypeAlias = tuple[tuple[Expr | None, tuple[type, ...]], ...]
 
 
-def _mistyped(expr: Expr) -> Iterator[str]:
+def _verify_operand_types(expr: Expr) -> Iterator[str]:
     for operand, allowed in _expected_operand_types(expr):
         if operand is not None and not isinstance(operand.type, (*allowed, NeverType)):
-            yield f"{_word(expr)} of {show_type(operand.type)}"
+            yield f"{_node_name(expr)} of {show_type(operand.type)}"
 
 
 def _expected_operand_types(expr: Expr) -> Operands:
@@ -339,9 +341,9 @@ def _expected_operand_types(expr: Expr) -> Operands:
             assert_never(expr)
 
 
-def _records(type_: Type) -> list[RecordType]:
+def _record_members(type_: Type) -> list[RecordType]:
     return [each for each in union_members(type_) if isinstance(each, RecordType)]
 
 
-def _word(expr: Expr) -> str:
+def _node_name(expr: Expr) -> str:
     return type(expr).__name__

@@ -134,13 +134,13 @@ class Module:
     temporal: tuple[Temporal, ...] = ()
     fair: tuple[FairnessConstraint, ...] = ()
     """The `@fair` methods.  Fairness from `@action(fair=...)` is stored on the action."""
-    idle: tuple[str, ...] = field(default=(), compare=False)
+    unused_parameters: tuple[str, ...] = field(default=(), compare=False)
     """The parameters that the spec does not depend on."""
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
     """The sort sizes and constants that are neither parameters nor derived from them."""
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
-    def of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
+    def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Return the claims of one kind, in source order."""
         return tuple(claim for claim in self.claims if claim.kind is kind)
 

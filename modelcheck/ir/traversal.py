@@ -44,7 +44,7 @@ def children(node: Node) -> list[Node]:
         if cls in _NODES:
             nodes.append(cast("Node", value))
         elif cls is tuple and value:
-            _add_nodes_in(cast("tuple[object, ...]", value), nodes)
+            _collect_nodes(cast("tuple[object, ...]", value), nodes)
     return nodes
 
 
@@ -66,7 +66,7 @@ def replace_children(node: _N, transform: Callable[[Node], Node]) -> _N:
     changed: dict[str, Any] = {}  # Any: field types vary by node class
     for name in _CHILD_FIELDS[type(node)]:
         before = getattr(node, name)
-        after = _changed(before, transform)
+        after = _transform_field_value(before, transform)
         if after is not before:
             changed[name] = after
     return replace(node, **changed) if changed else node
@@ -83,20 +83,20 @@ def rewrite(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:
     return cast("Expr", visit(expr))
 
 
-def _add_nodes_in(items: tuple[object, ...], nodes: list[Node]) -> None:
+def _collect_nodes(items: tuple[object, ...], nodes: list[Node]) -> None:
     for item in items:
         cls = type(item)
         if cls in _NODES:
             nodes.append(cast("Node", item))
         elif cls is tuple:
-            _add_nodes_in(cast("tuple[object, ...]", item), nodes)
+            _collect_nodes(cast("tuple[object, ...]", item), nodes)
 
 
-def _changed(value: object, transform: Callable[[Node], Node]) -> object:
+def _transform_field_value(value: object, transform: Callable[[Node], Node]) -> object:
     if type(value) in _NODES:
         return transform(cast("Node", value))
     if type(value) is not tuple:
         return value
     before = cast("tuple[object, ...]", value)
-    after = tuple(_changed(item, transform) for item in before)
+    after = tuple(_transform_field_value(item, transform) for item in before)
     return before if all(x is y for x, y in zip(before, after, strict=True)) else after

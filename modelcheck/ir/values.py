@@ -50,7 +50,7 @@ def format_selector(name: str) -> str:
     return f"[{name}]" if name.isdecimal() else f".{name}"
 
 
-def tuple_of(values: tuple[Value, ...]) -> Record:
+def make_tuple_value(values: tuple[Value, ...]) -> Record:
     """Return the record that represents a tuple; its field names are the indexes."""
     return Record(tuple_name(len(values)), tuple(map(str, range(len(values)))), values)
 

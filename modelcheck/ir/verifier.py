@@ -43,16 +43,16 @@ def verify_module(
     An error here is a bug in the front end or in a pass, never in the spec.
     """
     if isinstance(module, NormalModule):
-        return tuple(_normal(module))
-    return tuple(_typed(module, stage))
+        return tuple(_verify_normal_module(module))
+    return tuple(_verify_typed_module(module, stage))
 
 
-def _scope(module: Module, body: str, stage: Stage, *, old: bool) -> Scope:
+def _initial_scope(module: Module, body: str, stage: Stage, *, old: bool) -> Scope:
     fields = {each.name: each.type for each in module.fields}
     return Scope(body, stage, fields, frozenset(), old)
 
 
-def _typed(module: Module, stage: Stage) -> Iterator[VerifierError]:
+def _verify_typed_module(module: Module, stage: Stage) -> Iterator[VerifierError]:
     worklist = [(module.init, False)]
     worklist += [(each.function, False) for each in module.actions]
     worklist += [(each.function, True) for each in module.claims]
@@ -60,27 +60,27 @@ def _typed(module: Module, stage: Stage) -> Iterator[VerifierError]:
     seen: list[Function] = []
     while worklist:
         function, old = worklist.pop(0)
-        scope = _scope(module, function.name, stage, old=old)
-        yield from _function(function, scope)
-        for call in _calls(function):
+        scope = _initial_scope(module, function.name, stage, old=old)
+        yield from _verify_function(function, scope)
+        for call in _call_nodes(function):
             if call.function not in seen:
                 seen.append(call.function)
                 worklist.append((call.function, old))
 
 
-def _calls(function: Function) -> Iterator[Call]:
+def _call_nodes(function: Function) -> Iterator[Call]:
     for statement in function.body:
         yield from (node for node in walk(statement) if isinstance(node, Call))
 
 
-def _function(function: Function, scope: Scope) -> Iterator[VerifierError]:
-    yield from _parameters(function.parameters, scope)
+def _verify_function(function: Function, scope: Scope) -> Iterator[VerifierError]:
+    yield from _verify_parameters(function.parameters, scope)
     inner_scope = scope.binding(*(each.name for each in function.parameters))
     verifier = _FunctionVerifier(function, inner_scope)
-    yield from verifier.block(function.body, in_loop=False)
+    yield from verifier.verify_block(function.body, in_loop=False)
 
 
-def _parameters(parameters: tuple[Parameter, ...], scope: Scope) -> Iterator[VerifierError]:
+def _verify_parameters(parameters: tuple[Parameter, ...], scope: Scope) -> Iterator[VerifierError]:
     for parameter in parameters:
         if parameter.domain is not None:
             yield from verify_expr(parameter.domain, scope)
@@ -94,98 +94,102 @@ class _FunctionVerifier:
         self._function = function
         self._scope = scope
 
-    def block(self, body: tuple[Stmt, ...], *, in_loop: bool) -> Iterator[VerifierError]:
+    def verify_block(self, body: tuple[Stmt, ...], *, in_loop: bool) -> Iterator[VerifierError]:
         """Yield the errors in a sequence of statements."""
         for statement in body:
-            yield from self._statement(statement, in_loop=in_loop)
+            yield from self._verify_statement(statement, in_loop=in_loop)
 
-    def _statement(self, statement: Stmt, *, in_loop: bool) -> Iterator[VerifierError]:
+    def _verify_statement(self, statement: Stmt, *, in_loop: bool) -> Iterator[VerifierError]:
         match statement:
             case Assign(place, value):
                 yield from verify_expr(value, self._scope, place.type)
-                yield from self._place(place)
+                yield from self._verify_place(place)
             case Require(test):
                 yield from verify_expr(test, self._scope, BOOL)
             case Fail():
                 pass
             case If(test, then, otherwise):
                 yield from verify_expr(test, self._scope, BOOL)
-                yield from self.block(then, in_loop=in_loop)
-                yield from self.block(otherwise, in_loop=in_loop)
+                yield from self.verify_block(then, in_loop=in_loop)
+                yield from self.verify_block(otherwise, in_loop=in_loop)
             case For(targets, unpack, iterable, body):
                 yield from verify_expr(iterable, self._scope)
                 message = verify_targets(targets, iterable.type, unpack=unpack)
-                yield from [] if message is None else [self._scope.fault(message, statement.span)]
+                yield from [] if message is None else [self._scope.error(message, statement.span)]
                 self._scope = self._scope.binding(*targets)
-                yield from self.block(body, in_loop=True)
+                yield from self.verify_block(body, in_loop=True)
             case Break() | Continue():
                 if not in_loop:
                     message = f"{type(statement).__name__} outside of a loop"
-                    yield self._scope.fault(message, statement.span)
+                    yield self._scope.error(message, statement.span)
             case Return():
-                yield from self._returns(statement)
+                yield from self._verify_return(statement)
             case CallStmt(call, place):
                 yield from verify_expr(call, self._scope)
                 if place is not None:
-                    yield from self._place(place)
-                    yield from self._result(call, place, statement.span)
+                    yield from self._verify_place(place)
+                    yield from self._verify_call_result(call, place, statement.span)
             case _:
                 assert_never(statement)
 
-    def _returns(self, statement: Return) -> Iterator[VerifierError]:
+    def _verify_return(self, statement: Return) -> Iterator[VerifierError]:
         result = self._function.result
         if statement.value is not None:
             yield from verify_expr(statement.value, self._scope, result)
         if (statement.value is None) != (result is None):
             expected = "nothing" if result is None else show_type(result)
-            yield self._scope.fault(f"a return where {expected} is wanted", statement.span)
+            yield self._scope.error(f"a return where {expected} is wanted", statement.span)
 
-    def _result(self, call: Call, place: Place, span: Span) -> Iterator[VerifierError]:
+    def _verify_call_result(self, call: Call, place: Place, span: Span) -> Iterator[VerifierError]:
         result = call.function.result
         if result is None or not is_consistent(result, place.type):
             actual = "nothing" if result is None else show_type(result)
             message = f"{call.function.name} gives {actual}, not {show_type(place.type)}"
-            yield self._scope.fault(message, span)
+            yield self._scope.error(message, span)
 
-    def _place(self, place: Place) -> Iterator[VerifierError]:
+    def _verify_place(self, place: Place) -> Iterator[VerifierError]:
         match place:
             case FieldPlace(name):
                 if name not in self._scope.fields:
-                    yield self._scope.fault(f"there is no field {name}", place.span)
+                    yield self._scope.error(f"there is no field {name}", place.span)
             case LocalPlace(name):
                 self._scope = self._scope.binding(name)
             case KeyPlace(base, key):
-                yield from self._base(base)
+                yield from self._verify_subscript_base(base)
                 yield from verify_expr(key, self._scope)
                 if not isinstance(base.type, MapType | ListType | BagType):
                     message = f"{show_type(base.type)} has no keys to assign to"
-                    yield self._scope.fault(message, place.span)
+                    yield self._scope.error(message, place.span)
             case _:
                 assert_never(place)
 
-    def _base(self, base: Place) -> Iterator[VerifierError]:
+    def _verify_subscript_base(self, base: Place) -> Iterator[VerifierError]:
         """Yield the errors in `base` of `base[key] = ...`, which is also read."""
         if isinstance(base, LocalPlace) and base.name not in self._scope.locals:
-            yield self._scope.fault(f"the local {base.name} is not bound", base.span)
-        yield from self._place(base)
+            yield self._scope.error(f"the local {base.name} is not bound", base.span)
+        yield from self._verify_place(base)
 
 
-def _normal(normal: NormalModule) -> Iterator[VerifierError]:
+def _verify_normal_module(normal: NormalModule) -> Iterator[VerifierError]:
     for step in (normal.init, *normal.actions):
-        yield from _step(step, _scope(normal.module, step.name, Stage.NORMAL, old=False))
+        yield from _verify_guarded_command(
+            step, _initial_scope(normal.module, step.name, Stage.NORMAL, old=False)
+        )
     for claim in normal.claims:
-        yield from _claim(claim, _scope(normal.module, claim.name, Stage.NORMAL, old=True))
+        yield from _verify_normal_claim(
+            claim, _initial_scope(normal.module, claim.name, Stage.NORMAL, old=True)
+        )
 
 
-def _step(step: GuardedCommand, scope: Scope) -> Iterator[VerifierError]:
-    yield from _parameters(step.parameters, scope)
+def _verify_guarded_command(step: GuardedCommand, scope: Scope) -> Iterator[VerifierError]:
+    yield from _verify_parameters(step.parameters, scope)
     scope = scope.binding(*(each.name for each in step.parameters))
     for clause in step.clauses:
         match clause:
             case Bind(name, value):
                 yield from verify_expr(value, replace(scope, stage=Stage.CHOICE))
                 if name in scope.locals or name in scope.fields:
-                    yield scope.fault(f"{name} is bound twice", clause.span)
+                    yield scope.error(f"{name} is bound twice", clause.span)
                 scope = scope.binding(name)
             case Guard(test) | FailIf(test):
                 yield from verify_expr(test, scope, BOOL)
@@ -194,12 +198,12 @@ def _step(step: GuardedCommand, scope: Scope) -> Iterator[VerifierError]:
     names = [name for name, _ in step.updates]
     for name, value in step.updates:
         if name not in scope.fields:
-            yield scope.fault(f"there is no field {name}", value.span)
+            yield scope.error(f"there is no field {name}", value.span)
         elif names.count(name) > 1:
-            yield scope.fault(f"{name} is updated twice", value.span)
+            yield scope.error(f"{name} is updated twice", value.span)
         yield from verify_expr(value, scope, scope.fields.get(name))
 
 
-def _claim(claim: NormalClaim, scope: Scope) -> Iterator[VerifierError]:
+def _verify_normal_claim(claim: NormalClaim, scope: Scope) -> Iterator[VerifierError]:
     inner_scope = scope.binding(*(each.name for each in claim.parameters))
     yield from verify_expr(claim.condition, inner_scope, BOOL)

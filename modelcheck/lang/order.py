@@ -48,10 +48,10 @@ def place_of(value: _Any) -> Place:
         return (2, value)
     if isinstance(value, Enum):
         return (3, type(value).__name__, list(type(value)).index(value))
-    return _place_of_container(value)
+    return _container_sort_key(value)
 
 
-def _place_of_container(container: _Any) -> Place:
+def _container_sort_key(container: _Any) -> Place:
     if is_a(container, list):
         return (5, *map(place_of, container))
     if is_a(container, (set, frozenset)):
@@ -77,7 +77,7 @@ def in_order(iterable: _Any) -> _Any:
     Other iterables, and those whose elements are not values of the language, are returned
     unchanged.
     """
-    order = _ORDERS.get(class_of(iterable))
+    order = _SORTERS.get(class_of(iterable))
     if order is None or len(iterable) < 2:  # noqa: PLR2004  # already sorted
         return iterable
     try:
@@ -86,15 +86,15 @@ def in_order(iterable: _Any) -> _Any:
         return iterable
 
 
-def _elements(iterable: Iterable[_Any]) -> list[_Any]:
+def _sorted_elements(iterable: Iterable[_Any]) -> list[_Any]:
     return sorted(iterable, key=place_of)
 
 
-def _items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:
+def _sorted_items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:
     return sorted(view, key=lambda pair: place_of(pair[0]))
 
 
-def _values(view: _Any) -> list[_Any]:
+def _values_by_sorted_key(view: _Any) -> list[_Any]:
     mapping = view.mapping if hasattr(view, "mapping") else view._mapping  # noqa: SLF001  # ABC views
     return [mapping[key] for key in sorted(mapping, key=place_of)]
 
@@ -105,10 +105,10 @@ _KEYED: Final[tuple[type, ...]] = (
     *(type(_DICT.keys()), KeysView),
 )
 
-_ORDERS: Final[Mapping[type, Callable[[_Any], list[_Any]]]] = {
-    **dict.fromkeys(_KEYED, _elements),
-    type(_DICT.items()): _items,
-    ItemsView: _items,
-    type(_DICT.values()): _values,
-    ValuesView: _values,
+_SORTERS: Final[Mapping[type, Callable[[_Any], list[_Any]]]] = {
+    **dict.fromkeys(_KEYED, _sorted_elements),
+    type(_DICT.items()): _sorted_items,
+    ItemsView: _sorted_items,
+    type(_DICT.values()): _values_by_sorted_key,
+    ValuesView: _values_by_sorted_key,
 }

@@ -88,10 +88,10 @@ class Sort(metaclass=SortMeta):
 
     def __reduce__(self) -> tuple[object, tuple[object, ...]]:
         """Pickle by sort and index, to preserve identity."""
-        return _element, (type(self), self.index)
+        return _element_at, (type(self), self.index)
 
 
-def _element(sort: type[_E], index: int) -> _E:
+def _element_at(sort: type[_E], index: int) -> _E:
     return list(sort)[index]  # type: ignore[call-overload,no-any-return]  # see SortMeta
 
 

@@ -89,14 +89,14 @@ def one(sort: type[_E]) -> _E:
     All calls with the same sort return the same element, and symmetry reduction never permutes it.
     Raises: `ValueError` if the sort is empty.
     """
-    elements = _elements(sort)
+    elements = _sort_elements(sort)
     if not elements:
         message = f"{sort.__name__} has no element to name"
         raise ValueError(message)
     return elements[0]
 
 
-def _elements(sort: type[_E]) -> tuple[_E, ...]:
+def _sort_elements(sort: type[_E]) -> tuple[_E, ...]:
     # The metaclass makes a sort iterable, which `type[E]` does not express.
     return tuple(cast("Iterable[_E]", sort))
 
@@ -117,7 +117,7 @@ def each(sort: type[_E], values: tuple[_V, ...]) -> Map[_E, _V]:
 
     Raises: `LengthError` unless there is exactly one value per element.
     """
-    elements = _elements(sort)
+    elements = _sort_elements(sort)
     if len(elements) != len(values):
         raise LengthError(sort.__name__, len(elements), len(values))
     return Map(zip(elements, values, strict=True))

@@ -21,9 +21,9 @@ _IGNORED_DIRS: Final = ("__pycache__", "node_modules", "site-packages")
 _MAX_DIRS_SCANNED: Final = 1000
 """Limit on the search for Python files that decides whether a skipped folder gets a note."""
 
-_LONGEST_PATH: Final = 1024
+_MAX_PATH_BYTES: Final = 1024
 
-_SHOWN: Final = 3
+_MAX_PATHS_SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ def discover(folder: Path) -> DiscoveryResult:
         )
         raise ConfigError(diagnostic)
     walk = _WalkState()
-    _walk(folder, walk)
+    _walk_folder(folder, walk)
     resolver = BaseClassResolver()
     specs, undetermined = [*walk.unreadable], dict[str, list[Path]]()
     for path in walk.files:
@@ -76,7 +76,7 @@ def discover(folder: Path) -> DiscoveryResult:
         tables=tuple(sorted(walk.tables)),
         declared=tuple(walk.declared),
         left_out=tuple(sorted(walk.left_out)),
-        notes=tuple(_notes(walk, undetermined)),
+        notes=tuple(_skip_notes(walk, undetermined)),
     )
 
 
@@ -85,12 +85,12 @@ class _WalkState:
     files: list[Path] = field(default_factory=list[Path])
     tables: list[Path] = field(default_factory=list[Path])
     unreadable: list[Path] = field(default_factory=list[Path])
-    passed_over: list[Path] = field(default_factory=list[Path])
+    skipped: list[Path] = field(default_factory=list[Path])
     left_out: list[Path] = field(default_factory=list[Path])
     declared: list[FolderManifest] = field(default_factory=list[FolderManifest])
 
 
-def _walk(folder: Path, walk: _WalkState) -> None:
+def _walk_folder(folder: Path, walk: _WalkState) -> None:
     """Walk `folder` breadth-first, symlinks last, so that files keep their real path."""
     folders, links = [folder], list[Path]()
     visited: set[tuple[int, int]] = set()
@@ -109,15 +109,15 @@ def _walk(folder: Path, walk: _WalkState) -> None:
             declared = read_folder_manifest(directory)
             walk.declared.extend([] if declared is None else [declared])
         for child in children:
-            if _is_left_out(child, walk.declared):
+            if _is_excluded(child, walk.declared):
                 walk.left_out.append(child)
-            elif child.name.startswith(".") or _is_of_tools(child):
-                walk.passed_over.append(child)
+            elif child.name.startswith(".") or _is_tool_directory(child):
+                walk.skipped.append(child)
             elif child.is_dir():
                 (links if child.is_symlink() else folders).append(child)
             elif child.suffix.lower() == ".py":
                 walk.files.append(child)
-            elif (target := _link_in_text(child)) is not None:
+            elif (target := _git_symlink_target(child)) is not None:
                 links.append(target)
             elif child.suffix in {"", ".toml"} and not child.exists():
                 walk.unreadable.append(child)  # dangling symlink to a folder or a manifest
@@ -125,35 +125,35 @@ def _walk(folder: Path, walk: _WalkState) -> None:
                 walk.tables.append(child)
 
 
-def _link_in_text(path: Path) -> Path | None:
+def _git_symlink_target(path: Path) -> Path | None:
     """Return the target folder if `path` is a symlink that git checked out as a text file."""
-    if path.suffix or not path.is_file() or path.stat().st_size > _LONGEST_PATH:
+    if path.suffix or not path.is_file() or path.stat().st_size > _MAX_PATH_BYTES:
         return None
     text = os.fsdecode(path.read_bytes())
     is_path = "/" in text and text.isprintable()
     return path.parent / text if is_path and (path.parent / text).is_dir() else None
 
 
-def _is_left_out(path: Path, declared: Iterable[FolderManifest]) -> bool:
-    return any(path.is_relative_to(each.folder) and each.leaves_out(path) for each in declared)
+def _is_excluded(path: Path, declared: Iterable[FolderManifest]) -> bool:
+    return any(path.is_relative_to(each.folder) and each.excludes(path) for each in declared)
 
 
-def _is_of_tools(path: Path) -> bool:
+def _is_tool_directory(path: Path) -> bool:
     return path.name in _IGNORED_DIRS or (path / "pyvenv.cfg").exists()
 
 
-def _notes(walk: _WalkState, undetermined: dict[str, list[Path]]) -> Iterator[str]:
-    hidden = [each for each in walk.passed_over if _may_hold_python(each)]
+def _skip_notes(walk: _WalkState, undetermined: dict[str, list[Path]]) -> Iterator[str]:
+    hidden = [each for each in walk.skipped if _may_contain_python(each)]
     if hidden:
         yield f"skipped {format_paths(hidden)}: hidden or tool-generated"
     if walk.left_out:
-        manifests = sorted({str(each.path) for each in walk.declared if each.left_out})
+        manifests = sorted({str(each.path) for each in walk.declared if each.exclusions})
         yield f"skipped {format_paths(walk.left_out)}: excluded by {', '.join(manifests)}"
     for reason, paths in sorted(undetermined.items()):
         yield f"skipped {format_paths(paths)}: {reason}"
 
 
-def _may_hold_python(path: Path) -> bool:
+def _may_contain_python(path: Path) -> bool:
     """Return whether `path` is or contains a Python file, or is too large to search."""
     folders = [names for _, _, names in islice(os.walk(path), _MAX_DIRS_SCANNED)]
     python = any(name.endswith(".py") for names in [[path.name], *folders] for name in names)
@@ -163,5 +163,5 @@ def _may_hold_python(path: Path) -> bool:
 def format_paths(paths: list[Path]) -> str:
     """Format the first few paths, followed by a count of the rest."""
     names = [f"`{each}`" for each in sorted(paths)]
-    more = len(names) - _SHOWN
-    return ", ".join(names[:_SHOWN]) + (f" and {more} more" if more > 0 else "")
+    more = len(names) - _MAX_PATHS_SHOWN
+    return ", ".join(names[:_MAX_PATHS_SHOWN]) + (f" and {more} more" if more > 0 else "")

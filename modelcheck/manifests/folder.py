@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.manifests.parser import manifest_source, read_tables
+from modelcheck.manifests.parser import parse_root_table, read_manifest_source
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -22,18 +22,18 @@ if TYPE_CHECKING:
 FOLDER_MANIFEST: Final = "modelcheck.toml"
 
 _TABLE: Final = "folder"
-_SPECS, _RUNS, _LEFT, _PAGES = "leastSpecs", "leastRuns", "leaveOut", "pages"
+_SPECS, _RUNS, _LEAVE_OUT, _PAGES = "leastSpecs", "leastRuns", "leaveOut", "pages"
 
 
 @dataclass(frozen=True)
 class FolderManifest:
-    """A parsed `modelcheck.toml`. `places` maps each key to its source span."""
+    """A parsed `modelcheck.toml`. `spans` maps each key to its source span."""
 
     folder: Path
-    least_specs: int
-    least_runs: int
-    left_out: tuple[str, ...]
-    places: Mapping[str, Span] = field(compare=False, repr=False)
+    min_specs: int
+    min_runs: int
+    exclusions: tuple[str, ...]
+    spans: Mapping[str, Span] = field(compare=False, repr=False)
     pages: str | None = None
     """Path of the summary pages, relative to the folder and without a suffix."""
 
@@ -41,10 +41,10 @@ class FolderManifest:
     def path(self) -> Path:
         return self.folder / FOLDER_MANIFEST
 
-    def leaves_out(self, path: Path) -> bool:
+    def excludes(self, path: Path) -> bool:
         """Return whether `path` matches a `leaveOut` glob. `*` does not match `/`."""
         parts = path.relative_to(self.folder).parts
-        return any(_matches_pattern(parts, tuple(each.split("/"))) for each in self.left_out)
+        return any(_matches_pattern(parts, tuple(each.split("/"))) for each in self.exclusions)
 
 
 def _matches_pattern(parts: tuple[str, ...], pattern: tuple[str, ...]) -> bool:
@@ -57,34 +57,38 @@ def read_folder_manifest(folder: Path) -> FolderManifest | None:
     Raises: `ConfigError` listing all errors (MC314 to MC317).
     """
     path = folder / FOLDER_MANIFEST
-    source = manifest_source(path)
+    source = read_manifest_source(path)
     if source is None:
         return None
-    top = read_tables(source)
-    top.refuse_others((_TABLE,))
-    table = top.table(_TABLE, f"[{_TABLE}]")
+    top = parse_root_table(source)
+    top.reject_unknown_keys((_TABLE,))
+    table = top.get_table(_TABLE, f"[{_TABLE}]")
     if table is not None:
-        table.refuse_others((_SPECS, _RUNS, _LEFT, _PAGES))
+        table.reject_unknown_keys((_SPECS, _RUNS, _LEAVE_OUT, _PAGES))
         specs, runs = _read_minimum(table, _SPECS), _read_minimum(table, _RUNS)
-        exclusions = _paths(table)
-        pages = table.text(_PAGES) if _PAGES in table.entries else None
+        exclusions = _read_exclusions(table)
+        pages = table.get_string(_PAGES) if _PAGES in table.entries else None
         if pages == "":
-            table.wrong(_PAGES, pages, "a path without a suffix", f'{_PAGES} = "reports/verified"')
-        if not top.findings:
+            table.report_invalid_value(
+                _PAGES, pages, "a path without a suffix", f'{_PAGES} = "reports/verified"'
+            )
+        if not top.diagnostics:
             spans = {key: table.span(key) for key in table.entries}
             return FolderManifest(folder, specs, runs, exclusions, spans, pages)
-    raise ConfigError(*top.findings)
+    raise ConfigError(*top.diagnostics)
 
 
 def _read_minimum(table: Table, key: str) -> int:
-    return (table.count(key, least=1) or 0) if key in table.entries else 0
+    return (table.get_count(key, minimum=1) or 0) if key in table.entries else 0
 
 
-def _paths(table: Table) -> tuple[str, ...]:
+def _read_exclusions(table: Table) -> tuple[str, ...]:
     """Return the `leaveOut` globs, reporting any that point outside the folder."""
-    paths = table.names(_LEFT)
+    paths = table.get_string_list(_LEAVE_OUT)
     for pattern in paths:
         if not pattern or any(part in {"", ".", "..", "**"} for part in pattern.split("/")):
             expected = "a relative path within the folder (`*` matches part of a name)"
-            table.wrong(_LEFT, pattern, expected, f'{_LEFT} = ["drafts", "tests/test_*.py"]')
+            table.report_invalid_value(
+                _LEAVE_OUT, pattern, expected, f'{_LEAVE_OUT} = ["drafts", "tests/test_*.py"]'
+            )
     return paths

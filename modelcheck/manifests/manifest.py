@@ -62,7 +62,7 @@ class Expectation:
 
     `holds` lists the claims that hold, and is `None` for a variant. `untested` lists the vacuous
     claims, and is `None` if the manifest omits the key. `within` lists the constraints that exclude
-    states. `places` maps each key to its source span, and "" to that of the table.
+    states. `spans` maps each key to its source span, and "" to that of the table.
     """
 
     result: ResultKind
@@ -77,8 +77,8 @@ class Expectation:
     dead: tuple[str, ...]
     untested: tuple[str, ...] | None
     within: tuple[str, ...]
-    places: Mapping[str, Span] = field(compare=False, repr=False)
-    excused: frozenset[str] = frozenset()
+    spans: Mapping[str, Span] = field(compare=False, repr=False)
+    exempt: frozenset[str] = frozenset()
     """Claims that a variant may violate without declaring them."""
     proved: tuple[str, ...] = ()
     """Claims that are inductive given the spec's lemmas."""
@@ -95,12 +95,12 @@ class Expectation:
     @property
     def has_covers(self) -> bool:
         """Whether the depths of covers are to be compared."""
-        return not self.is_brief or "covers" in self.places
+        return not self.is_brief or "covers" in self.spans
 
-    def place(self, key: str, name: str | None = None) -> Span:
+    def key_span(self, key: str, name: str | None = None) -> Span:
         """Return the span of `name` under `key`, falling back to the key and then the table."""
-        inside = self.places.get(f"{key}.{name}")
-        return inside or self.places.get(key) or self.places[""]
+        inside = self.spans.get(f"{key}.{name}")
+        return inside or self.spans.get(key) or self.spans[""]
 
 
 def expect_violations(breaks: tuple[str, ...], exempt: frozenset[str], span: Span) -> Expectation:
@@ -122,22 +122,22 @@ class Model:
     mode: Mode
     parameters: RawParameters
     expected: Expectation
-    twins: tuple[tuple[str, Expectation], ...]
+    variants: tuple[tuple[str, Expectation], ...]
 
 
 @dataclass(frozen=True)
 class Manifest:
     """The models of a spec, one of which is named `default`.
 
-    `claims` is the digest of the spec's claims, if recorded, and `place` its span. `floor` is the
-    minimum mutation score in percent.
+    `claims` is the digest of the spec's claims, if recorded, and `claims_span` its span.
+    `min_mutation_score` is the minimum mutation score in percent.
     """
 
     path: str
     models: tuple[Model, ...]
     claims: str | None
-    place: Span = field(compare=False, repr=False)
-    floor: int | None = None
-    floor_place: Span = field(default=NO_SPAN, compare=False, repr=False)
+    claims_span: Span = field(compare=False, repr=False)
+    min_mutation_score: int | None = None
+    min_score_span: Span = field(default=NO_SPAN, compare=False, repr=False)
     is_short: bool = False
     """Whether the only model is written at the top level, without a `[models]` table."""

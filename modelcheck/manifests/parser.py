@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from modelcheck.frontend.loader.parameter_overrides import format_override
-from modelcheck.manifests.errors import BrokenManifest, NoManifest, UnknownModel
+from modelcheck.manifests.errors import NoManifest, UnknownModel, UnreadableManifest
 from modelcheck.manifests.manifest import Expectation, Manifest, Mode, Model, ResultKind, TimeClass
 from modelcheck.manifests.toml_spans import KeySpans, file_span, parse_error_details
 from modelcheck.manifests.toml_tables import Table
@@ -44,10 +44,17 @@ EXPECTATION_KEYS: Final = (
     "vacuous",
     "within",
 )
-_FULL: Final = ("result", "distinctStates", "totalStates", "stateDepth", "orbits", "violated")
+_FULL_MODEL_KEYS: Final = (
+    "result",
+    "distinctStates",
+    "totalStates",
+    "stateDepth",
+    "orbits",
+    "violated",
+)
 """Keys that only a full model has; a brief one has none of them."""
 _HOLDS: Final = "holds"
-_SHORT: Final = (
+_SHORT_MANIFEST_KEYS: Final = (
     _HOLDS,
     "covers",
     "unreachable",
@@ -61,7 +68,7 @@ _SHORT: Final = (
 """Keys allowed at the top level of a short manifest, where they describe a brief `default` model.
 """
 _PROVED, _FOR_ALL = "proved", "forAll"
-_MODEL: Final = (
+_MODEL_KEYS: Final = (
     "time",
     "parameters",
     "mode",
@@ -84,24 +91,28 @@ def read_manifest(spec: Path) -> Manifest:
     keys (MC315), invalid values (MC316), missing keys (MC317).
     """
     path = manifest_path(spec)
-    source = manifest_source(path)
+    source = read_manifest_source(path)
     if source is None:
         raise ConfigError(NoManifest(str(spec), str(path), span=file_span(str(spec))))
-    root = read_tables(source)
+    root = parse_root_table(source)
     is_short = "models" not in root.entries and _HOLDS in root.entries
-    root.refuse_others((*(_SHORT if is_short else ("models",)), _CLAIMS, _MUTATION))
-    models = None if is_short else root.table("models", "[models]")
-    model_tables = () if models is None else [(name, models.table(name)) for name in models.entries]
+    root.reject_unknown_keys(
+        (*(_SHORT_MANIFEST_KEYS if is_short else ("models",)), _CLAIMS, _MUTATION)
+    )
+    models = None if is_short else root.get_table("models", "[models]")
+    model_tables = (
+        () if models is None else [(name, models.get_table(name)) for name in models.entries]
+    )
     if models is not None and DEFAULT_MODEL not in models.entries:
-        models.missing(DEFAULT_MODEL, f"[models.{DEFAULT_MODEL}]")
-    parsed = [_model(name, table) for name, table in model_tables if table is not None]
+        models.report_missing_key(DEFAULT_MODEL, f"[models.{DEFAULT_MODEL}]")
+    parsed = [_parse_model(name, table) for name, table in model_tables if table is not None]
     if is_short:
-        entries = {key: value for key, value in root.entries.items() if key in _SHORT}
-        parsed.append(_model(DEFAULT_MODEL, replace(root, entries=entries)))
-    claims = root.text(_CLAIMS) if _CLAIMS in root.entries else None
+        entries = {key: value for key, value in root.entries.items() if key in _SHORT_MANIFEST_KEYS}
+        parsed.append(_parse_model(DEFAULT_MODEL, replace(root, entries=entries)))
+    claims = root.get_string(_CLAIMS) if _CLAIMS in root.entries else None
     floor = _min_mutation_score(root)
-    if root.findings:
-        raise ConfigError(*root.findings)
+    if root.diagnostics:
+        raise ConfigError(*root.diagnostics)
     valid = tuple(model for model in parsed if model is not None)
     floor_span = root.span(_MUTATION, _FLOOR)
     return Manifest(str(path), valid, claims, root.span(_CLAIMS), floor, floor_span, is_short)
@@ -109,18 +120,18 @@ def read_manifest(spec: Path) -> Manifest:
 
 def _min_mutation_score(root: Table) -> int | None:
     """Return the minimum mutation score in percent, if the manifest sets one."""
-    table = root.optional_table(_MUTATION)
+    table = root.get_optional_table(_MUTATION)
     if table is None:
         return None
-    table.refuse_others((_FLOOR,))
-    floor = table.count(_FLOOR, least=1)
+    table.reject_unknown_keys((_FLOOR,))
+    floor = table.get_count(_FLOOR, minimum=1)
     if floor is not None and floor > _MAX_SCORE:
         requirement = "a percentage from 1 to 100"
-        table.wrong(_FLOOR, floor, requirement, f"{_FLOOR} = 85")
+        table.report_invalid_value(_FLOOR, floor, requirement, f"{_FLOOR} = 85")
     return floor
 
 
-def read_tables(source: SourceFile) -> Table:
+def parse_root_table(source: SourceFile) -> Table:
     """Parse `source` and return its root table, without validating the entries.
 
     Raises: `ConfigError` (MC314) if it is not valid TOML.
@@ -130,11 +141,11 @@ def read_tables(source: SourceFile) -> Table:
         entries = tomllib.loads(source.text)
     except tomllib.TOMLDecodeError as error:
         reason, span = parse_error_details(error, source)
-        raise ConfigError(BrokenManifest(path, f"is not TOML: {reason}", span=span)) from None
+        raise ConfigError(UnreadableManifest(path, f"is not TOML: {reason}", span=span)) from None
     except (ValueError, RecursionError) as error:
         deep = isinstance(error, RecursionError)
         reason = "nests too deeply" if deep else "has a number with too many digits"
-        raise ConfigError(BrokenManifest(path, reason, span=file_span(path))) from None
+        raise ConfigError(UnreadableManifest(path, reason, span=file_span(path))) from None
     return Table("the manifest", entries, (), KeySpans(source), [])
 
 
@@ -149,7 +160,7 @@ def get_model(manifest: Manifest, name: str) -> Model:
     return models[name]
 
 
-def manifest_source(path: Path) -> SourceFile | None:
+def read_manifest_source(path: Path) -> SourceFile | None:
     """Read the manifest at `path`, or return `None` if it does not exist.
 
     Raises: `ConfigError` (MC314) if it is unreadable.
@@ -162,37 +173,41 @@ def manifest_source(path: Path) -> SourceFile | None:
         reason = f"cannot be read: {error.strerror or error}"
     except ValueError as error:
         reason = f"cannot be read: {error}"
-    raise ConfigError(BrokenManifest(str(path), reason, span=file_span(str(path))))
+    raise ConfigError(UnreadableManifest(str(path), reason, span=file_span(str(path))))
 
 
-def _model(name: str, table: Table) -> Model | None:
-    table.refuse_others(_MODEL)
-    is_brief = _is_brief(table)
-    time = table.word("time", TimeClass, TimeClass.FAST if is_brief else None)
-    mode = table.word("mode", Mode, Mode.EXHAUSTIVE)
-    parameters = _parameters(table)
+def _parse_model(name: str, table: Table) -> Model | None:
+    table.reject_unknown_keys(_MODEL_KEYS)
+    is_brief = _is_brief_model(table)
+    time = table.get_enum("time", TimeClass, TimeClass.FAST if is_brief else None)
+    mode = table.get_enum("mode", Mode, Mode.EXHAUSTIVE)
+    parameters = _parse_parameters(table)
     if name == DEFAULT_MODEL and parameters:
         requirement = "empty: `default` is the model that `mc check SPEC` uses"
-        table.wrong("parameters", table.entries["parameters"], requirement, "parameters = {}")
-    expected = _expectation(table, _read_holds(table))
+        table.report_invalid_value(
+            "parameters", table.entries["parameters"], requirement, "parameters = {}"
+        )
+    expected = _parse_expectation(table, _read_holds(table))
     if expected is not None and _PROVED in table.entries:
-        proved = table.names(_PROVED)
+        proved = table.get_string_list(_PROVED)
         spans = {f"{_PROVED}.{name}": table.span(_PROVED, name) for name in proved}
-        spans = {**expected.places, **spans}
-        expected = replace(expected, proved=proved, for_all=table.names(_FOR_ALL), places=spans)
+        spans = {**expected.spans, **spans}
+        expected = replace(
+            expected, proved=proved, for_all=table.get_string_list(_FOR_ALL), spans=spans
+        )
     elif _FOR_ALL in table.entries:
-        table.missing(_PROVED, 'proved = ["agreement"]')
-    variant_tables = table.optional_table("twins")
+        table.report_missing_key(_PROVED, 'proved = ["agreement"]')
+    variant_tables = table.get_optional_table("twins")
     variants: list[tuple[str, Expectation]] = []
     for variant, variant_table in (
         []
         if variant_tables is None
-        else [(n, variant_tables.table(n)) for n in variant_tables.entries]
+        else [(n, variant_tables.get_table(n)) for n in variant_tables.entries]
     ):
         if variant_table is None:
             continue
-        variant_table.refuse_others(EXPECTATION_KEYS)
-        expectation = _expectation(variant_table, None)
+        variant_table.reject_unknown_keys(EXPECTATION_KEYS)
+        expectation = _parse_expectation(variant_table, None)
         if expectation is not None:
             variants.append((variant, expectation))
     if time is None or mode is None or expected is None:
@@ -200,66 +215,70 @@ def _model(name: str, table: Table) -> Model | None:
     return Model(name, time, mode, parameters, expected, tuple(variants))
 
 
-def _is_brief(table: Table) -> bool:
+def _is_brief_model(table: Table) -> bool:
     """Return whether a model's table has `holds` but no result or state counts."""
-    return _HOLDS in table.entries and not any(key in table.entries for key in _FULL)
+    return _HOLDS in table.entries and not any(key in table.entries for key in _FULL_MODEL_KEYS)
 
 
-def _parameters(table: Table) -> RawParameters:
-    inner = table.optional_table("parameters")
+def _parse_parameters(table: Table) -> RawParameters:
+    inner = table.get_optional_table("parameters")
     if inner is None:
         return ()
-    return tuple((name, _text(inner, name)) for name in inner.entries)
+    return tuple((name, _parameter_text(inner, name)) for name in inner.entries)
 
 
-def _is_plain(value: object) -> bool:
+def _is_parameter_value(value: object) -> bool:
     """Return whether `value` is a bool, int, string or non-empty list of such values."""
     if isinstance(value, list):
         parts = cast("list[object]", value)
-        return bool(parts) and all(map(_is_plain, parts))
+        return bool(parts) and all(map(_is_parameter_value, parts))
     return isinstance(value, bool | int | str)
 
 
-def _as_tuples(value: object) -> object:
-    return tuple(map(_as_tuples, cast("list[object]", value))) if isinstance(value, list) else value
+def _lists_to_tuples(value: object) -> object:
+    return (
+        tuple(map(_lists_to_tuples, cast("list[object]", value)))
+        if isinstance(value, list)
+        else value
+    )
 
 
-def _text(table: Table, name: str) -> str:
+def _parameter_text(table: Table, name: str) -> str:
     """Return a parameter's value in the syntax of `-p NAME=VALUE`."""
     match table.entries[name]:
         case bool() | int() | str() as value:
             return format_override(value)
-        case [*values] if _is_plain(values):
-            return format_override(_as_tuples(values))
+        case [*values] if _is_parameter_value(values):
+            return format_override(_lists_to_tuples(values))
         case other:
             requirement = "an integer, a bool, a string or a list of these"
-            table.wrong(name, other, requirement, f"{name} = 3")
+            table.report_invalid_value(name, other, requirement, f"{name} = 3")
             return ""
 
 
 def _read_holds(table: Table) -> tuple[str, ...]:
     if "holds" not in table.entries:
-        table.missing("holds", 'holds = ["agreement"]')
-    return table.names("holds")
+        table.report_missing_key("holds", 'holds = ["agreement"]')
+    return table.get_string_list("holds")
 
 
-def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | None:
+def _parse_expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | None:
     distinct = generated = depth = None
     result: ResultKind | None = ResultKind.SUCCESS
-    is_brief = _is_brief(table)
+    is_brief = _is_brief_model(table)
     if not is_brief:
-        result = table.word("result", ResultKind)
-        distinct = table.count("distinctStates")
-        generated = table.count("totalStates")
-        depth = table.count("stateDepth")
-    orbits = table.count("orbits") if "orbits" in table.entries else None
-    violated = table.lengths("violated")
-    covers = table.steps("covers")
-    unreachable = table.names("unreachable")
-    dead = table.names("dead")
-    untested = table.names("untested") if "untested" in table.entries else None
-    vacuous = table.names("vacuous") if "vacuous" in table.entries else None
-    within = table.names("within")
+        result = table.get_enum("result", ResultKind)
+        distinct = table.get_count("distinctStates")
+        generated = table.get_count("totalStates")
+        depth = table.get_count("stateDepth")
+    orbits = table.get_count("orbits") if "orbits" in table.entries else None
+    violated = table.get_trace_lengths("violated")
+    covers = table.get_cover_depths("covers")
+    unreachable = table.get_string_list("unreachable")
+    dead = table.get_string_list("dead")
+    untested = table.get_string_list("untested") if "untested" in table.entries else None
+    vacuous = table.get_string_list("vacuous") if "vacuous" in table.entries else None
+    within = table.get_string_list("within")
     if result is None or (None in {distinct, generated, depth} and not is_brief):
         return None
     return Expectation(
@@ -275,7 +294,7 @@ def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | N
         dead,
         untested,
         within,
-        _places(
+        _key_spans(
             table,
             {
                 "holds": holds or (),
@@ -292,7 +311,7 @@ def _expectation(table: Table, holds: tuple[str, ...] | None) -> Expectation | N
     )
 
 
-def _places(table: Table, names_by_key: Mapping[str, Iterable[str]]) -> dict[str, Span]:
+def _key_spans(table: Table, names_by_key: Mapping[str, Iterable[str]]) -> dict[str, Span]:
     spans = {"": table.span(), **{key: table.span(key) for key in table.entries}}
     for key, names in names_by_key.items():
         spans.update({f"{key}.{name}": table.span(key, name) for name in names})

@@ -32,7 +32,7 @@ def updated_toml(
     # Below a dotted key or an inline table a header changes the meaning, so retry without.
     for allowed in (headers, ()):
         with suppress(TOMLKitError, ValueError):
-            edited = _edited(text, data, allowed)
+            edited = _apply_edits(text, data, allowed)
             if tomllib.loads(edited) == data:
                 return edited
     message = "its notation cannot be edited automatically"
@@ -47,7 +47,7 @@ def inline_toml(value: TomlValue) -> str:
     return f"{{ {', '.join(pairs)} }}" if value else "{}"
 
 
-def _edited(text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath]) -> str:
+def _apply_edits(text: str, data: Mapping[str, TomlValue], headers: Collection[KeyPath]) -> str:
     document = tomlkit.parse(f"{text.rstrip()}\n".lstrip("\n"))
     # tomlkit counts the comments above a header to the table before it, so they would be
     # deleted with that table, or separated from their header by its new keys.
@@ -98,11 +98,13 @@ def _update_table(
             _update_array(old, value, key)
         elif isinstance(old, MutableMapping) and isinstance(value, dict):
             if isinstance(old, InlineTable) and "\n" not in old.as_string() and {*old} != {*value}:
-                table[key] = _new_item(value, (*path, key), ())  # tomlkit would garble the padding
+                table[key] = _make_toml_item(
+                    value, (*path, key), ()
+                )  # tomlkit would garble the padding
             else:
                 _update_table(old, value, (*path, key), headers)
         elif old != value:
-            table[key] = item = _new_item(value, (*path, key), headers)
+            table[key] = item = _make_toml_item(value, (*path, key), headers)
             if isinstance(item, Table):
                 item.trivia.indent = ""  # tomlkit adds a blank line for each level of nesting
 
@@ -130,7 +132,7 @@ def _update_array(array: Array, values: list[TomlValue], key: str) -> None:
         array.multiline(True)
 
 
-def _new_item(value: TomlValue, path: KeyPath, headers: Collection[KeyPath]) -> Item:
+def _make_toml_item(value: TomlValue, path: KeyPath, headers: Collection[KeyPath]) -> Item:
     if isinstance(value, list):
         array = tomlkit.array()
         _update_array(array, value, path[-1])

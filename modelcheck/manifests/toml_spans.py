@@ -17,7 +17,7 @@ from modelcheck.source.toml import TomlValue
 
 HEADER = re.compile(r"\s*\[([^\[\]]+)\]\s*(?:#.*)?$")
 KEY = re.compile(r"\s*([\w.\"'\- ]+?)\s*=(?!=)")
-_AT = re.compile(r"\s*\(at (?:line (\d+), column (\d+)|end of document)\)$")
+_ERROR_POSITION = re.compile(r"\s*\(at (?:line (\d+), column (\d+)|end of document)\)$")
 
 
 @dataclass(frozen=True)
@@ -34,9 +34,9 @@ class KeySpans:
             return self._index[path]
         *outer, name = path
         above = self.span(*outer)
-        return self._inside(above, name) if tuple(outer) in self._index else above
+        return self._inline_span(above, name) if tuple(outer) in self._index else above
 
-    def _inside(self, above: Span, name: str) -> Span:
+    def _inline_span(self, above: Span, name: str) -> Span:
         """Return the span of `name` in the inline table or array that follows `above`."""
         match = re.compile(rf"\b{re.escape(name)}\b").search(
             self.source.line(above.line), above.end_column - 1
@@ -78,15 +78,15 @@ def key_paths(line: str) -> Iterator[tuple[str, ...]]:
 def parse_error_details(error: tomllib.TOMLDecodeError, source: SourceFile) -> tuple[str, Span]:
     """Split a `tomllib` error into its message and its span."""
     message = str(error)
-    position = _AT.search(message)
+    position = _ERROR_POSITION.search(message)
     if position is None:
         return message, file_span(source.path)
-    line, column = (int(position[1]), int(position[2])) if position[1] else _end(source)
+    line, column = (int(position[1]), int(position[2])) if position[1] else _end_position(source)
     reason = message[: position.start()]
     return f"{reason[:1].lower()}{reason[1:]}", Span(source.path, line, column, line, column + 1)
 
 
-def _end(source: SourceFile) -> tuple[int, int]:
+def _end_position(source: SourceFile) -> tuple[int, int]:
     """Return the line and column just past the last non-whitespace character."""
     lines = "\n".join(source.lines).rstrip().split("\n")
     return len(lines), len(lines[-1]) + 1

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, TypeGuard, TypeVar
 
-from modelcheck.manifests.errors import MissingKey, UnknownKey, WrongEntry
+from modelcheck.manifests.errors import InvalidManifestValue, MissingKey, UnknownKey
 from modelcheck.manifests.manifest import LOOP
 from modelcheck.source.spelling import did_you_mean
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from modelcheck.source.span import Span
     from modelcheck.source.toml import TomlValue
 
-_W = TypeVar("_W", bound=Enum)
-_L = TypeVar("_L")
+_EnumT = TypeVar("_EnumT", bound=Enum)
+_ValueT = TypeVar("_ValueT")
 
 _COUNT = "a non-negative integer"
 
@@ -35,107 +35,115 @@ class Table:
     title: str
     entries: Mapping[str, TomlValue]
     path: tuple[str, ...]
-    places: KeySpans
-    findings: list[Diagnostic]
+    spans: KeySpans
+    diagnostics: list[Diagnostic]
 
     def span(self, *subkeys: str) -> Span:
         """Return the span of the table, or of a key nested in it."""
-        return self.places.span(*self.path, *subkeys)
+        return self.spans.span(*self.path, *subkeys)
 
-    def refuse_others(self, known: tuple[str, ...]) -> None:
+    def reject_unknown_keys(self, known: tuple[str, ...]) -> None:
         """Report each key that is not in `known`."""
         for key in self.entries:
             if key not in known:
                 hint = did_you_mean(key, list(known)) or "remove it"
                 listed = ", ".join(known)
-                self.findings.append(UnknownKey(key, self.title, listed, hint, span=self.span(key)))
+                self.diagnostics.append(
+                    UnknownKey(key, self.title, listed, hint, span=self.span(key))
+                )
 
-    def missing(self, key: str, example: str) -> None:
-        self.findings.append(MissingKey(self.title, key, example, span=self.span()))
+    def report_missing_key(self, key: str, example: str) -> None:
+        self.diagnostics.append(MissingKey(self.title, key, example, span=self.span()))
 
-    def wrong(
+    def report_invalid_value(
         self, key: str, value: TomlValue, requirement: str, example: str, *subkeys: str
     ) -> None:
         """Report that the value of `key`, or of an entry nested in it, is invalid."""
         name, span = ".".join((key, *subkeys)), self.span(key, *subkeys)
-        self.findings.append(WrongEntry(name, _shown(value), requirement, example, span=span))
+        self.diagnostics.append(
+            InvalidManifestValue(name, _describe_value(value), requirement, example, span=span)
+        )
 
-    def table(self, key: str, example: str | None = None) -> Table | None:
+    def get_table(self, key: str, example: str | None = None) -> Table | None:
         if key not in self.entries:
-            self.missing(key, example or key)
+            self.report_missing_key(key, example or key)
             return None
         value = self.entries[key]
         path = (*self.path, key)
         title = f"[{'.'.join(path)}]"
         if not isinstance(value, dict):
-            self.wrong(key, value, "a table", title)
+            self.report_invalid_value(key, value, "a table", title)
             return None
-        return Table(title, value, path, self.places, self.findings)
+        return Table(title, value, path, self.spans, self.diagnostics)
 
-    def optional_table(self, key: str) -> Table | None:
-        return self.table(key) if key in self.entries else None
+    def get_optional_table(self, key: str) -> Table | None:
+        return self.get_table(key) if key in self.entries else None
 
-    def word(self, key: str, enum_type: type[_W], default: _W | None = None) -> _W | None:
+    def get_enum(
+        self, key: str, enum_type: type[_EnumT], default: _EnumT | None = None
+    ) -> _EnumT | None:
         """Return the enum member that `key` names; required unless there is a default."""
         members = {str(each.value): each for each in enum_type}
         first = next(iter(members))
         if key not in self.entries:
             if default is None:
-                self.missing(key, f'{key} = "{first}"')
+                self.report_missing_key(key, f'{key} = "{first}"')
             return default
         value = self.entries[key]
         if isinstance(value, str) and value in members:
             return members[value]
         requirement = " or ".join(f'"{each}"' for each in members)
-        self.wrong(key, value, requirement, f'{key} = "{first}"')
+        self.report_invalid_value(key, value, requirement, f'{key} = "{first}"')
         return None
 
-    def text(self, key: str) -> str | None:
+    def get_string(self, key: str) -> str | None:
         value = self.entries[key]
         if isinstance(value, str):
             return value
-        self.wrong(key, value, "a string", f'{key} = ""')
+        self.report_invalid_value(key, value, "a string", f'{key} = ""')
         return None
 
-    def count(self, key: str, *, least: int = 0) -> int | None:
+    def get_count(self, key: str, *, minimum: int = 0) -> int | None:
         """Return the required integer under `key`, checking its lower bound."""
         if key not in self.entries:
-            self.missing(key, f"{key} = 1")
+            self.report_missing_key(key, f"{key} = 1")
             return None
         value = self.entries[key]
-        if _is_count(value) and value >= least:
+        if _is_count(value) and value >= minimum:
             return value
-        self.wrong(key, value, "a positive integer" if least else _COUNT, f"{key} = 1")
+        self.report_invalid_value(
+            key, value, "a positive integer" if minimum else _COUNT, f"{key} = 1"
+        )
         return None
 
-    def steps(self, key: str) -> CoverDepths:
-        return tuple(self._named(key, _is_count, _COUNT))
+    def get_cover_depths(self, key: str) -> CoverDepths:
+        return tuple(self._validated_items(key, _is_count, _COUNT))
 
-    def lengths(self, key: str) -> ViolationLengths:
+    def get_trace_lengths(self, key: str) -> ViolationLengths:
         """Return the table under `key` that maps names to a step count or "loop"."""
-        return tuple(self._named(key, _is_length, f'{_COUNT}, or "{LOOP}"'))
+        return tuple(self._validated_items(key, _is_trace_length, f'{_COUNT}, or "{LOOP}"'))
 
-    def _named(
-        self, key: str, is_valid: Callable[[TomlValue], TypeGuard[_L]], requirement: str
-    ) -> Iterator[tuple[str, _L]]:
+    def _validated_items(
+        self, key: str, is_valid: Callable[[TomlValue], TypeGuard[_ValueT]], requirement: str
+    ) -> Iterator[tuple[str, _ValueT]]:
         value = self.entries.get(key, {})
         example = f"{key} = {{ name = 3 }}"
         if not isinstance(value, dict):
-            self.wrong(key, value, "a table of names and step counts", example)
+            self.report_invalid_value(key, value, "a table of names and step counts", example)
             return
         for name, entry in value.items():
             if is_valid(entry):
                 yield name, entry
             else:
-                self.wrong(key, entry, requirement, example, name)
+                self.report_invalid_value(key, entry, requirement, example, name)
 
-    def names(self, key: str) -> tuple[str, ...]:
+    def get_string_list(self, key: str) -> tuple[str, ...]:
         value = self.entries.get(key, [])
         if isinstance(value, list):
             names = tuple(each for each in value if isinstance(each, str))
             if len(names) == len(value):
                 return names
-        self.wrong(key, value, "a list of names", f'{key} = ["name"]')
+        self.report_invalid_value(key, value, "a list of names", f'{key} = ["name"]')
         return ()
 
 
@@ -143,11 +151,11 @@ def _is_count(value: TomlValue) -> TypeGuard[int]:
     return type(value) is int and value >= 0
 
 
-def _is_length(value: TomlValue) -> TypeGuard[TraceLength]:
+def _is_trace_length(value: TomlValue) -> TypeGuard[TraceLength]:
     return _is_count(value) or value == LOOP
 
 
-def _shown(value: TomlValue) -> str:
+def _describe_value(value: TomlValue) -> str:
     match value:
         case bool():
             return "true" if value else "false"

@@ -35,15 +35,17 @@ if TYPE_CHECKING:
 class AtomicProposition:
     """An atomic proposition of a temporal claim, as claims over its free variables."""
 
-    still: Claim
+    on_stutter: Claim
     """Its meaning at an initial or stuttering position."""
-    moved: Claim
+    after_step: Claim
     """Its meaning at a position reached by a step."""
-    looks_back: bool
+    is_step_dependent: bool
     """Whether it depends on the incoming step or the pre-state."""
 
 
-def conditions(atoms: Sequence[GroundAtom]) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
+def ground_proposition_claims(
+    atoms: Sequence[GroundAtom],
+) -> tuple[tuple[Claim, ...], tuple[Claim, ...]]:
     """Return the atoms as claims for stuttering positions, and for positions after a step.
 
     The second tuple is empty if no atom is step-dependent.
@@ -51,10 +53,12 @@ def conditions(atoms: Sequence[GroundAtom]) -> tuple[tuple[Claim, ...], tuple[Cl
     functions = [
         _bind_free_variables(n, each.condition, dict(each.names)) for n, each in enumerate(atoms)
     ]
-    on_stutter = tuple(_claim(specialise_to_stutter(each), over_steps=False) for each in functions)
+    on_stutter = tuple(
+        _make_cover_claim(specialise_to_stutter(each), over_steps=False) for each in functions
+    )
     if not any(map(is_step_dependent, functions)):
         return on_stutter, ()
-    return on_stutter, tuple(_claim(each, over_steps=True) for each in functions)
+    return on_stutter, tuple(_make_cover_claim(each, over_steps=True) for each in functions)
 
 
 def parametric_propositions(claims: Iterable[Temporal]) -> dict[Function, AtomicProposition]:
@@ -62,10 +66,10 @@ def parametric_propositions(claims: Iterable[Temporal]) -> dict[Function, Atomic
     propositions: dict[Function, AtomicProposition] = {}
     for claim in claims:
         names = {each.name for each in claim.parameters}
-        for each in _conditions_in(claim.formula, names):
+        for each in _state_predicates_in(claim.formula, names):
             if each not in propositions:
                 name = f"condition.{len(propositions)}"
-                propositions[each] = _condition(replace(each, name=name))
+                propositions[each] = _make_atomic_proposition(replace(each, name=name))
     return propositions
 
 
@@ -73,7 +77,7 @@ def abstract_free_variables(condition: Expr, names: Collection[str]) -> Function
     """Return `condition` as a function of those of `names` that are free in it."""
     free_types = {each.name: each.type for each in free_variables(condition)}
     parameters = (Parameter(name, type_) for name, type_ in free_types.items() if name in names)
-    return replace(_returning("condition", condition), parameters=tuple(parameters))
+    return replace(_make_predicate("condition", condition), parameters=tuple(parameters))
 
 
 def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
@@ -81,55 +85,55 @@ def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...
     functions = [module.action(each).function for each in actions]
     happened = [
         replace(
-            _returning(each.name, Happened(each.name, _locals(each.parameters))),
-            parameters=_bare(each.parameters),
+            _make_predicate(each.name, Happened(each.name, _parameter_references(each.parameters))),
+            parameters=_without_domains(each.parameters),
         )
         for each in functions
     ]
     predicates = (*happened, *(each.function for each in module.fair))
-    return tuple(_claim(each, over_steps=True) for each in predicates)
+    return tuple(_make_cover_claim(each, over_steps=True) for each in predicates)
 
 
 def enabled_predicates(actions: Sequence[str]) -> tuple[Claim, ...]:
     """Return, for each action, a state predicate that is true when it is enabled."""
-    possible = (_returning(each, Possible(each, ())) for each in actions)
-    return tuple(_claim(each, over_steps=False) for each in possible)
+    possible = (_make_predicate(each, Possible(each, ())) for each in actions)
+    return tuple(_make_cover_claim(each, over_steps=False) for each in possible)
 
 
-def _conditions_in(formula: Formula, names: Collection[str]) -> Iterator[Function]:
+def _state_predicates_in(formula: Formula, names: Collection[str]) -> Iterator[Function]:
     match formula:
         case StatePredicate(condition=condition):
             yield abstract_free_variables(condition, names)
         case TemporalOp(of=of):
-            yield from _conditions_in(of, names)
+            yield from _state_predicates_in(of, names)
         case Implies(first=first, then=then):
-            yield from _conditions_in(first, names)
-            yield from _conditions_in(then, names)
+            yield from _state_predicates_in(first, names)
+            yield from _state_predicates_in(then, names)
         case Junction(of=parts):
             for each in parts:
-                yield from _conditions_in(each, names)
+                yield from _state_predicates_in(each, names)
         case QuantifiedFormula(generators=generators, of=of):
             targets = (name for each in generators for name in each.targets)
-            yield from _conditions_in(of, {*names, *targets})
+            yield from _state_predicates_in(of, {*names, *targets})
         case FormulaCall(parameters=parameters, of=of):
-            yield from _conditions_in(of, {each.name for each in parameters})
+            yield from _state_predicates_in(of, {each.name for each in parameters})
         case _:
             assert_never(formula)
 
 
-def _condition(function: Function) -> AtomicProposition:
+def _make_atomic_proposition(function: Function) -> AtomicProposition:
     return AtomicProposition(
-        _claim(specialise_to_stutter(function), over_steps=False),
-        _claim(function, over_steps=True),
+        _make_cover_claim(specialise_to_stutter(function), over_steps=False),
+        _make_cover_claim(function, over_steps=True),
         is_step_dependent(function),
     )
 
 
-def _bare(parameters: tuple[Parameter, ...]) -> tuple[Parameter, ...]:
+def _without_domains(parameters: tuple[Parameter, ...]) -> tuple[Parameter, ...]:
     return tuple(replace(each, domain=None) for each in parameters)
 
 
-def _locals(parameters: tuple[Parameter, ...]) -> tuple[Local, ...]:
+def _parameter_references(parameters: tuple[Parameter, ...]) -> tuple[Local, ...]:
     return tuple(Local(each.name, each.type) for each in parameters)
 
 
@@ -139,12 +143,12 @@ def _bind_free_variables(index: int, condition: Expr, bindings: Mapping[str, Val
     if not inner.parameters:
         return inner
     arguments = tuple(Literal(bindings[each.name], each.type) for each in inner.parameters)
-    return _returning(inner.name, Call(inner, arguments, False, BOOL))  # `old`
+    return _make_predicate(inner.name, Call(inner, arguments, False, BOOL))  # `old`
 
 
-def _returning(name: str, value: Expr) -> Function:
+def _make_predicate(name: str, value: Expr) -> Function:
     return Function(name, (), (Return(value),), BOOL)
 
 
-def _claim(function: Function, *, over_steps: bool) -> Claim:
+def _make_cover_claim(function: Function, *, over_steps: bool) -> Claim:
     return Claim(ClaimKind.COVER, function, over_steps)  # the search reports where a cover is true

@@ -40,7 +40,7 @@ class Continuations:
     """The leaves of a body's expression: `finish` for normal exits, `aborts` for the others."""
 
     finish: NormalContinuation
-    ends: AbortResults
+    aborts: AbortResults
 
 
 def value_continuations(type_: Type) -> Continuations:
@@ -55,10 +55,10 @@ def value_continuations(type_: Type) -> Continuations:
         return UniqueElement(empty_list, None, type_)
 
     disabled = OneOf(SetLiteral((), SetType(type_)), type_)
-    return Continuations(_returned, AbortResults(disabled, failed))
+    return Continuations(_return_value_continuation, AbortResults(disabled, failed))
 
 
-def _returned(
+def _return_value_continuation(
     _fields: Environment, _locals: Environment, _exit_kind: ExitKind, value: Expr | None
 ) -> Expr:
     return Literal(None, NONE) if value is None else value

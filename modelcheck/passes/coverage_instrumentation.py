@@ -37,8 +37,8 @@ from modelcheck.semantics.results.vacuity import (
     ConstantGuard,
     EarlyReturn,
     EmptyDomain,
-    Since,
     UnreachedClause,
+    UnreachedReason,
 )
 
 if TYPE_CHECKING:
@@ -59,9 +59,9 @@ class Clause:
 
     claim: str
     expr: Expr
-    since: Since
-    under: int | None
-    is_due: bool
+    reason: UnreachedReason
+    parent: int | None
+    is_obligation: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,43 +71,46 @@ class InstrumentedClaims:
     claims: tuple[Claim, ...]
     clauses: tuple[Clause, ...]
 
-    def claim(self, original: Claim) -> Claim:
+    def instrumented_claim(self, original: Claim) -> Claim:
         """Return the instrumented version of a claim."""
         return next(each for each in self.claims if each.name == original.name)
 
-    def of(self, name: str) -> tuple[int, ...]:
+    def clause_indexes(self, name: str) -> tuple[int, ...]:
         """Return the indexes of the clauses of the named claim."""
         return tuple(n for n, each in enumerate(self.clauses) if each.claim == name)
 
-    def told(self, unevaluated: AbstractSet[int]) -> Iterator[tuple[str, UnreachedClause]]:
+    def unreached_clauses(
+        self, unevaluated: AbstractSet[int]
+    ) -> Iterator[tuple[str, UnreachedClause]]:
         """Yield `(claim name, clause)` for the obligations that were never evaluated.
 
         Of several with the same root cause, only the first is reported.
         """
         reported_roots: set[int] = set()
         for index, clause in enumerate(self.clauses):
-            if index not in unevaluated or not clause.is_due:
+            if index not in unevaluated or not clause.is_obligation:
                 continue
             root = index
-            while (parent := self.clauses[root].under) is not None and parent in unevaluated:
+            while (parent := self.clauses[root].parent) is not None and parent in unevaluated:
                 root = parent
             if root not in reported_roots:
                 reported_roots.add(root)
-                yield clause.claim, UnreachedClause(clause.expr, self.clauses[root].since)
+                yield clause.claim, UnreachedClause(clause.expr, self.clauses[root].reason)
 
 
 def instrument_claims(module: Module) -> InstrumentedClaims:
     """Return the claims of `module` with coverage probes; their meaning is unchanged."""
     clauses: list[Clause] = []
     claims = tuple(
-        _claim(each, clauses) if each.kind.has_counterexamples else each for each in module.claims
+        _instrument_claim(each, clauses) if each.kind.has_counterexamples else each
+        for each in module.claims
     )
     return InstrumentedClaims(claims, tuple(clauses))
 
 
-def _claim(claim: Claim, clauses: list[Clause]) -> Claim:
+def _instrument_claim(claim: Claim, clauses: list[Clause]) -> Claim:
     instrumenter = _Instrumenter(claim.name, clauses)
-    body, _ = instrumenter.body(claim.function.body, _PathContext(held=True))
+    body, _ = instrumenter.instrument_block(claim.function.body, _PathContext(expected=True))
     return replace(claim, function=replace(claim.function, body=body))
 
 
@@ -118,9 +121,9 @@ class _PathContext:
     `reason` explains why the point might never be reached; it is `None` if it always is.
     """
 
-    held: bool
-    under: int | None = None
-    since: Since | None = None
+    expected: bool
+    parent: int | None = None
+    reason: UnreachedReason | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,97 +133,120 @@ class _Instrumenter:
     claim: str
     clauses: list[Clause] = field(repr=False)
 
-    def marked(self, expr: Expr, path: _PathContext) -> Expr:
+    def probe_obligation(self, expr: Expr, path: _PathContext) -> Expr:
         """Instrument an obligation, wrapping it in a probe if it might never be evaluated."""
         if isinstance(expr, Literal):
             return expr
-        if path.since is None:
-            return self.due(expr, held=path.held, under=path.under)
-        number = self._number(expr, path.since, path.under, is_due=True)
-        return CoverageProbe(self.due(expr, held=path.held, under=number), number, span=expr.span)
+        if path.reason is None:
+            return self.instrument_expr(expr, expected=path.expected, parent=path.parent)
+        number = self._register_clause(expr, path.reason, path.parent, is_obligation=True)
+        return CoverageProbe(
+            self.instrument_expr(expr, expected=path.expected, parent=number),
+            number,
+            span=expr.span,
+        )
 
-    def _number(self, expr: Expr, reason: Since, parent: int | None, *, is_due: bool) -> int:
-        self.clauses.append(Clause(self.claim, expr, reason, parent, is_due))
+    def _register_clause(
+        self, expr: Expr, reason: UnreachedReason, parent: int | None, *, is_obligation: bool
+    ) -> int:
+        self.clauses.append(Clause(self.claim, expr, reason, parent, is_obligation))
         return len(self.clauses) - 1
 
-    def _passed(self, test: Expr, path: _PathContext) -> tuple[Expr, int | None]:
+    def _probe_path_test(self, test: Expr, path: _PathContext) -> tuple[Expr, int | None]:
         """Probe a test on the path to an obligation; also return its clause index."""
-        if path.since is None:
-            return test, path.under
-        number = self._number(test, path.since, path.under, is_due=False)
+        if path.reason is None:
+            return test, path.parent
+        number = self._register_clause(test, path.reason, path.parent, is_obligation=False)
         return CoverageProbe(test, number, span=test.span), number
 
-    def due(self, expr: Expr, *, held: bool, under: int | None) -> Expr:
+    def instrument_expr(self, expr: Expr, *, expected: bool, parent: int | None) -> Expr:
         """Insert probes inside `expr`, which must evaluate to `expected`."""
         match expr:
             case Not(operand):
-                return replace(expr, operand=self.due(operand, held=not held, under=under))
-            case Narrow(operand):
-                return replace(expr, operand=self.due(operand, held=held, under=under))
-            case And(operands) | Or(operands):
-                if isinstance(expr, And) is held:
-                    instrumented = (self.due(each, held=held, under=under) for each in operands)
-                    return replace(expr, operands=tuple(instrumented))
-                return replace(expr, operands=self._one_of(operands, held=held, under=under))
-            case Conditional(test, then, otherwise):
-                then_path = _PathContext(held, under, ConstantGuard(test, held=False))
-                else_path = _PathContext(held, under, ConstantGuard(test, held=True))
                 return replace(
                     expr,
-                    then=self.marked(then, then_path),
-                    otherwise=self.marked(otherwise, else_path),
+                    operand=self.instrument_expr(operand, expected=not expected, parent=parent),
+                )
+            case Narrow(operand):
+                return replace(
+                    expr, operand=self.instrument_expr(operand, expected=expected, parent=parent)
+                )
+            case And(operands) | Or(operands):
+                if isinstance(expr, And) is expected:
+                    instrumented = (
+                        self.instrument_expr(each, expected=expected, parent=parent)
+                        for each in operands
+                    )
+                    return replace(expr, operands=tuple(instrumented))
+                return replace(
+                    expr,
+                    operands=self._instrument_alternatives(
+                        operands, expected=expected, parent=parent
+                    ),
+                )
+            case Conditional(test, then, otherwise):
+                then_path = _PathContext(expected, parent, ConstantGuard(test, truth=False))
+                else_path = _PathContext(expected, parent, ConstantGuard(test, truth=True))
+                return replace(
+                    expr,
+                    then=self.probe_obligation(then, then_path),
+                    otherwise=self.probe_obligation(otherwise, else_path),
                 )
             case Quantified(quantifier, body, generators):
-                if (quantifier is Quantifier.ALL) is not held:
+                if (quantifier is Quantifier.ALL) is not expected:
                     return expr
                 conditions = tuple(test for each in generators for test in each.conditions)
-                path = _PathContext(held, under, EmptyDomain(generators[0].iterable, conditions))
-                return replace(expr, body=self.marked(body, path))
+                path = _PathContext(
+                    expected, parent, EmptyDomain(generators[0].iterable, conditions)
+                )
+                return replace(expr, body=self.probe_obligation(body, path))
             case Call(function):
-                body, _ = self.body(function.body, _PathContext(held, under))
+                body, _ = self.instrument_block(function.body, _PathContext(expected, parent))
                 return replace(expr, function=replace(function, body=body))
             case _:
                 return expr
 
-    def _one_of(
-        self, operands: tuple[Expr, ...], *, held: bool, under: int | None
+    def _instrument_alternatives(
+        self, operands: tuple[Expr, ...], *, expected: bool, parent: int | None
     ) -> tuple[Expr, ...]:
         """Instrument operands of which one must be `expected`; the last is the obligation."""
-        path, instrumented = _PathContext(held, under), list[Expr]()
+        path, instrumented = _PathContext(expected, parent), list[Expr]()
         for operand in operands[:-1]:
-            test, test_index = self._passed(operand, path)
+            test, test_index = self._probe_path_test(operand, path)
             instrumented.append(test)
-            path = _PathContext(held, test_index, ConstantGuard(operand, held))
-        return *instrumented, self.marked(operands[-1], path)
+            path = _PathContext(expected, test_index, ConstantGuard(operand, expected))
+        return *instrumented, self.probe_obligation(operands[-1], path)
 
-    def body(
+    def instrument_block(
         self, statements: tuple[Stmt, ...], path: _PathContext
     ) -> tuple[tuple[Stmt, ...], _PathContext]:
         """Return the instrumented statements and the path context after them."""
         instrumented: list[Stmt] = []
         for statement in statements:
-            rewritten, path = self._statement(statement, path)
+            rewritten, path = self._instrument_statement(statement, path)
             instrumented.append(rewritten)
         return tuple(instrumented), path
 
-    def _statement(self, statement: Stmt, path: _PathContext) -> tuple[Stmt, _PathContext]:
+    def _instrument_statement(
+        self, statement: Stmt, path: _PathContext
+    ) -> tuple[Stmt, _PathContext]:
         match statement:
             case Return(value) if value is not None:
-                return replace(statement, value=self.marked(value, path)), path
+                return replace(statement, value=self.probe_obligation(value, path)), path
             case If(test, then, otherwise):
-                return self._if(statement, test, then, otherwise, path)
+                return self._instrument_if(statement, test, then, otherwise, path)
             case For(iterable=iterable, body=body):
-                inside = replace(path, since=EmptyDomain(iterable))
-                rewritten = replace(statement, body=self.body(body, inside)[0])
+                inside = replace(path, reason=EmptyDomain(iterable))
+                rewritten = replace(statement, body=self.instrument_block(body, inside)[0])
                 nodes = (node for each in body for node in walk(each))
                 returns = any(
-                    isinstance(node, Return) and _may_be(node, path.held) for node in nodes
+                    isinstance(node, Return) and _may_return(node, path.expected) for node in nodes
                 )
-                return rewritten, replace(path, since=EarlyReturn()) if returns else path
+                return rewritten, replace(path, reason=EarlyReturn()) if returns else path
             case _:
                 return statement, path
 
-    def _if(
+    def _instrument_if(
         self,
         statement: If,
         test: Expr,
@@ -229,20 +255,24 @@ class _Instrumenter:
         path: _PathContext,
     ) -> tuple[Stmt, _PathContext]:
         """Instrument both branches; a test with a violating outcome is itself an obligation."""
-        if _returns_constant(then, not path.held):
-            new_test = self.marked(test, replace(path, held=False))
-            return replace(statement, test=new_test, otherwise=self.body(otherwise, path)[0]), path
-        if _returns_constant(otherwise, not path.held):
-            new_test = self.marked(test, replace(path, held=True))
-            return replace(statement, test=new_test, then=self.body(then, path)[0]), path
-        new_test, test_index = self._passed(test, path)
-        then_path = _PathContext(path.held, test_index, ConstantGuard(test, held=False))
-        else_path = _PathContext(path.held, test_index, ConstantGuard(test, held=True))
+        if _returns_constant(then, not path.expected):
+            new_test = self.probe_obligation(test, replace(path, expected=False))
+            return replace(
+                statement, test=new_test, otherwise=self.instrument_block(otherwise, path)[0]
+            ), path
+        if _returns_constant(otherwise, not path.expected):
+            new_test = self.probe_obligation(test, replace(path, expected=True))
+            return replace(
+                statement, test=new_test, then=self.instrument_block(then, path)[0]
+            ), path
+        new_test, test_index = self._probe_path_test(test, path)
+        then_path = _PathContext(path.expected, test_index, ConstantGuard(test, truth=False))
+        else_path = _PathContext(path.expected, test_index, ConstantGuard(test, truth=True))
         rewritten = replace(
             statement,
             test=new_test,
-            then=self.body(then, then_path)[0],
-            otherwise=self.body(otherwise, else_path)[0],
+            then=self.instrument_block(then, then_path)[0],
+            otherwise=self.instrument_block(otherwise, else_path)[0],
         )
         match _may_exit_early(then), _may_exit_early(otherwise):
             case False, False:
@@ -252,7 +282,7 @@ class _Instrumenter:
             case False, True:
                 return rewritten, then_path
             case _:
-                return rewritten, _PathContext(path.held, test_index, EarlyReturn())
+                return rewritten, _PathContext(path.expected, test_index, EarlyReturn())
 
 
 def _may_exit_early(body: tuple[Stmt, ...]) -> bool:
@@ -260,7 +290,7 @@ def _may_exit_early(body: tuple[Stmt, ...]) -> bool:
     return any(isinstance(node, Return | Break | Continue) for node in nodes)
 
 
-def _may_be(statement: Return, value: bool) -> bool:  # a value, not a flag
+def _may_return(statement: Return, value: bool) -> bool:  # a value, not a flag
     return not isinstance(statement.value, Literal) or statement.value.value is value
 
 

@@ -46,10 +46,10 @@ class Effects:
     breaks: bool = False
     returns: Type | None = None
     """The type of the returned values (`NONE` for a bare `return`); `None` if it never returns."""
-    returned: Literal | None = None
+    return_literal: Literal | None = None
     """The return value, if it is always the same literal."""
 
-    def then(self, other: Effects) -> Effects:
+    def followed_by(self, other: Effects) -> Effects:
         """Return the effects of this body followed by `other`."""
         return Effects(
             {**self.fields, **other.fields},
@@ -58,18 +58,18 @@ class Effects:
             fails=tuple(dict.fromkeys((*self.fails, *other.fails))),
             breaks=self.breaks or other.breaks,
             returns=_join_types(self.returns, other.returns),
-            returned=_common_return_literal(self, other),
+            return_literal=_common_return_literal(self, other),
         )
 
 
 NO_EFFECTS = Effects({}, {})
 
 
-def effects(body: Iterable[Stmt]) -> Effects:
+def block_effects(body: Iterable[Stmt]) -> Effects:
     """Return the write set and early exits of `body`."""
     total = NO_EFFECTS
     for statement in body:
-        total = total.then(_effects(statement))
+        total = total.followed_by(_statement_effects(statement))
     return total
 
 
@@ -97,18 +97,18 @@ def never_falls_through(body: tuple[Stmt, ...]) -> bool:
             return False
 
 
-def _effects(statement: Stmt) -> Effects:
+def _statement_effects(statement: Stmt) -> Effects:
     match statement:
         case Assign(place, value):
-            return _called(value).then(_written(place))
+            return _call_effects(value).followed_by(_write_effects(place))
         case Require(test):
-            return Effects({}, {}, guards=True).then(_called(test))
+            return Effects({}, {}, guards=True).followed_by(_call_effects(test))
         case Fail(why):
             return Effects({}, {}, fails=(why,))
         case If(_, then, otherwise):
-            return effects(then).then(effects(otherwise))
+            return block_effects(then).followed_by(block_effects(otherwise))
         case For(targets, _, iterable, body):
-            inner = effects(body)
+            inner = block_effects(body)
             written = {**dict.fromkeys(targets, iterable.type), **inner.locals}
             return Effects(
                 inner.fields,
@@ -116,7 +116,7 @@ def _effects(statement: Stmt) -> Effects:
                 guards=inner.guards,
                 fails=inner.fails,
                 returns=inner.returns,
-                returned=inner.returned,
+                return_literal=inner.return_literal,
             )
         case Break():
             return Effects({}, {}, breaks=True)
@@ -124,28 +124,32 @@ def _effects(statement: Stmt) -> Effects:
             return NO_EFFECTS
         case Return(value):
             if value is None:
-                return Effects({}, {}, returns=NONE, returned=Literal(None, NONE))
+                return Effects({}, {}, returns=NONE, return_literal=Literal(None, NONE))
             literal = value if isinstance(value, Literal) else None
-            own = Effects({}, {}, returns=value.type, returned=literal)
-            return _called(value).then(own)
+            own = Effects({}, {}, returns=value.type, return_literal=literal)
+            return _call_effects(value).followed_by(own)
         case CallStmt(call, place):
-            callee_effects = _of_helper(call.function)
-            return callee_effects if place is None else callee_effects.then(_written(place))
+            callee_effects = _callee_effects(call.function)
+            return (
+                callee_effects
+                if place is None
+                else callee_effects.followed_by(_write_effects(place))
+            )
         case _:
             assert_never(statement)
 
 
-def _called(value: object) -> Effects:
+def _call_effects(value: object) -> Effects:
     """Return the callee's effects if `value` calls a helper that may disable or fail."""
     return (
-        _of_helper(value.function)
+        _callee_effects(value.function)
         if isinstance(value, Call) and may_disable_or_fail(value.function)
         else NO_EFFECTS
     )
 
 
-def _of_helper(function: Function) -> Effects:
-    callee_effects = effects(function.body)
+def _callee_effects(function: Function) -> Effects:
+    callee_effects = block_effects(function.body)
     return Effects(
         callee_effects.fields, {}, guards=callee_effects.guards, fails=callee_effects.fails
     )
@@ -153,21 +157,21 @@ def _of_helper(function: Function) -> Effects:
 
 def _common_return_literal(first: Effects, second: Effects) -> Literal | None:
     if first.returns is None or second.returns is None:
-        return first.returned or second.returned
-    return first.returned if first.returned == second.returned else None
+        return first.return_literal or second.return_literal
+    return first.return_literal if first.return_literal == second.return_literal else None
 
 
 def _join_types(left: Type | None, right: Type | None) -> Type | None:
     return left or right if left is None or right is None else unbounded_join(left, right)
 
 
-def _written(place: Place) -> Effects:
+def _write_effects(place: Place) -> Effects:
     match place:
         case FieldPlace(name, type_):
             return Effects({name: type_}, {})
         case LocalPlace(name, type_):
             return Effects({}, {name: type_})
         case KeyPlace(base):
-            return _written(base)
+            return _write_effects(base)
         case _:
             assert_never(place)

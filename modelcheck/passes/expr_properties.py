@@ -118,7 +118,7 @@ def use_count(node: Node, name: str) -> int:
     return sum(1 for each in walk(node) if isinstance(each, Local) and each.name == name)
 
 
-def locals_in(node: Node) -> Iterator[str]:
+def used_local_names(node: Node) -> Iterator[str]:
     """Yield the name of every use of a local in `node`, free or bound."""
     return (each.name for each in walk(node) if isinstance(each, Local))
 
@@ -135,9 +135,9 @@ def is_partial_operator(expr: Expr) -> bool:
         case MinMax(default=None, operand=operand):
             return not isinstance(operand, Domain)
         case Arith(op=ArithOp.FLOORDIV | ArithOp.MOD, right=right):
-            return not _is_nonzero(right)
+            return not _is_nonzero_literal(right)
         case Range(step=step):
-            return not _is_nonzero(step)
+            return not _is_nonzero_literal(step)
         case Store(type=type_):
             return isinstance(type_, ListType)
         case Attribute(operand=operand):
@@ -167,6 +167,6 @@ def is_partial_operator(expr: Expr) -> bool:
             assert_never(expr)
 
 
-def _is_nonzero(expr: Expr) -> bool:
+def _is_nonzero_literal(expr: Expr) -> bool:
     # Not a `Constant`: in a parameterised proof it stands for any integer.
     return isinstance(expr, Literal) and expr.value != 0

@@ -28,7 +28,7 @@ class NameSupply:
         self._hints[name] = hint
         return name
 
-    def wish(self, name: str) -> str:
+    def hint_for(self, name: str) -> str:
         """Return the hint from which `name` was generated."""
         return self._hints.get(name, name)
 

@@ -41,19 +41,19 @@ from modelcheck.passes.simplify import substitute
 if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function
 
-_Root: TypeAlias = tuple[bool, str]
+_Variable: TypeAlias = tuple[bool, str]
 """A field or local, as `(is_field, name)`."""
 
-_TotalMaps: TypeAlias = Mapping[_Root, tuple[Type, ...]]
+_TotalMaps: TypeAlias = Mapping[_Variable, tuple[Type, ...]]
 """The maps known to be total, with the key type at each level of nesting that is total."""
 
 
 @dataclass(frozen=True)
-class _Placed:
+class _AnnotatedStmt:
     """A statement with the maps that are known to be total before it."""
 
     statement: Stmt
-    whole: _TotalMaps
+    total_maps: _TotalMaps
 
 
 def hoist_guards(function: Function) -> Function:
@@ -65,15 +65,15 @@ def hoist_guards(function: Function) -> Function:
         if isinstance(node, Generator)
         for name in node.targets
     }
-    annotated: list[_Placed] = []
+    annotated: list[_AnnotatedStmt] = []
     total_maps: _TotalMaps = {}
     for statement in function.body:
         for conjunct in _split_conjuncts(statement):
             if isinstance(conjunct, Require):
                 _insert_guard(annotated, conjunct, total_maps)
             else:
-                annotated.append(_Placed(conjunct, total_maps))
-                total_maps = _after(conjunct, total_maps, generator_names)
+                annotated.append(_AnnotatedStmt(conjunct, total_maps))
+                total_maps = _total_maps_after(conjunct, total_maps, generator_names)
     return replace(function, body=tuple(_expand_map_choices(annotated, generator_names)))
 
 
@@ -86,56 +86,61 @@ def _split_conjuncts(statement: Stmt) -> tuple[Stmt, ...]:
             return (statement,)
 
 
-def _insert_guard(annotated: list[_Placed], guard: Require, total_maps: _TotalMaps) -> None:
+def _insert_guard(annotated: list[_AnnotatedStmt], guard: Require, total_maps: _TotalMaps) -> None:
     """Insert a guard after the last assignment that it depends on."""
     best = index = len(annotated)
     if not _may_raise(guard.test, total_maps) and not is_nondeterministic(guard.test):
-        reads = frozenset(_reads(guard.test))
+        reads = frozenset(_variables_read(guard.test))
         while index and _can_hoist_past(annotated[index - 1], reads):
             index -= 1
             if isinstance(annotated[index].statement, Assign):
                 best = index
     annotated.insert(
-        best, _Placed(guard, total_maps if best == len(annotated) else annotated[best].whole)
+        best,
+        _AnnotatedStmt(guard, total_maps if best == len(annotated) else annotated[best].total_maps),
     )
 
 
-def _can_hoist_past(annotated: _Placed, reads: frozenset[_Root]) -> bool:
+def _can_hoist_past(annotated: _AnnotatedStmt, reads: frozenset[_Variable]) -> bool:
     """Return whether a guard with these reads may move above a statement."""
     match annotated.statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
-            return _root(place) not in reads and not _may_raise(value, annotated.whole)
+            return _place_variable(place) not in reads and not _may_raise(
+                value, annotated.total_maps
+            )
         case Require(test):
-            return not _may_raise(test, annotated.whole)
+            return not _may_raise(test, annotated.total_maps)
         case _:
             return False
 
 
-def _chooses(statement: Stmt) -> bool:
+def _is_choice_assignment(statement: Stmt) -> bool:
     return isinstance(statement, Assign) and is_nondeterministic(statement.value)
 
 
-def _expand_map_choices(annotated: list[_Placed], generator_names: set[str]) -> Iterator[Stmt]:
+def _expand_map_choices(
+    annotated: list[_AnnotatedStmt], generator_names: set[str]
+) -> Iterator[Stmt]:
     """Yield the statements, filling maps key by key where a guard can prune a partial map."""
     for index, item in enumerate(annotated):
         statement = item.statement
         fill_loop = None
-        if isinstance(statement, Assign) and _chooses(statement):
-            fill_loop = _rounds(
-                statement, item.whole, _guards(annotated[index + 1 :]), generator_names
+        if isinstance(statement, Assign) and _is_choice_assignment(statement):
+            fill_loop = _make_pruning_fill_loop(
+                statement, item.total_maps, _leading_guards(annotated[index + 1 :]), generator_names
             )
         yield from fill_loop or (statement,)
 
 
-def _guards(annotated: list[_Placed]) -> Iterator[tuple[Expr, _TotalMaps]]:
+def _leading_guards(annotated: list[_AnnotatedStmt]) -> Iterator[tuple[Expr, _TotalMaps]]:
     """Yield the tests of the leading guards, each with its total maps."""
     for each in annotated:
         if not isinstance(each.statement, Require):
             return
-        yield each.statement.test, each.whole
+        yield each.statement.test, each.total_maps
 
 
-def _rounds(
+def _make_pruning_fill_loop(
     statement: Assign,
     total_maps: _TotalMaps,
     guards: Iterator[tuple[Expr, _TotalMaps]],
@@ -152,9 +157,9 @@ def _rounds(
             pass
         case _:
             return None
-    if _root(place) in _reads(value) or _may_raise(value, total_maps):
+    if _place_variable(place) in _variables_read(value) or _may_raise(value, total_maps):
         return None
-    span, map_expr = statement.span, _read(place)
+    span, map_expr = statement.span, _place_to_expr(place)
     weakened_guards = [
         Require(weakened, span=test.span)
         for test, guard_total_maps in guards
@@ -175,24 +180,28 @@ def _rounds(
 # Tracking of total maps
 
 
-def _after(statement: Stmt, total_maps: _TotalMaps, generator_names: set[str]) -> _TotalMaps:
+def _total_maps_after(
+    statement: Stmt, total_maps: _TotalMaps, generator_names: set[str]
+) -> _TotalMaps:
     """Return the maps that are total after a statement other than a guard."""
     match statement:
         case Assign(FieldPlace() | LocalPlace() as place, value):
-            rest = {root: keys for root, keys in total_maps.items() if root != _root(place)}
-            keys = () if place.name in generator_names else _keys(value)
-            return {**rest, _root(place): keys} if keys else rest
+            rest = {
+                root: keys for root, keys in total_maps.items() if root != _place_variable(place)
+            }
+            keys = () if place.name in generator_names else _total_key_types(value)
+            return {**rest, _place_variable(place): keys} if keys else rest
         case _:
             return {}
 
 
-def _keys(value: Expr) -> tuple[Type, ...]:
+def _total_key_types(value: Expr) -> tuple[Type, ...]:
     """Return the key types of a total map comprehension and of those nested in it."""
     match value:
         case MapComprehension(Local(key), inner, (Generator((name,), False, Domain(of), ()),)) if (
             key == name
         ):
-            return of, *_keys(inner)
+            return of, *_total_key_types(inner)
         case _:
             return ()
 
@@ -202,13 +211,13 @@ def _may_raise(expr: Expr, total_maps: _TotalMaps) -> bool:
     return any(
         is_partial_operator(node)
         and not isinstance(node, OneOf)
-        and not _is_there(node, total_maps)
+        and not _is_lookup_in_total_map(node, total_maps)
         for node in walk(expr)
         if is_expr(node)
     )
 
 
-def _is_there(expr: Expr, total_maps: _TotalMaps) -> bool:
+def _is_lookup_in_total_map(expr: Expr, total_maps: _TotalMaps) -> bool:
     keys: list[Type] = []
     while isinstance(expr, Lookup):
         keys.append(expr.key.type)
@@ -223,17 +232,17 @@ def _is_there(expr: Expr, total_maps: _TotalMaps) -> bool:
     return bool(keys) and tuple(reversed(keys)) == total_keys[: len(keys)]
 
 
-def _root(place: FieldPlace | LocalPlace) -> _Root:
+def _place_variable(place: FieldPlace | LocalPlace) -> _Variable:
     return isinstance(place, FieldPlace), place.name
 
 
-def _read(place: FieldPlace | LocalPlace) -> Expr:
+def _place_to_expr(place: FieldPlace | LocalPlace) -> Expr:
     if isinstance(place, FieldPlace):
         return FieldRead(place.name, False, place.type, span=place.span)
     return Local(place.name, place.type, span=place.span)
 
 
-def _reads(node: Node) -> Iterator[_Root]:
+def _variables_read(node: Node) -> Iterator[_Variable]:
     """Yield the fields and locals that `node` reads, including fields read by helpers."""
     for each in walk(node):
         match each:
@@ -242,6 +251,8 @@ def _reads(node: Node) -> Iterator[_Root]:
             case Local(name):
                 yield False, name
             case Call(function):
-                yield from (root for inner in function.body for root in _reads(inner) if root[0])
+                yield from (
+                    root for inner in function.body for root in _variables_read(inner) if root[0]
+                )
             case _:
                 pass

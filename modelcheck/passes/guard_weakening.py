@@ -44,7 +44,7 @@ def weaken_to_partial_map(test: Expr, map_expr: Expr) -> Expr | None:
             return _restrict_to_present_keys(test, generators, map_expr)
         case Compare(Relation.EQ, left, right):
             for one, other in ((left, right), (right, left)):
-                if _is_distinct_value_count(one, map_expr) and _is_size_of(other, map_expr):
+                if _is_distinct_value_count(one, map_expr) and _is_total_map_size(other, map_expr):
                     return replace(test, left=one, right=Size(map_expr, span=test.span))
             return None
         case _:
@@ -64,7 +64,7 @@ def _restrict_to_present_keys(
     keys = set(entries)
     restricted: list[Generator] = []
     for each in generators:
-        element = _element(each)
+        element = _domain_variable(each)
         if element is not None and element in keys:
             keys.discard(element)
             is_present = Membership(element, map_expr, span=each.span)
@@ -82,7 +82,7 @@ def _reads_same_map(node: Node, map_expr: Expr) -> bool:
             return False
 
 
-def _element(generator: Generator) -> Local | None:
+def _domain_variable(generator: Generator) -> Local | None:
     """Return the generator's variable if it ranges over a whole sort or enum."""
     match generator:
         case Generator((name,), False, Domain(of)):
@@ -100,7 +100,7 @@ def _is_distinct_value_count(expr: Expr, map_expr: Expr) -> bool:
             return False
 
 
-def _is_size_of(expr: Expr, map_expr: Expr) -> bool:
+def _is_total_map_size(expr: Expr, map_expr: Expr) -> bool:
     """Return whether `expr` equals the size of the map once it is total."""
     match [expr, map_expr.type]:
         case Size(Domain(of)), MapType(key):

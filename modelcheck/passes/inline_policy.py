@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 def can_keep_call(function: Function, fields: Mapping[str, Expr]) -> bool:
     """Return whether a call need not be inlined, given the symbolic values of the fields."""
-    written = {name for name, value in fields.items() if not _is_read(name, value)}
+    written = {name for name, value in fields.items() if not _is_unmodified_field(name, value)}
     for node in transitive_nodes(function):
         match node:
             case OneOf() | Happened() | Possible() | FieldRead(old=True):
@@ -48,7 +48,7 @@ def passes_state_argument(expr: Expr) -> bool:
     )
 
 
-def _is_read(name: str, value: Expr) -> bool:
+def _is_unmodified_field(name: str, value: Expr) -> bool:
     return isinstance(value, FieldRead) and value.name == name
 
 

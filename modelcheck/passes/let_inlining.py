@@ -34,8 +34,8 @@ from modelcheck.passes.expr_properties import (
     is_nondeterministic,
     is_small,
     is_total,
-    locals_in,
     use_count,
+    used_local_names,
 )
 from modelcheck.passes.predicated_ops import (
     FailOp,
@@ -69,15 +69,15 @@ class _ExprCache:
         self._simple: dict[int, Expr] = {}
         """Expressions that are already fully simplified."""
 
-    def has(self, expr: Expr, name: str) -> bool:
+    def uses_local(self, expr: Expr, name: str) -> bool:
         """Return whether `expr` uses the local `name`."""
         if id(expr) not in self._names:
-            self._names[id(expr)] = expr, frozenset(locals_in(expr))
+            self._names[id(expr)] = expr, frozenset(used_local_names(expr))
         return name in self._names[id(expr)][1]
 
-    def put(self, expr: Expr, name: str, value: Expr) -> Expr:
+    def substitute_and_simplify(self, expr: Expr, name: str, value: Expr) -> Expr:
         """Substitute `value` for `name` in `expr` and simplify the result."""
-        if id(expr) in self._simple and not self.has(expr, name):
+        if id(expr) in self._simple and not self.uses_local(expr, name):
             return expr
         simplified = simplify(substitute(expr, {name: value}))
         if simplified is expr:
@@ -97,7 +97,7 @@ def inline_lets(
         if isinstance(op, LetOp) and _can_inline(
             op, rewritten[:index], rewritten[index + 1 :], new_results, cache
         ):
-            inline = partial(cache.put, name=op.name, value=op.value)
+            inline = partial(cache.substitute_and_simplify, name=op.name, value=op.value)
             rewritten = [
                 *rewritten[:index],
                 *(map_exprs(each, inline) for each in rewritten[index + 1 :]),
@@ -116,32 +116,32 @@ def _can_inline(
 ) -> bool:
     if is_nondeterministic(op.value) or (isinstance(op.value, Fold) and len(op.value.names) > 1):
         return False
-    later_exprs = [expr for each in later for expr in exprs_of(each)] + list(results)
-    users = [each for each in later_exprs if cache.has(each, op.name)]
+    later_exprs = [expr for each in later for expr in op_expressions(each)] + list(results)
+    users = [each for each in later_exprs if cache.uses_local(each, op.name)]
     count = sum(use_count(user, op.name) for user in users)
     if is_total(op.value, _available_expressions(earlier)):
-        once = all(use.once for user in users for use in _uses(user, op.name))
+        once = all(use.once for user in users for use in _find_uses(user, op.name))
         return (count <= 1 and once) or is_small(op.value)
-    return count == 1 and _is_safe(op, later, results)
+    return count == 1 and _can_sink_to_sole_use(op, later, results)
 
 
 def _available_expressions(earlier: Sequence[PredicatedOp]) -> frozenset[Expr]:
     """Return the expressions that earlier guards evaluated, which cannot fail again."""
     tests = (op.test for op in earlier if isinstance(op, GuardOp) and not op.path)
-    return frozenset(each for test in tests for each in _always(test, holds=True))
+    return frozenset(each for test in tests for each in _always_evaluated(test, holds=True))
 
 
-def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
+def _always_evaluated(expr: Expr, *, holds: bool) -> Iterator[Expr]:
     """Yield the subexpressions that evaluating `expr` must evaluate; `holds` if it was true."""
     yield expr
     match expr:
         case And(operands):
             for operand in operands if holds else operands[:1]:
-                yield from _always(operand, holds=holds)
+                yield from _always_evaluated(operand, holds=holds)
         case Or(operands):
-            yield from _always(operands[0], holds=False)
+            yield from _always_evaluated(operands[0], holds=False)
         case Conditional(test):
-            yield from _always(test, holds=False)
+            yield from _always_evaluated(test, holds=False)
         case (
             SetComprehension()
             | ListComprehension()
@@ -154,30 +154,32 @@ def _always(expr: Expr, *, holds: bool) -> Iterator[Expr]:
         case _:
             for child in children(expr):
                 if is_expr(child):
-                    yield from _always(child, holds=False)
+                    yield from _always_evaluated(child, holds=False)
 
 
-def _is_safe(op: LetOp, later: Sequence[PredicatedOp], results: Sequence[Expr]) -> bool:
+def _can_sink_to_sole_use(
+    op: LetOp, later: Sequence[PredicatedOp], results: Sequence[Expr]
+) -> bool:
     """Return whether the sole use has the binding's path condition and precedes any exit."""
     for later_op in later:
-        for expr, conditions in _conditioned(later_op):
-            for use in _uses(expr, op.name):
-                is_same_path = use.once and _same((*conditions, *use.conditions), op.path)
+        for expr, conditions in _exprs_with_paths(later_op):
+            for use in _find_uses(expr, op.name):
+                is_same_path = use.once and _is_same_path((*conditions, *use.conditions), op.path)
                 return is_same_path and _can_sink_into(later_op, op.name)
         if not isinstance(later_op, LetOp | FailOp) or any(
-            map(is_nondeterministic, exprs_of(later_op))
+            map(is_nondeterministic, op_expressions(later_op))
         ):
             return False
-    uses = [use for result in results for use in _uses(result, op.name)]
-    return all(use.once and _same(use.conditions, op.path) for use in uses)
+    uses = [use for result in results for use in _find_uses(result, op.name)]
+    return all(use.once and _is_same_path(use.conditions, op.path) for use in uses)
 
 
-def _same(left: PathCondition, right: PathCondition) -> bool:
+def _is_same_path(left: PathCondition, right: PathCondition) -> bool:
     """Compare path conditions as sets of conjuncts; the order of total ones is irrelevant."""
-    return set(_flat(left)) == set(_flat(right))
+    return set(_path_conjuncts(left)) == set(_path_conjuncts(right))
 
 
-def _flat(path: PathCondition) -> Iterator[Expr]:
+def _path_conjuncts(path: PathCondition) -> Iterator[Expr]:
     for each in path:
         yield from each.operands if isinstance(each, And) else (each,)
 
@@ -193,10 +195,10 @@ def _can_sink_into(op: PredicatedOp, name: str) -> bool:
         case LetOp(value=OneOf(options)):
             return not is_nondeterministic(options)
         case _:
-            return not any(map(is_nondeterministic, exprs_of(op)))
+            return not any(map(is_nondeterministic, op_expressions(op)))
 
 
-def _conditioned(op: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
+def _exprs_with_paths(op: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
     """Yield the expressions of `op`, each with the path condition of its evaluation."""
     for index, test in enumerate(op.path):
         yield test, op.path[:index]
@@ -212,9 +214,9 @@ def _conditioned(op: PredicatedOp) -> Iterator[tuple[Expr, PathCondition]]:
             assert_never(op)
 
 
-def exprs_of(op: PredicatedOp) -> list[Expr]:
+def op_expressions(op: PredicatedOp) -> list[Expr]:
     """Return the expressions of `op`, including its path condition."""
-    return [expr for expr, _ in _conditioned(op)]
+    return [expr for expr, _ in _exprs_with_paths(op)]
 
 
 def map_exprs(op: PredicatedOp, transform: Callable[[Expr], Expr]) -> PredicatedOp:
@@ -231,43 +233,47 @@ def map_exprs(op: PredicatedOp, transform: Callable[[Expr], Expr]) -> Predicated
             assert_never(op)
 
 
-def _uses(node: Node, name: str, path: PathCondition = (), *, once: bool = True) -> Iterator[_Use]:
+def _find_uses(
+    node: Node, name: str, path: PathCondition = (), *, once: bool = True
+) -> Iterator[_Use]:
     match node:
         case Local():
             if node.name == name:
                 yield _Use(path, once)
         case Conditional(test, then, otherwise):
-            yield from _uses(test, name, path, once=once)
-            yield from _uses(then, name, (*path, test), once=once)
-            yield from _uses(otherwise, name, (*path, negation(test)), once=once)
+            yield from _find_uses(test, name, path, once=once)
+            yield from _find_uses(then, name, (*path, test), once=once)
+            yield from _find_uses(otherwise, name, (*path, negation(test)), once=once)
         case And(operands):
             for index, operand in enumerate(operands):
-                yield from _uses(operand, name, (*path, *operands[:index]), once=once)
+                yield from _find_uses(operand, name, (*path, *operands[:index]), once=once)
         case Or(operands):
             for index, operand in enumerate(operands):
                 before = tuple(map(negation, operands[:index]))
-                yield from _uses(operand, name, (*path, *before), once=once)
+                yield from _find_uses(operand, name, (*path, *before), once=once)
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
             # Only the first iterable is evaluated once; the rest run once per iteration.
             first, *rest = node.generators
-            yield from _uses(first.iterable, name, path, once=once)
-            yield from _all(first.conditions, name, path)
-            yield from _all(rest, name, path)
+            yield from _find_uses(first.iterable, name, path, once=once)
+            yield from _find_repeated_uses(first.conditions, name, path)
+            yield from _find_repeated_uses(rest, name, path)
             inner = (each for each in children(node) if is_expr(each))
-            yield from _all(inner, name, path)
+            yield from _find_repeated_uses(inner, name, path)
         case Fold(initial=initial, iterable=iterable, step=step, until=until):
             yield from (
-                use for each in (*initial, iterable) for use in _uses(each, name, path, once=once)
+                use
+                for each in (*initial, iterable)
+                for use in _find_uses(each, name, path, once=once)
             )
-            yield from _all([step, *([] if until is None else [until])], name, path)
+            yield from _find_repeated_uses([step, *([] if until is None else [until])], name, path)
         case Let(value=value, body=body):
-            yield from _uses(value, name, path, once=once)
-            yield from _uses(body, name, path, once=once)
+            yield from _find_uses(value, name, path, once=once)
+            yield from _find_uses(body, name, path, once=once)
         case _:
             for child in children(node):
-                yield from _uses(child, name, path, once=once)
+                yield from _find_uses(child, name, path, once=once)
 
 
-def _all(nodes: Iterable[Node], name: str, path: PathCondition) -> Iterator[_Use]:
+def _find_repeated_uses(nodes: Iterable[Node], name: str, path: PathCondition) -> Iterator[_Use]:
     for node in nodes:
-        yield from _uses(node, name, path, once=False)
+        yield from _find_uses(node, name, path, once=False)

@@ -35,7 +35,7 @@ from modelcheck.ir.type_relations.joins import make_optional
 from modelcheck.ir.types import INT, NONE, EnumType, IntType, TupleType, Type
 from modelcheck.ir.values import Atom
 from modelcheck.passes.continuations import AbortResults, Continuations, Environment, ExitKind
-from modelcheck.passes.effects import Effects, effects
+from modelcheck.passes.effects import Effects, block_effects
 from modelcheck.passes.loop_idioms import folds_to_comprehensions
 from modelcheck.passes.simplify import FALSE, TRUE
 
@@ -52,7 +52,7 @@ class _LoopCarried:
 
     name: str
     is_field: bool
-    inside: Local
+    accumulator: Local
     initial: Expr
 
 
@@ -61,27 +61,27 @@ class _ExitStatus:
     """The accumulator that records how an iteration exited; its first value is `running`."""
 
     type: EnumType
-    inside: Local
+    accumulator: Local
     fails: tuple[str, ...]
 
-    def named(self, status_name: str) -> Expr:
+    def literal(self, status_name: str) -> Expr:
         return Literal(
             Atom(self.type.name, status_name, self.type.members.index(status_name)), self.type
         )
 
-    def has(self, status_name: str) -> bool:
+    def can_exit_with(self, status_name: str) -> bool:
         """Return whether an iteration can exit with this status."""
         return status_name in self.type.members
 
-    def failed(self, why: str) -> str:
+    def failure_status(self, why: str) -> str:
         """Return the status name for a failure message: `failed`, `failed_2`, ..."""
-        return _failure(self.fails.index(why))
+        return _failure_status_name(self.fails.index(why))
 
 
 def execute_loop(executor: SymbolicExecutor, statement: For) -> None:
     """Symbolically execute a `for` loop."""
     iterable = executor.translate(statement.iterable)
-    body_effects = effects(statement.body)
+    body_effects = block_effects(statement.body)
     changed = [name for name in body_effects.locals if name in executor.locals]
     changed += [
         name for name in statement.targets if name in executor.locals and name not in changed
@@ -89,11 +89,13 @@ def execute_loop(executor: SymbolicExecutor, statement: For) -> None:
     abort_count = body_effects.guards + len(body_effects.fails)
     if (
         not (body_effects.fields or changed or body_effects.breaks or abort_count)
-        and body_effects.returned is not None
+        and body_effects.return_literal is not None
     ):
-        any_returns = _quantified(executor, statement, iterable, Quantifier.ANY)
-        executor.end_where(
-            executor.condition(any_returns, statement.span), ExitKind.RETURN, body_effects.returned
+        any_returns = _loop_to_quantifier(executor, statement, iterable, Quantifier.ANY)
+        executor.exit_body_if(
+            executor.bind_condition(any_returns, statement.span),
+            ExitKind.RETURN,
+            body_effects.return_literal,
         )
         return
     if (
@@ -103,7 +105,7 @@ def execute_loop(executor: SymbolicExecutor, statement: For) -> None:
         or body_effects.returns
         or abort_count > 1
     ):
-        _general(executor, statement, iterable, body_effects, changed)
+        _execute_loop_as_fold(executor, statement, iterable, body_effects, changed)
     else:
         _execute_check_only_loop(executor, statement, iterable, body_effects)
 
@@ -116,17 +118,17 @@ def _execute_check_only_loop(
     A loop with neither is still evaluated, because it may contain errors and choices.
     """
     if body_effects.fails:
-        test = _quantified(executor, statement, iterable, Quantifier.ANY)
-        executor.refuse(test, body_effects.fails[0], statement.span)
+        test = _loop_to_quantifier(executor, statement, iterable, Quantifier.ANY)
+        executor.emit_failure(test, body_effects.fails[0], statement.span)
     else:
-        test = _quantified(executor, statement, iterable, Quantifier.ALL)
+        test = _loop_to_quantifier(executor, statement, iterable, Quantifier.ALL)
         if body_effects.guards:
-            executor.require(test, statement.span)
+            executor.emit_guard(test, statement.span)
         else:
-            executor.short(test, "evaluated", statement.span)
+            executor.bind_temporary(test, "evaluated", statement.span)
 
 
-def _quantified(
+def _loop_to_quantifier(
     executor: SymbolicExecutor, statement: For, iterable: Expr, quantifier: Quantifier
 ) -> Expr:
     """Return a quantifier: `ALL` iterations complete, or `ANY` iteration exits early."""
@@ -138,25 +140,25 @@ def _quantified(
         return on_early_exit if exit_kind is ExitKind.RETURN else on_completion
 
     with executor.names.scoped(statement.targets) as fresh:
-        inner = executor.inner(
+        inner = executor.nested_executor(
             Continuations(finish, AbortResults(on_early_exit, lambda _why: on_early_exit)),
             executor.fields,
             executor.locals,
         )
         targets = _bind_loop_variable(inner, statement, iterable, fresh)
-        inner.block(statement.body)
+        inner.execute_block(statement.body)
         generator = Generator(targets, statement.unpack, iterable, (), span=statement.span)
-        return Quantified(quantifier, inner.expression(), (generator,), span=statement.span)
+        return Quantified(quantifier, inner.to_expression(), (generator,), span=statement.span)
 
 
-def _general(
+def _execute_loop_as_fold(
     executor: SymbolicExecutor,
     statement: For,
     iterable: Expr,
     body_effects: Effects,
     changed: list[str],
 ) -> None:
-    statuses = _exit_kinds(body_effects)
+    statuses = _exit_status_names(body_effects)
     hints = [*body_effects.fields, *changed]
     with (
         executor.names.scoped(statement.targets) as fresh,
@@ -167,47 +169,47 @@ def _general(
         ) as result_name,
     ):
         type_ = EnumType("Status", statuses)
-        builder = _Loop(
+        builder = _FoldBuilder(
             executor,
             statement,
-            _carried(executor, body_effects.fields, changed, accumulator_names),
+            _loop_carried_variables(executor, body_effects.fields, changed, accumulator_names),
             _ExitStatus(type_, Local(status_name[0], type_), body_effects.fails)
             if status_name
             else None,
             Local(result_name[0], make_optional(body_effects.returns)) if result_name else None,
         )
-        fold = builder.fold(iterable, fresh)
-    builder.go_on(fold, body_effects.returns)
+        fold = builder.build_fold(iterable, fresh)
+    builder.apply_fold_results(fold, body_effects.returns)
 
 
 @dataclass(frozen=True)
-class _Loop:
+class _FoldBuilder:
     """Translates a loop that writes variables, or has several kinds of exit, to a fold."""
 
-    run: SymbolicExecutor
+    executor: SymbolicExecutor
     statement: For
     carried: list[_LoopCarried]
     status: _ExitStatus | None
     result: Local | None
 
-    def fold(self, iterable: Expr, fresh: tuple[str, ...]) -> Fold:
+    def build_fold(self, iterable: Expr, fresh: tuple[str, ...]) -> Fold:
         """Return the loop as a fold whose loop variables are named `fresh`."""
-        executor, carried = self.run, self.carried
-        fields = {each.name: each.inside for each in carried if each.is_field}
-        locals_ = {each.name: each.inside for each in carried if not each.is_field}
-        inner = executor.inner(
-            Continuations(self._finish, self._ends()),
+        executor, carried = self.executor, self.carried
+        fields = {each.name: each.accumulator for each in carried if each.is_field}
+        locals_ = {each.name: each.accumulator for each in carried if not each.is_field}
+        inner = executor.nested_executor(
+            Continuations(self._normal_exit_result, self._abort_results()),
             {**executor.fields, **fields},
             {**executor.locals, **locals_},
         )
         targets = _bind_loop_variable(inner, self.statement, iterable, fresh)
-        inner.block(self.statement.body)
-        starts = [(each.inside, each.initial) for each in carried]
+        inner.execute_block(self.statement.body)
+        starts = [(each.accumulator, each.initial) for each in carried]
         until = None
         if self.status is not None:
-            running = self.status.named("running")
-            starts.append((self.status.inside, running))
-            until = Compare(Relation.NE, self.status.inside, running)
+            running = self.status.literal("running")
+            starts.append((self.status.accumulator, running))
+            until = Compare(Relation.NE, self.status.accumulator, running)
         if self.result is not None:
             starts.append((self.result, Literal(None, NONE)))
         return Fold(
@@ -215,81 +217,92 @@ class _Loop:
             tuple(initial for _, initial in starts),
             targets,
             iterable,
-            inner.expression(),
+            inner.to_expression(),
             until,
             TupleType(tuple(local.type for local, _ in starts)),
             unpack=self.statement.unpack,
             span=self.statement.span,
         )
 
-    def _finish(
+    def _normal_exit_result(
         self, fields: Environment, locals_: Environment, exit_kind: ExitKind, value: Expr | None
     ) -> Expr:
         values = [(fields if each.is_field else locals_)[each.name] for each in self.carried]
         status_name = {ExitKind.BREAK: "left", ExitKind.RETURN: "returned"}.get(
             exit_kind, "running"
         )
-        return self._leaf(values, status_name, value)
+        return self._iteration_result(values, status_name, value)
 
-    def _ends(self) -> AbortResults:
-        unchanged: list[Expr] = [each.inside for each in self.carried]
+    def _abort_results(self) -> AbortResults:
+        unchanged: list[Expr] = [each.accumulator for each in self.carried]
 
         def failed(why: str) -> Expr:
-            status_name = "running" if self.status is None else self.status.failed(why)
-            return self._leaf(unchanged, status_name, None)
+            status_name = "running" if self.status is None else self.status.failure_status(why)
+            return self._iteration_result(unchanged, status_name, None)
 
-        disabled = self.status is not None and self.status.has("disabled")
+        disabled = self.status is not None and self.status.can_exit_with("disabled")
         return AbortResults(
-            self._leaf(unchanged, "disabled" if disabled else "running", None), failed
+            self._iteration_result(unchanged, "disabled" if disabled else "running", None), failed
         )
 
-    def _leaf(self, carried_values: list[Expr], status_name: str, value: Expr | None) -> Expr:
+    def _iteration_result(
+        self, carried_values: list[Expr], status_name: str, value: Expr | None
+    ) -> Expr:
         """Return an iteration's result tuple: the carried values, status and return value."""
         items = list(carried_values)
         if self.status is not None:
-            items.append(self.status.named(status_name))
+            items.append(self.status.literal(status_name))
         if self.result is not None:
             items.append(self.result if value is None else value)
         return MakeTuple(tuple(items), TupleType(tuple(item.type for item in items)))
 
-    def go_on(self, fold: Fold, returns: Type | None) -> None:
+    def apply_fold_results(self, fold: Fold, returns: Type | None) -> None:
         """Apply the fold's results to the executor: new values, then any early exit."""
-        executor, span = self.run, self.statement.span
-        items = self._outcome(fold)
+        executor, span = self.executor, self.statement.span
+        items = self._final_accumulator_values(fold)
         for variable, item in zip(self.carried, items, strict=False):
             (executor.fields if variable.is_field else executor.locals)[variable.name] = item
         if self.status is None:
             return
         final_status = items[len(self.carried)]
-        if self.status.has("disabled"):
-            disabled = self.status.named("disabled")
-            executor.require(Compare(Relation.NE, final_status, disabled, span=span), span)
+        if self.status.can_exit_with("disabled"):
+            disabled = self.status.literal("disabled")
+            executor.emit_guard(Compare(Relation.NE, final_status, disabled, span=span), span)
         for why in self.status.fails:
-            failed = self.status.named(self.status.failed(why))
-            executor.refuse(Compare(Relation.EQ, final_status, failed, span=span), why, span)
+            failed = self.status.literal(self.status.failure_status(why))
+            executor.emit_failure(Compare(Relation.EQ, final_status, failed, span=span), why, span)
         if returns is not None:
             value = None if self.result is None else items[-1]
             if value is not None and value.type != returns:
                 value = Narrow(value, returns, span=span)
-            returned = Compare(Relation.EQ, final_status, self.status.named("returned"), span=span)
-            executor.end_where(returned, ExitKind.RETURN, value)
+            returned = Compare(
+                Relation.EQ, final_status, self.status.literal("returned"), span=span
+            )
+            executor.exit_body_if(returned, ExitKind.RETURN, value)
 
-    def _outcome(self, fold: Fold) -> list[Expr]:
+    def _final_accumulator_values(self, fold: Fold) -> list[Expr]:
         """Return the final value of each accumulator."""
-        executor, span = self.run, self.statement.span
+        executor, span = self.executor, self.statement.span
         comprehensions = folds_to_comprehensions(fold) if self.status is None else None
         if comprehensions is not None:
             pairs = zip(self.carried, comprehensions, strict=True)
-            return [executor.short(comprehension, each.name, span) for each, comprehension in pairs]
+            return [
+                executor.bind_temporary(comprehension, each.name, span)
+                for each, comprehension in pairs
+            ]
         if len(fold.names) == 1:
             hint = self.carried[0].name if self.carried else "status"
-            return [executor.short(TupleItem(fold, 0, fold.type.items[0], span=span), hint, span)]
-        results = executor.short(fold, "loop", span)
+            return [
+                executor.bind_temporary(
+                    TupleItem(fold, 0, fold.type.items[0], span=span), hint, span
+                )
+            ]
+        results = executor.bind_temporary(fold, "loop", span)
         types = enumerate(fold.type.items)
         return [TupleItem(results, index, type_, span=span) for index, type_ in types]
 
 
-def _carried(
+def _loop_carried_variables(
     executor: SymbolicExecutor,
     fields: Mapping[str, Type],
     changed: list[str],
@@ -306,16 +319,16 @@ def _carried(
     return carried
 
 
-def _exit_kinds(body_effects: Effects) -> tuple[str, ...]:
+def _exit_status_names(body_effects: Effects) -> tuple[str, ...]:
     """Return the names of the statuses with which an iteration can exit."""
     statuses = ["running"]
     statuses += ["left"] if body_effects.breaks else []
     statuses += ["disabled"] if body_effects.guards else []
     statuses += ["returned"] if body_effects.returns else []
-    return (*statuses, *map(_failure, range(len(body_effects.fails))))
+    return (*statuses, *map(_failure_status_name, range(len(body_effects.fails))))
 
 
-def _failure(index: int) -> str:
+def _failure_status_name(index: int) -> str:
     return "failed" if index == 0 else f"failed_{index + 1}"
 
 

@@ -57,7 +57,9 @@ def folds_to_comprehensions(fold: Fold) -> tuple[Expr, ...] | None:
         if any(use_count(item, other) for other in fold.names if other != name):
             return None
         start = fold.initial[index]
-        comprehension = _Accumulator(name, start, fold, fold.type.items[index]).collected(item)
+        comprehension = _Accumulator(name, start, fold, fold.type.items[index]).as_comprehension(
+            item
+        )
         has_comprehension = has_comprehension or comprehension is not None
         results.append(comprehension or _project_accumulator(fold, index))
     return tuple(results) if has_comprehension else None
@@ -89,33 +91,33 @@ class _Accumulator:
     fold: Fold
     type: Type
 
-    def collected(self, item: Expr, conditions: tuple[Expr, ...] = ()) -> Expr | None:
+    def as_comprehension(self, item: Expr, conditions: tuple[Expr, ...] = ()) -> Expr | None:
         """Return the comprehension equivalent to updating to `item` each iteration, or `None`."""
         accumulator = Local(self.name, self.type)
         match item:
             case Conditional(test, then, otherwise) if not use_count(test, self.name):
-                if self._is_own(otherwise):
-                    return self.collected(then, (*conditions, test))
-                if self._is_own(then):
-                    return self.collected(otherwise, (*conditions, negation(test)))
+                if self._is_accumulator(otherwise):
+                    return self.as_comprehension(then, (*conditions, test))
+                if self._is_accumulator(then):
+                    return self.as_comprehension(otherwise, (*conditions, negation(test)))
                 return None
-            case Store(operand, key, value) if self._is_own(operand):
-                return self._map(key, value, conditions, accumulator)
-            case SetBinary(SetOp.UNION, operand, added) if self._is_own(operand):
-                return self._set(added, conditions)
-            case Concat(operand, ListLiteral((added,))) if self._is_own(operand):
-                return self._list(added, conditions)
+            case Store(operand, key, value) if self._is_accumulator(operand):
+                return self._as_map_comprehension(key, value, conditions, accumulator)
+            case SetBinary(SetOp.UNION, operand, added) if self._is_accumulator(operand):
+                return self._as_set_comprehension(added, conditions)
+            case Concat(operand, ListLiteral((added,))) if self._is_accumulator(operand):
+                return self._as_list_comprehension(added, conditions)
             case _:
                 return None
 
-    def _is_own(self, expr: Expr) -> bool:
+    def _is_accumulator(self, expr: Expr) -> bool:
         return isinstance(expr, Local) and expr.name == self.name
 
-    def _generator(self, conditions: tuple[Expr, ...]) -> Generator:
+    def _make_generator(self, conditions: tuple[Expr, ...]) -> Generator:
         targets = self.fold.targets
         return Generator(targets, self.fold.unpack, self.fold.iterable, conditions)
 
-    def _map(
+    def _as_map_comprehension(
         self, key: Expr, value: Expr, conditions: tuple[Expr, ...], accumulator: Local
     ) -> Expr | None:
         if (
@@ -128,21 +130,21 @@ class _Accumulator:
         key_is_loop_variable = isinstance(key, Local) and (key.name,) == self.fold.targets
         if key_is_loop_variable and isinstance(iterable, Domain | Keys):
             # Iterations have distinct keys, so each key still has its value from before the loop.
-            value = _reading(value, accumulator, key, self.start)
+            value = _redirect_lookups_to_initial(value, accumulator, key, self.start)
         if use_count(value, self.name):
             return None
         new = MapComprehension(
-            key, value, (self._generator(conditions),), self.type, span=self.fold.span
+            key, value, (self._make_generator(conditions),), self.type, span=self.fold.span
         )
         is_total = (
             key_is_loop_variable and isinstance(iterable, Domain) and iterable.of == self.type.key
         )
         return new if is_total and not conditions else Merge(self.start, new, self.type)
 
-    def _set(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
+    def _as_set_comprehension(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
         if not isinstance(self.type, SetType) or use_count(added, self.name):
             return None
-        generators = (self._generator(conditions),)
+        generators = (self._make_generator(conditions),)
         match added:
             case SetLiteral((element,)):
                 new = SetComprehension(element, generators, self.type, span=self.fold.span)
@@ -150,15 +152,17 @@ class _Accumulator:
                 return None
         return SetBinary(SetOp.UNION, self.start, new, self.type, span=self.fold.span)
 
-    def _list(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
+    def _as_list_comprehension(self, added: Expr, conditions: tuple[Expr, ...]) -> Expr | None:
         if not isinstance(self.type, ListType) or use_count(added, self.name):
             return None
         type_ = ListType(self.type.element)
-        new = ListComprehension(added, (self._generator(conditions),), type_, span=self.fold.span)
+        new = ListComprehension(
+            added, (self._make_generator(conditions),), type_, span=self.fold.span
+        )
         return Concat(self.start, new, type_, span=self.fold.span)
 
 
-def _reading(value: Expr, accumulator: Local, key: Expr, start: Expr) -> Expr:
+def _redirect_lookups_to_initial(value: Expr, accumulator: Local, key: Expr, start: Expr) -> Expr:
     def rule(expr: Expr) -> Expr:
         match expr:
             case Lookup(Local(name), lookup_key) if name == accumulator.name and lookup_key == key:

@@ -23,28 +23,30 @@ def compact_step_names(
 ) -> GuardedCommand:
     """Rename the names bound in `step` to be as close to their hints as `taken` allows."""
     roots = (*step.clauses, *(value for _, value in step.updates))
-    names = _new_names(roots, taken, hint_for)
-    clauses = tuple(cast("Clause", _renamed(each, names)) for each in step.clauses)
-    updates = tuple((name, cast("Expr", _renamed(value, names))) for name, value in step.updates)
+    names = _choose_compact_names(roots, taken, hint_for)
+    clauses = tuple(cast("Clause", _apply_renaming(each, names)) for each in step.clauses)
+    updates = tuple(
+        (name, cast("Expr", _apply_renaming(value, names))) for name, value in step.updates
+    )
     return replace(step, clauses=clauses, updates=updates)
 
 
 def compact_names(expr: Expr, taken: Iterable[str], hint_for: Callable[[str], str]) -> Expr:
     """Rename the names bound in `expr` to be as close to their hints as `taken` allows."""
-    return cast("Expr", _renamed(expr, _new_names([expr], taken, hint_for)))
+    return cast("Expr", _apply_renaming(expr, _choose_compact_names([expr], taken, hint_for)))
 
 
-def _new_names(
+def _choose_compact_names(
     roots: Iterable[Node], taken: Iterable[str], hint_for: Callable[[str], str]
 ) -> dict[str, str]:
     supply = NameSupply(taken)
     bound_names = dict.fromkeys(
-        name for root in roots for node in walk(root) for name in _bound(node)
+        name for root in roots for node in walk(root) for name in _names_bound_by(node)
     )
     return {name: supply.fresh(hint_for(name)) for name in bound_names}
 
 
-def _bound(node: Node) -> Iterator[str]:
+def _names_bound_by(node: Node) -> Iterator[str]:
     match node:
         case Bind(name) | Let(name):
             yield name
@@ -56,8 +58,8 @@ def _bound(node: Node) -> Iterator[str]:
             pass
 
 
-def _renamed(node: Node, names: dict[str, str]) -> Node:
-    inner = replace_children(node, lambda child: _renamed(child, names))
+def _apply_renaming(node: Node, names: dict[str, str]) -> Node:
+    inner = replace_children(node, lambda child: _apply_renaming(child, names))
     match inner:
         case Local(name) | Bind(name) | Let(name):
             return replace(inner, name=names.get(name, name))

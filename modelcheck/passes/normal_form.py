@@ -20,7 +20,7 @@ from modelcheck.passes.fresh_names import NameSupply
 from modelcheck.passes.inline_policy import passes_state_argument
 from modelcheck.passes.let_inlining import inline_lets
 from modelcheck.passes.name_compaction import compact_names, compact_step_names
-from modelcheck.passes.predicated_ops import clauses, conform
+from modelcheck.passes.predicated_ops import narrow_conditional_names, ops_to_clauses
 from modelcheck.passes.select_folding import fold_selects
 from modelcheck.passes.symbolic_execution import SymbolicExecutor
 
@@ -31,82 +31,91 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function, Parameter
 
 
-def normalise(module: Typed, *, keeps: bool = False) -> NormalModule:
+def normalise(module: Typed, *, keep_calls: bool = False) -> NormalModule:
     """Return the normal form of `module`, with the same states, steps, errors and claims.
 
     Helpers are inlined; with `keep_calls`, calls are kept where possible, for readability.
     Cost: linear in the size of the bodies after inlining.
     """
-    fields = _reads(module)
+    fields = _initial_field_values(module)
     return NormalModule(
         module,
-        _step(module, module.init, {}, keeps=keeps),
-        tuple(_step(module, action.function, fields, keeps=keeps) for action in module.actions),
-        tuple(_claim(claim, fields, keeps=keeps) for claim in module.claims),
+        _to_guarded_command(module, module.init, {}, keep_calls=keep_calls),
+        tuple(
+            _to_guarded_command(module, action.function, fields, keep_calls=keep_calls)
+            for action in module.actions
+        ),
+        tuple(_normalise_claim(claim, fields, keep_calls=keep_calls) for claim in module.claims),
     )
 
 
 def function_as_expression(module: Typed, function: Function) -> Expr:
     """Return the result of a helper, claim or predicate as one expression, keeping calls."""
-    return _value(function, _reads(module), keeps=True)
+    return _to_expression(function, _initial_field_values(module), keep_calls=True)
 
 
-def _reads(module: Typed) -> dict[str, Expr]:
+def _initial_field_values(module: Typed) -> dict[str, Expr]:
     return {
         each.name: FieldRead(each.name, old=False, type=each.type, span=each.span)
         for each in module.fields
     }
 
 
-def _step(
-    module: Typed, function: Function, fields: Mapping[str, Expr], *, keeps: bool
+def _to_guarded_command(
+    module: Typed, function: Function, fields: Mapping[str, Expr], *, keep_calls: bool
 ) -> GuardedCommand:
-    taken = [*(each.name for each in module.fields), *_names(function)]
+    taken = [*(each.name for each in module.fields), *_parameter_names(function)]
     names = NameSupply(taken)
-    executor = SymbolicExecutor(names, fields, _locals(function.parameters), keeps=keeps)
-    executor.perform(function.body)
+    executor = SymbolicExecutor(
+        names, fields, _parameter_environment(function.parameters), keep_calls=keep_calls
+    )
+    executor.execute_function_body(function.body)
     changed = [
         each.name
         for each in module.fields
         if each.name in executor.fields and executor.fields[each.name] != fields.get(each.name)
     ]
-    inlined = inline_lets(executor.trail, [executor.fields[name] for name in changed])
+    inlined = inline_lets(executor.ops, [executor.fields[name] for name in changed])
     ops, values = fold_selects(*inlined)
-    step_clauses, conditional_names = clauses(ops)
+    step_clauses, conditional_names = ops_to_clauses(ops)
     updates = [
-        (name, conform(value, conditional_names))
+        (name, narrow_conditional_names(value, conditional_names))
         for name, value in zip(changed, values, strict=True)
     ]
     step = GuardedCommand(
         function.name, function.parameters, tuple(step_clauses), tuple(updates), span=function.span
     )
-    return compact_step_names(step, taken, names.wish)
+    return compact_step_names(step, taken, names.hint_for)
 
 
-def _claim(claim: Claim, fields: Mapping[str, Expr], *, keeps: bool) -> NormalClaim:
+def _normalise_claim(claim: Claim, fields: Mapping[str, Expr], *, keep_calls: bool) -> NormalClaim:
     function = claim.function
-    condition = _value(function, fields, keeps=keeps)
-    if keeps and claim.over_steps and passes_state_argument(condition):
-        condition = _value(function, fields, keeps=False)
+    condition = _to_expression(function, fields, keep_calls=keep_calls)
+    if keep_calls and claim.over_steps and passes_state_argument(condition):
+        condition = _to_expression(function, fields, keep_calls=False)
     return NormalClaim(
         claim.kind, claim.name, function.parameters, condition, claim.lemma, span=function.span
     )
 
 
-def _value(function: Function, fields: Mapping[str, Expr], *, keeps: bool) -> Expr:
-    taken = [*fields, *_names(function)]
+def _to_expression(function: Function, fields: Mapping[str, Expr], *, keep_calls: bool) -> Expr:
+    taken = [*fields, *_parameter_names(function)]
     names = NameSupply(taken)
     continuations = value_continuations(function.result or BOOL)
     executor = SymbolicExecutor(
-        names, fields, _locals(function.parameters), shape=continuations, keeps=keeps
+        names,
+        fields,
+        _parameter_environment(function.parameters),
+        continuations=continuations,
+        keep_calls=keep_calls,
     )
-    executor.block(function.body)
-    return compact_names(executor.expression(), taken, names.wish)
+    executor.execute_block(function.body)
+    return compact_names(executor.to_expression(), taken, names.hint_for)
 
 
-def _locals(parameters: tuple[Parameter, ...]) -> dict[str, Expr]:
+def _parameter_environment(parameters: tuple[Parameter, ...]) -> dict[str, Expr]:
     return {each.name: Local(each.name, each.type, span=each.span) for each in parameters}
 
 
-def _names(function: Function) -> list[str]:
+def _parameter_names(function: Function) -> list[str]:
     return [each.name for each in function.parameters]

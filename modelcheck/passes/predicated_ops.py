@@ -71,7 +71,7 @@ class ReturnOp:
 PredicatedOp: TypeAlias = LetOp | GuardOp | FailOp | ReturnOp
 
 
-def clauses(ops: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]:
+def ops_to_clauses(ops: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]:
     """Return a step's clauses, and the substitution for names bound under a condition.
 
     Requires: `ops` contains no `ReturnOp`.
@@ -81,17 +81,21 @@ def clauses(ops: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]
     for op in ops:
         match op:
             case LetOp():
-                value, use = _named(op, conditional_names)
+                value, use = _lower_predicated_let(op, conditional_names)
                 result.append(Bind(op.name, value, span=op.span))
                 if use is not None:
                     conditional_names[op.name] = use
             case GuardOp(test, path):
-                guard = conform(disjunction((*map(negation, path), test)), conditional_names)
+                guard = narrow_conditional_names(
+                    disjunction((*map(negation, path), test)), conditional_names
+                )
                 result.append(Guard(guard, span=op.span))
             case FailOp(test, why, path):
                 result.append(
                     FailIf(
-                        conform(conjunction((*path, test)), conditional_names), why, span=op.span
+                        narrow_conditional_names(conjunction((*path, test)), conditional_names),
+                        why,
+                        span=op.span,
                     )
                 )
             case ReturnOp():
@@ -102,7 +106,9 @@ def clauses(ops: Sequence[PredicatedOp]) -> tuple[list[Clause], dict[str, Expr]]
     return result, conditional_names
 
 
-def as_expression(ops: Sequence[PredicatedOp], result: Expr | None, aborts: AbortResults) -> Expr:
+def ops_to_expression(
+    ops: Sequence[PredicatedOp], result: Expr | None, aborts: AbortResults
+) -> Expr:
     """Return the operations as one expression that ends in `result`.
 
     `result` is `None` if control never falls through; the last exit then needs no test.
@@ -112,17 +118,19 @@ def as_expression(ops: Sequence[PredicatedOp], result: Expr | None, aborts: Abor
     for op in ops:
         match op:
             case LetOp():
-                value, use = _named(op, conditional_names)
+                value, use = _lower_predicated_let(op, conditional_names)
                 if use is not None:
                     conditional_names[op.name] = use
             case GuardOp(test, path):
-                value = conform(disjunction((*map(negation, path), test)), conditional_names)
+                value = narrow_conditional_names(
+                    disjunction((*map(negation, path), test)), conditional_names
+                )
             case FailOp(test, _, path) | ReturnOp(test, _, path):
-                value = conform(conjunction((*path, test)), conditional_names)
+                value = narrow_conditional_names(conjunction((*path, test)), conditional_names)
             case _:
                 assert_never(op)
         lowered.append((op, value))
-    body = None if result is None else conform(result, conditional_names)
+    body = None if result is None else narrow_conditional_names(result, conditional_names)
     for op, value in reversed(lowered):
         match op:
             case LetOp(name):
@@ -136,7 +144,7 @@ def as_expression(ops: Sequence[PredicatedOp], result: Expr | None, aborts: Abor
                 exit_test = value
             case _:
                 assert_never(op)
-        exit_value = conform(exit_value, conditional_names)
+        exit_value = narrow_conditional_names(exit_value, conditional_names)
         if body is None and is_total(exit_test):
             body = exit_value
         else:
@@ -146,17 +154,19 @@ def as_expression(ops: Sequence[PredicatedOp], result: Expr | None, aborts: Abor
     return simplify(aborts.disabled if body is None else body)
 
 
-def _named(op: LetOp, conditional_names: dict[str, Expr]) -> tuple[Expr, Expr | None]:
+def _lower_predicated_let(
+    op: LetOp, conditional_names: dict[str, Expr]
+) -> tuple[Expr, Expr | None]:
     """Return the bound value (`None` off its path) and the replacement for uses, if any."""
-    value = conform(op.value, conditional_names)
+    value = narrow_conditional_names(op.value, conditional_names)
     if not op.path:
         return value, None
     type_ = make_optional(value.type)
-    test = conform(conjunction(op.path), conditional_names)
+    test = narrow_conditional_names(conjunction(op.path), conditional_names)
     guarded = Conditional(test, value, Literal(None, NONE), type_, span=op.span)
     return guarded, Narrow(Local(op.name, type_), value.type)
 
 
-def conform(expr: Expr, conditional_names: dict[str, Expr]) -> Expr:
+def narrow_conditional_names(expr: Expr, conditional_names: dict[str, Expr]) -> Expr:
     """Substitute the replacements of conditionally bound names into `expr`, and simplify."""
     return simplify(substitute(expr, conditional_names)) if conditional_names else simplify(expr)

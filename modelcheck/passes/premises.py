@@ -72,7 +72,7 @@ def premises(formula: Formula) -> list[Premise]:
                 replace(each, witness=Junction(Quantifier.ALL, (first, each.witness)))
                 for each in premises(then)
             )
-            return [Premise(first, tuple(_conditions(first))), *inner]
+            return [Premise(first, tuple(_atomic_propositions(first))), *inner]
         case Junction(of=parts):
             return [each for part in parts for each in premises(part)]
         case TemporalOp(of=of) | QuantifiedFormula(of=of):
@@ -115,17 +115,17 @@ def is_safety(formula: Formula, *, is_negated: bool = False) -> bool:
             assert_never(formula)
 
 
-def _conditions(formula: Formula) -> Iterator[Expr]:
+def _atomic_propositions(formula: Formula) -> Iterator[Expr]:
     match formula:
         case StatePredicate(condition=condition):
             yield condition
         case Implies(first=first, then=then):
-            yield from _conditions(first)
-            yield from _conditions(then)
+            yield from _atomic_propositions(first)
+            yield from _atomic_propositions(then)
         case Junction(of=parts):
             for each in parts:
-                yield from _conditions(each)
+                yield from _atomic_propositions(each)
         case TemporalOp(of=of) | QuantifiedFormula(of=of) | FormulaCall(of=of):
-            yield from _conditions(of)
+            yield from _atomic_propositions(of)
         case _:
             assert_never(formula)

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.expr import Conditional, Expr, Local
 from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.type_relations.joins import unbounded_join
-from modelcheck.passes.expr_properties import is_trivial, locals_in, use_count
-from modelcheck.passes.let_inlining import exprs_of, map_exprs
+from modelcheck.passes.expr_properties import is_trivial, use_count, used_local_names
+from modelcheck.passes.let_inlining import map_exprs, op_expressions
 from modelcheck.passes.predicated_ops import LetOp, PredicatedOp
 from modelcheck.passes.simplify import conjunction, simplify
 
@@ -31,16 +31,18 @@ def fold_selects(
     for index, op in enumerate(rewritten):
         if not isinstance(op, LetOp) or not op.path:
             continue
-        later = [expr for each in rewritten[index + 1 :] for expr in exprs_of(each)] + new_results
+        later = [
+            expr for each in rewritten[index + 1 :] for expr in op_expressions(each)
+        ] + new_results
         test = simplify(conjunction(op.path))
         else_value = _common_else_value(op.name, test, later)
         not_yet_bound = {each.name for each in rewritten[index:] if isinstance(each, LetOp)}
-        if else_value is None or not not_yet_bound.isdisjoint(locals_in(else_value)):
+        if else_value is None or not not_yet_bound.isdisjoint(used_local_names(else_value)):
             continue
         type_ = unbounded_join(op.value.type, else_value.type)
         select = Conditional(test, op.value, else_value, type_, span=op.span)
         replacement = Local(op.name, type_)
-        rewrite_uses = partial(_replaced, test, replacement)
+        rewrite_uses = partial(_replace_selects, test, replacement)
         rewritten[index] = replace(op, value=select, path=())
         rewritten[index + 1 :] = [map_exprs(each, rewrite_uses) for each in rewritten[index + 1 :]]
         new_results = [rewrite_uses(result) for result in new_results]
@@ -49,7 +51,7 @@ def fold_selects(
 
 def _common_else_value(name: str, test: Expr, exprs: Sequence[Expr]) -> Expr | None:
     """Return `e` if every use of `name` is `name if test else e` for one trivial `e`."""
-    selects = [each for expr in exprs for each in _around(name, test, expr)]
+    selects = [each for expr in exprs for each in _find_selects(name, test, expr)]
     total = sum(use_count(expr, name) for expr in exprs)
     else_values = {each.otherwise for each in selects}
     if total == 0 or len(selects) != total or len(else_values) != 1:
@@ -58,20 +60,20 @@ def _common_else_value(name: str, test: Expr, exprs: Sequence[Expr]) -> Expr | N
     return else_value if is_trivial(else_value) else None
 
 
-def _replaced(test: Expr, replacement: Local, expr: Expr) -> Expr:
+def _replace_selects(test: Expr, replacement: Local, expr: Expr) -> Expr:
     def rule(each: Expr) -> Expr:
-        return replacement if _occurs_in(each, replacement.name, test) else each
+        return replacement if _is_select_of(each, replacement.name, test) else each
 
     return rewrite(expr, rule)
 
 
-def _around(name: str, test: Expr, expr: Expr) -> Iterator[Conditional]:
+def _find_selects(name: str, test: Expr, expr: Expr) -> Iterator[Conditional]:
     for each in walk(expr):
-        if isinstance(each, Conditional) and _occurs_in(each, name, test):
+        if isinstance(each, Conditional) and _is_select_of(each, name, test):
             yield each
 
 
-def _occurs_in(expr: Expr, name: str, test: Expr) -> bool:
+def _is_select_of(expr: Expr, name: str, test: Expr) -> bool:
     match expr:
         case Conditional(select_test, Local(selected_name)):
             return selected_name == name and select_test == test

@@ -71,11 +71,11 @@ def simplify_root(expr: Expr) -> Expr:
         case Or():
             return disjunction(expr.operands, like=expr)
         case Conditional():
-            return _conditional(expr)
+            return _simplify_conditional(expr)
         case Compare():
-            return _compared(expr)
+            return _fold_comparison(expr)
         case Arith():
-            return _fold_constants(expr)
+            return _fold_arithmetic(expr)
         case TupleItem(MakeTuple(items), index):
             others = (item for position, item in enumerate(items) if position != index)
             return items[index] if all(map(is_total, others)) else expr
@@ -183,7 +183,7 @@ def _flatten_connective(
     return connective(tuple(distinct), span=distinct[0].span if like is None else like.span)
 
 
-def _conditional(expr: Conditional) -> Expr:
+def _simplify_conditional(expr: Conditional) -> Expr:
     test, then, otherwise = expr.test, expr.then, expr.otherwise
     if isinstance(test, Literal):
         return then if test.value is True else otherwise
@@ -226,16 +226,16 @@ def _conditional(expr: Conditional) -> Expr:
             return expr
 
 
-def _compared(expr: Compare) -> Expr:
+def _fold_comparison(expr: Compare) -> Expr:
     match expr:
         case Compare(op, Literal(value=left), Literal(value=right)):
-            result = _relation(op, left, right)
+            result = _evaluate_relation(op, left, right)
             return expr if result is None else TRUE if result else FALSE
         case _:
             return expr
 
 
-def _relation(op: Relation, left: Value, right: Value) -> bool | None:
+def _evaluate_relation(op: Relation, left: Value, right: Value) -> bool | None:
     if op is Relation.EQ:
         return left == right
     if op is Relation.NE:
@@ -253,10 +253,10 @@ def _relation(op: Relation, left: Value, right: Value) -> bool | None:
             return left >= right
 
 
-def _fold_constants(expr: Arith) -> Expr:
+def _fold_arithmetic(expr: Arith) -> Expr:
     match expr:
         case Arith(op, Literal(value=int(left)), Literal(value=int(right)), type_):
-            result = _arithmetic(op, left, right)
+            result = _evaluate_arithmetic(op, left, right)
             return expr if result is None else Literal(result, type_, span=expr.span)
         case Arith(ArithOp.ADD, Literal(value=0), other) | Arith(
             ArithOp.ADD | ArithOp.SUB, other, Literal(value=0)
@@ -266,7 +266,7 @@ def _fold_constants(expr: Arith) -> Expr:
             return expr
 
 
-def _arithmetic(op: ArithOp, left: int, right: int) -> int | None:
+def _evaluate_arithmetic(op: ArithOp, left: int, right: int) -> int | None:
     match op:
         case ArithOp.ADD:
             return left + right

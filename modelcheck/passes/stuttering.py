@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 def specialise_to_stutter(function: Function) -> Function:
     """Rewrite a predicate for a position without a step, so that it reads one state."""
-    return _StutterRewriter().function(function)
+    return _StutterRewriter().rewrite_function(function)
 
 
 def is_step_dependent(function: Function) -> bool:
@@ -69,20 +69,20 @@ class _StutterRewriter:
     def __init__(self) -> None:
         self._cache: dict[int, tuple[Function, Function]] = {}
 
-    def function(self, function: Function) -> Function:
+    def rewrite_function(self, function: Function) -> Function:
         cached = self._cache.get(id(function))
         if cached is None:
-            body = tuple(cast("Stmt", self._node(each)) for each in function.body)
+            body = tuple(cast("Stmt", self._rewrite_node(each)) for each in function.body)
             cached = self._cache[id(function)] = function, replace(function, body=body)
         return cached[1]
 
-    def _node(self, node: Node) -> Node:
-        changed = replace_children(node, self._node)
+    def _rewrite_node(self, node: Node) -> Node:
+        changed = replace_children(node, self._rewrite_node)
         match changed:
             case FieldRead(old=True):
                 return replace(changed, old=False)
             case Call(function=function):
-                return replace(changed, function=self.function(function), old=False)
+                return replace(changed, function=self.rewrite_function(function), old=False)
             case Happened(span=span):
                 return Literal(False, BOOL, span=span)
             case _:

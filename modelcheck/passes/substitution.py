@@ -45,7 +45,7 @@ class Substitution:
     locals: Mapping[str, Expr]
     old: bool
     names: NameSupply
-    unfold: Callable[[Call, tuple[Expr, ...]], Expr]
+    inline_call: Callable[[Call, tuple[Expr, ...]], Expr]
     definitions: Mapping[str, Expr]
     renamed: Mapping[str, str] = field(default_factory=dict[str, str])
 
@@ -60,16 +60,16 @@ class Substitution:
                     return expr
                 return replace(expr, old=True) if self.old else self.fields.get(name, expr)
             case Call(arguments=arguments):
-                return self.unfold(expr, tuple(map(self, arguments)))
+                return self.inline_call(expr, tuple(map(self, arguments)))
             case SetComprehension() | ListComprehension() | Quantified() | MapComprehension():
-                return simplify_root(self.comprehension(expr, expr.generators, ()))
+                return simplify_root(self.substitute_comprehension(expr, expr.generators, ()))
             case Possible(arguments=arguments) if self.old:
                 return replace(expr, arguments=tuple(map(self, arguments)), old=True)
             case _:
                 inner = replace_children(expr, lambda node: self(cast("Expr", node)))
-                return self._seen_through(simplify_root(inner))
+                return self._forward_stored_value(simplify_root(inner))
 
-    def comprehension(
+    def substitute_comprehension(
         self,
         expr: SetComprehension | ListComprehension | Quantified | MapComprehension,
         pending: tuple[Generator, ...],
@@ -92,9 +92,9 @@ class Substitution:
                 iterable=iterable,
                 conditions=tuple(map(inside, first.conditions)),
             )
-            return inside.comprehension(expr, tuple(rest), (*done, generator))
+            return inside.substitute_comprehension(expr, tuple(rest), (*done, generator))
 
-    def _seen_through(self, expr: Expr) -> Expr:
+    def _forward_stored_value(self, expr: Expr) -> Expr:
         """Forward a stored value to a read of the same key: `{**m, k: v}[k]` is `v`."""
         match expr:
             case Lookup(Local(name), key) | Index(Local(name), key):

@@ -55,7 +55,7 @@ from modelcheck.passes.predicated_ops import (
     PathCondition,
     PredicatedOp,
     ReturnOp,
-    as_expression,
+    ops_to_expression,
 )
 from modelcheck.passes.simplify import (
     FALSE,
@@ -101,9 +101,9 @@ class SymbolicExecutor:
         fields: Mapping[str, Expr],
         locals_: Mapping[str, Expr],
         *,
-        shape: Continuations | None = None,
+        continuations: Continuations | None = None,
         old: bool = False,
-        keeps: bool = False,
+        keep_calls: bool = False,
     ) -> None:
         """Start from the given environment; without `continuations`, the body is a step.
 
@@ -113,10 +113,10 @@ class SymbolicExecutor:
         self.fields = dict(fields)
         self.locals = dict(locals_)
         self.old = old
-        self.keeps = keeps
+        self.keep_calls = keep_calls
         self.path: PathCondition | None = ()
-        self.trail: list[PredicatedOp] = []
-        self._continuations = shape
+        self.ops: list[PredicatedOp] = []
+        self._continuations = continuations
         self._exits: list[tuple[PathCondition, Expr]] = []
         self._frames: list[_InlineFrame] = []
         self._definitions: dict[str, Expr] = {}
@@ -125,147 +125,152 @@ class SymbolicExecutor:
 
     def translate(self, expr: Expr) -> Expr:
         """Return `expr` in terms of the pre-state, without emitting its evaluation."""
-        inline_call = self._unfold
+        inline_call = self._inline_call_expression
         substitution = Substitution(
             self.fields, self.locals, self.old, self.names, inline_call, self._definitions
         )
         return substitution(expr)
 
-    def short(self, expr: Expr, hint: str, span: Span = NO_SPAN) -> Expr:
+    def bind_temporary(self, expr: Expr, hint: str, span: Span = NO_SPAN) -> Expr:
         """Emit a let for the translated `expr`, unless it is trivial, and return its reference."""
         if is_trivial(expr) or self.path is None:
             return expr
         name = self.names.fresh(hint)
-        self.trail.append(LetOp(name, expr, self.path, span=span))
+        self.ops.append(LetOp(name, expr, self.path, span=span))
         if isinstance(expr, Store) and is_trivial(expr.value) and is_trivial(expr.key):
             self._definitions[name] = expr
         return Local(name, expr.type, span=expr.span)
 
-    def inner(
+    def nested_executor(
         self, continuations: Continuations, fields: Mapping[str, Expr], locals_: Mapping[str, Expr]
     ) -> SymbolicExecutor:
         """Return an executor for a nested body that will become one expression."""
         executor = SymbolicExecutor(
-            self.names, fields, locals_, shape=continuations, old=self.old, keeps=self.keeps
+            self.names,
+            fields,
+            locals_,
+            continuations=continuations,
+            old=self.old,
+            keep_calls=self.keep_calls,
         )
         executor._definitions = self._definitions
         return executor
 
-    def expression(self) -> Expr:
+    def to_expression(self) -> Expr:
         """Return everything executed so far as one expression.
 
         Requires: the executor has continuations.
         """
-        continuations = self._needed_shape()
+        continuations = self._require_continuations()
         exits = list(self._exits)
         if self.path is not None:
             exits.append(
                 (self.path, continuations.finish(self.fields, self.locals, ExitKind.THROUGH, None))
             )
         if not exits:
-            ops, _ = inline_lets(self.trail, [])
-            return as_expression(ops, None, continuations.ends)
+            ops, _ = inline_lets(self.ops, [])
+            return ops_to_expression(ops, None, continuations.aborts)
         result = exits[-1][1]
         for path, value in reversed(exits[:-1]):
             test = conjunction(path)
             type_ = unbounded_join(value.type, result.type)
             result = Conditional(test, value, result, type_, span=value.span)
-        ops, (result,) = inline_lets(self.trail, [result])
-        return as_expression(ops, result, continuations.ends)
+        ops, (result,) = inline_lets(self.ops, [result])
+        return ops_to_expression(ops, result, continuations.aborts)
 
     # Statements
 
-    def block(self, body: tuple[Stmt, ...]) -> None:
+    def execute_block(self, body: tuple[Stmt, ...]) -> None:
         """Execute statements until the path becomes unreachable."""
         for statement in body:
             if self.path is None:
                 return
-            self._statement(statement, self.path)
+            self._execute_statement(statement, self.path)
 
-    def _statement(self, statement: Stmt, path: PathCondition) -> None:
+    def _execute_statement(self, statement: Stmt, path: PathCondition) -> None:
         match statement:
             case Assign(place, value):
-                translated = self._value(value)
+                translated = self._translate_operand(value)
                 if self.path is not None:
                     self.store(place, translated, statement.span)
             case Require(test):
-                self.require(self._value(test), statement.span)
+                self.emit_guard(self._translate_operand(test), statement.span)
             case Fail(why):
-                self.trail.append(FailOp(TRUE, why, path, span=statement.span))
+                self.ops.append(FailOp(TRUE, why, path, span=statement.span))
                 self.path = None
             case If(test, then, otherwise):
                 translated_test = self.translate(test)
-                self._branch(self.condition(translated_test, test.span), then, otherwise)
+                self._execute_if(self.bind_condition(translated_test, test.span), then, otherwise)
             case For():
                 execute_loop(self, statement)
             case Break():
-                self.end(ExitKind.BREAK, None)
+                self.exit_body(ExitKind.BREAK, None)
             case Continue():
-                self.end(ExitKind.CONTINUE, None)
+                self.exit_body(ExitKind.CONTINUE, None)
             case Return(value):
-                translated = None if value is None else self._value(value)
-                self.end(
+                translated = None if value is None else self._translate_operand(value)
+                self.exit_body(
                     ExitKind.RETURN,
-                    translated and self.short(translated, "result", translated.span),
+                    translated and self.bind_temporary(translated, "result", translated.span),
                 )
             case CallStmt(call, place):
-                result = self._perform(call)
+                result = self._execute_call(call)
                 if place is not None and self.path is not None:
                     self.store(place, result, statement.span)
             case _:
                 assert_never(statement)
 
-    def _value(self, value: Expr) -> Expr:
+    def _translate_operand(self, value: Expr) -> Expr:
         """Translate a statement's operand, inlining a helper that may disable or fail."""
         if isinstance(value, Call) and may_disable_or_fail(value.function):
-            return self._perform(value)
+            return self._execute_call(value)
         return self.translate(value)
 
-    def require(self, test: Expr, span: Span) -> None:
+    def emit_guard(self, test: Expr, span: Span) -> None:
         """Emit a guard on the translated `test`."""
         if self.path is None or test == TRUE:
             return
         if is_nondeterministic(test):
-            test = self.short(test, "chosen", span)
-        self.trail.append(GuardOp(test, self.path, span=span))
+            test = self.bind_temporary(test, "chosen", span)
+        self.ops.append(GuardOp(test, self.path, span=span))
         if test == FALSE:
             self.path = None
 
-    def refuse(self, test: Expr, why: str, span: Span) -> None:
+    def emit_failure(self, test: Expr, why: str, span: Span) -> None:
         """Emit an evaluation error for when the translated `test` is true."""
         if self.path is not None:
-            self.trail.append(FailOp(test, why, self.path, span=span))
+            self.ops.append(FailOp(test, why, self.path, span=span))
 
-    def condition(self, test: Expr, span: Span) -> Expr:
+    def bind_condition(self, test: Expr, span: Span) -> Expr:
         """Return the translated `test`, let-bound if it is too large to duplicate."""
-        return test if is_small(test) else self.short(test, "test", span)
+        return test if is_small(test) else self.bind_temporary(test, "test", span)
 
-    def end(self, exit_kind: ExitKind, value: Expr | None) -> None:
+    def exit_body(self, exit_kind: ExitKind, value: Expr | None) -> None:
         """Exit the helper being inlined or, if there is none, the whole body."""
         if self.path is None:
             return
         if self._frames:
             returned = Literal(None, NONE) if value is None else value
-            self._frames[-1].returns.append((self._moment(), returned))
+            self._frames[-1].returns.append((self._snapshot(), returned))
         else:
-            continuations = self._needed_shape()
+            continuations = self._require_continuations()
             self._exits.append(
                 (self.path, continuations.finish(self.fields, self.locals, exit_kind, value))
             )
         self.path = None
 
-    def end_where(self, test: Expr, exit_kind: ExitKind, value: Expr | None) -> None:
+    def exit_body_if(self, test: Expr, exit_kind: ExitKind, value: Expr | None) -> None:
         """Exit the body if `test`, which must be duplicable, is true."""
-        before = self._moment()
-        if self._is_plain():
-            continuations = self._needed_shape()
-            self.trail.append(
+        before = self._snapshot()
+        if self._can_emit_return():
+            continuations = self._require_continuations()
+            self.ops.append(
                 ReturnOp(test, continuations.finish(self.fields, self.locals, exit_kind, value))
             )
             return
-        self._enter(before, test)
-        self.end(exit_kind, value)
-        self._enter(before, negation(test))
+        self._restore_assuming(before, test)
+        self.exit_body(exit_kind, value)
+        self._restore_assuming(before, negation(test))
 
     def store(self, place: Place, value: Expr, span: Span) -> None:
         """Assign the translated `value`, then evaluate the keys of the place."""
@@ -276,16 +281,18 @@ class SymbolicExecutor:
             root = root.base
         hint = root.name
         if keys:
-            value = self.short(value, _key_name_hint(root.name, keys[-1][0]), span)
+            value = self.bind_temporary(value, _key_name_hint(root.name, keys[-1][0]), span)
         containers: list[tuple[Expr, Expr]] = []
-        root_value = self._held(root)
+        root_value = self._read_variable(root)
         for depth, (key, base) in enumerate(keys):
-            container = root_value if depth == 0 else self._element(containers[-1], base.type)
+            container = root_value if depth == 0 else self._read_element(containers[-1], base.type)
             translated = self.translate(key)
             if is_nondeterministic(translated):
-                container = self.short(container, hint)
+                container = self.bind_temporary(container, hint)
             subscript = (
-                translated if is_small(translated) else self.short(translated, "key", key.span)
+                translated
+                if is_small(translated)
+                else self.bind_temporary(translated, "key", key.span)
             )
             containers.append((container, subscript))
         for container, subscript in reversed(containers):
@@ -293,8 +300,10 @@ class SymbolicExecutor:
             if not isinstance(type_, MapType | ListType | BagType):
                 message = f"{hint} is not subscriptable"
                 raise TypeError(message)
-            value = self.short(Store(container, subscript, value, type_, span=span), hint, span)
-        value = self.short(value, hint, span)
+            value = self.bind_temporary(
+                Store(container, subscript, value, type_, span=span), hint, span
+            )
+        value = self.bind_temporary(value, hint, span)
         match root:
             case FieldPlace(name):
                 self.fields[name] = value
@@ -303,7 +312,7 @@ class SymbolicExecutor:
             case _:
                 assert_never(root)
 
-    def _held(self, root: FieldPlace | LocalPlace) -> Expr:
+    def _read_variable(self, root: FieldPlace | LocalPlace) -> Expr:
         match root:
             case FieldPlace(name, type_):
                 return self.translate(FieldRead(name, old=False, type=type_, span=root.span))
@@ -312,7 +321,7 @@ class SymbolicExecutor:
             case _:
                 assert_never(root)
 
-    def _element(self, container: tuple[Expr, Expr], type_: Type) -> Expr:
+    def _read_element(self, container: tuple[Expr, Expr], type_: Type) -> Expr:
         base, key = container
         written = self._definitions.get(base.name) if isinstance(base, Local) else None
         if isinstance(written, Store) and written.key == key:
@@ -323,63 +332,63 @@ class SymbolicExecutor:
 
     # Branches
 
-    def _branch(self, test: Expr, then: tuple[Stmt, ...], otherwise: tuple[Stmt, ...]) -> None:
+    def _execute_if(self, test: Expr, then: tuple[Stmt, ...], otherwise: tuple[Stmt, ...]) -> None:
         if test in {TRUE, FALSE}:
-            self.block(then if test == TRUE else otherwise)
+            self.execute_block(then if test == TRUE else otherwise)
         elif _is_require_false(then):
-            self.require(negation(test), test.span)
-            self.block(otherwise)
+            self.emit_guard(negation(test), test.span)
+            self.execute_block(otherwise)
         elif _is_require_false(otherwise):
-            self.require(test, test.span)
-            self.block(then)
-        elif self._is_plain() and never_falls_through(then):
-            self.trail.append(ReturnOp(test, self._apart(then)))
-            self.block(otherwise)
-        elif self._is_plain() and never_falls_through(otherwise):
-            self.trail.append(ReturnOp(negation(test), self._apart(otherwise)))
-            self.block(then)
+            self.emit_guard(test, test.span)
+            self.execute_block(then)
+        elif self._can_emit_return() and never_falls_through(then):
+            self.ops.append(ReturnOp(test, self._block_to_expression(then)))
+            self.execute_block(otherwise)
+        elif self._can_emit_return() and never_falls_through(otherwise):
+            self.ops.append(ReturnOp(negation(test), self._block_to_expression(otherwise)))
+            self.execute_block(then)
         else:
-            before = self._moment()
-            self._enter(before, test)
-            self.block(then)
-            first = self._moment()
-            self._enter(before, negation(test))
-            self.block(otherwise)
-            self._join(test, before, first, self._moment())
+            before = self._snapshot()
+            self._restore_assuming(before, test)
+            self.execute_block(then)
+            first = self._snapshot()
+            self._restore_assuming(before, negation(test))
+            self.execute_block(otherwise)
+            self._merge_branches(test, before, first, self._snapshot())
 
-    def _is_plain(self) -> bool:
+    def _can_emit_return(self) -> bool:
         """Return whether an exit here can be emitted as a top-level `ReturnOp`."""
         return self._continuations is not None and not self._frames and not self.path
 
-    def _apart(self, body: tuple[Stmt, ...]) -> Expr:
-        executor = self.inner(self._needed_shape(), self.fields, self.locals)
-        executor.block(body)
-        return executor.expression()
+    def _block_to_expression(self, body: tuple[Stmt, ...]) -> Expr:
+        executor = self.nested_executor(self._require_continuations(), self.fields, self.locals)
+        executor.execute_block(body)
+        return executor.to_expression()
 
-    def _moment(self) -> _SymbolicState:
+    def _snapshot(self) -> _SymbolicState:
         return _SymbolicState(dict(self.fields), dict(self.locals), self.path)
 
-    def _enter(self, state: _SymbolicState, test: Expr | None) -> None:
+    def _restore_assuming(self, state: _SymbolicState, test: Expr | None) -> None:
         self.fields, self.locals = dict(state.fields), dict(state.locals)
         path = state.path
         self.path = path if path is None or test is None else (*path, test)
 
-    def _join(
+    def _merge_branches(
         self, test: Expr, before: _SymbolicState, first: _SymbolicState, second: _SymbolicState
     ) -> None:
         if first.path is None or second.path is None or before.path is None:
-            self._enter(first if second.path is None else second, None)
+            self._restore_assuming(first if second.path is None else second, None)
             return
         depth = len(before.path)
         self.path = before.path
         if len(first.path) != depth + 1 or len(second.path) != depth + 1:
             branch_paths = (conjunction(first.path[depth:]), conjunction(second.path[depth:]))
-            falls_through = self.condition(disjunction(branch_paths), NO_SPAN)
+            falls_through = self.bind_condition(disjunction(branch_paths), NO_SPAN)
             self.path = (*before.path, falls_through)
-        self.fields = self._either(test, first.fields, second.fields)
-        self.locals = self._either(test, first.locals, second.locals)
+        self.fields = self._merge_environments(test, first.fields, second.fields)
+        self.locals = self._merge_environments(test, first.locals, second.locals)
 
-    def _either(
+    def _merge_environments(
         self, test: Expr, then: Mapping[str, Expr], otherwise: Mapping[str, Expr]
     ) -> dict[str, Expr]:
         """Merge two environments, selecting on `test` where they differ."""
@@ -394,50 +403,50 @@ class SymbolicExecutor:
                 value = Conditional(
                     test, then_value, else_value, unbounded_join(then_value.type, else_value.type)
                 )
-                merged[name] = self.short(simplify_root(value), name)
+                merged[name] = self.bind_temporary(simplify_root(value), name)
         return merged
 
     # Helpers
 
-    def _perform(self, call: Call) -> Expr:
+    def _execute_call(self, call: Call) -> Expr:
         """Execute a call inline and return its result."""
         if self.path is None:
             return Literal(None, NONE)
-        arguments = self._arguments(call)
-        before = self._moment()
+        arguments = self._bind_arguments(call)
+        before = self._snapshot()
         if call.old:
             self.fields = {}
         was_old, self.old = self.old, self.old or call.old
         self.locals = arguments
-        result = self.perform(call.function.body)
+        result = self.execute_function_body(call.function.body)
         self.old = was_old
         self.locals = dict(before.locals)
         if call.old:
             self.fields = dict(before.fields)
         return result
 
-    def perform(self, body: tuple[Stmt, ...]) -> Expr:
+    def execute_function_body(self, body: tuple[Stmt, ...]) -> Expr:
         """Execute a function body inline, merging its returns, and return its result."""
         if self.path is None:
             return Literal(None, NONE)
         frame = _InlineFrame(self.path)
         self._frames.append(frame)
-        self.block(body)
-        end = self._moment()
+        self.execute_block(body)
+        end = self._snapshot()
         if end.path is not None:
             frame.returns.append((end, Literal(None, NONE)))
         self._frames.pop()
-        return self._returned(frame)
+        return self._merge_returns(frame)
 
-    def _arguments(self, call: Call) -> dict[str, Expr]:
+    def _bind_arguments(self, call: Call) -> dict[str, Expr]:
         bindings: dict[str, Expr] = {}
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
-            bindings[parameter.name] = self.short(
+            bindings[parameter.name] = self.bind_temporary(
                 self.translate(argument), parameter.name, argument.span
             )
         return bindings
 
-    def _returned(self, frame: _InlineFrame) -> Expr:
+    def _merge_returns(self, frame: _InlineFrame) -> Expr:
         """Merge the states at all returns of an inlined helper, and return its result."""
         if not frame.returns:
             self.path = None
@@ -447,17 +456,17 @@ class SymbolicExecutor:
         depth = len(frame.path)
         fields = last.fields
         for state, value in reversed(others):
-            test = self.condition(conjunction((state.path or ())[depth:]), NO_SPAN)
-            fields = self._either(test, state.fields, fields)
+            test = self.bind_condition(conjunction((state.path or ())[depth:]), NO_SPAN)
+            fields = self._merge_environments(test, state.fields, fields)
             if value != result:
                 merged = Conditional(test, value, result, unbounded_join(value.type, result.type))
-                result = self.short(simplify_root(merged), "result")
+                result = self.bind_temporary(simplify_root(merged), "result")
         self.fields = dict(fields)
         return result
 
-    def _unfold(self, call: Call, arguments: tuple[Expr, ...]) -> Expr:
+    def _inline_call_expression(self, call: Call, arguments: tuple[Expr, ...]) -> Expr:
         """Return the expression for a call that occurs inside an expression."""
-        if self.keeps and can_keep_call(call.function, {} if call.old else self.fields):
+        if self.keep_calls and can_keep_call(call.function, {} if call.old else self.fields):
             return replace(call, arguments=arguments, old=self.old or call.old)
         lets: list[tuple[str, Expr]] = []
         bindings: dict[str, Expr] = {}
@@ -469,15 +478,15 @@ class SymbolicExecutor:
                 lets.append((name, argument))
                 bindings[parameter.name] = Local(name, argument.type, span=argument.span)
         continuations = value_continuations(call.type)
-        executor = self.inner(continuations, {} if call.old else self.fields, bindings)
+        executor = self.nested_executor(continuations, {} if call.old else self.fields, bindings)
         executor.old = self.old or call.old
-        executor.block(call.function.body)
-        result = executor.expression()
+        executor.execute_block(call.function.body)
+        result = executor.to_expression()
         for name, value in reversed(lets):
             result = Let(name, value, result, result.type, span=call.span)
         return simplify(result)
 
-    def _needed_shape(self) -> Continuations:
+    def _require_continuations(self) -> Continuations:
         if self._continuations is None:
             message = "cannot convert a step to an expression: the executor has no continuations"
             raise TypeError(message)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.traversal import walk
-from modelcheck.passes.effects import effects
+from modelcheck.passes.effects import block_effects
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 def unobserved_actions(module: Module) -> frozenset[int]:
     """Return the indexes in `module.actions` of the unobserved actions."""
     reads = [set(read_set(action.function)) for action in module.actions]
-    writes = [set(effects(action.function.body).fields) for action in module.actions]
+    writes = [set(block_effects(action.function.body).fields) for action in module.actions]
     return frozenset(
         index
         for index, written in enumerate(writes)
@@ -37,10 +37,10 @@ def read_set(function: Function) -> Iterator[str]:
     """Yield the fields that a function reads, directly or through helpers."""
     domains = (each.domain for each in function.parameters if each.domain is not None)
     for node in (*domains, *function.body):
-        yield from _in(node)
+        yield from _fields_read_by(node)
 
 
-def _in(node: Node) -> Iterator[str]:
+def _fields_read_by(node: Node) -> Iterator[str]:
     for each in walk(node):
         if isinstance(each, FieldRead):
             yield each.name

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.passes.effects import effects
+from modelcheck.passes.effects import block_effects
 from modelcheck.passes.stuttering import uses_action_predicates
 from modelcheck.passes.unobserved_actions import read_set
 
@@ -34,7 +34,7 @@ def unused_ghosts(module: Module) -> tuple[str, ...]:
     needed = {name for function in claim_functions for name in read_set(function)}
     # Anything that a body reads may influence what it writes.
     write_read_sets = [
-        (set(effects(body.body).fields), set(read_set(body)))
+        (set(block_effects(body.body).fields), set(read_set(body)))
         for body in (module.init, *(each.function for each in module.actions))
     ]
     ghost_names = {each.name for each in module.fields if each.ghost}

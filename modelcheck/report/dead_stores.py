@@ -34,8 +34,8 @@ def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
     candidates = [
         (source, function, target)
         for source in outcome.sources.values()
-        for function in _functions(source)
-        for target in dead_targets(function)
+        for function in _function_definitions(source)
+        for target in dead_store_targets(function)
     ]
     used = _used_functions(outcome.module) if candidates else set[tuple[str, int]]()
     return tuple(
@@ -45,7 +45,7 @@ def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
     )
 
 
-def _functions(source: SourceFile) -> Iterator[ast.FunctionDef]:
+def _function_definitions(source: SourceFile) -> Iterator[ast.FunctionDef]:
     with warnings.catch_warnings(action="ignore"):  # such as invalid escapes in docstrings
         pending: list[ast.AST] = [ast.parse(source.text)]
     for node in pending:
@@ -74,7 +74,7 @@ def _used_functions(module: Module) -> set[tuple[str, int]]:
     return used
 
 
-def _reads(*nodes: ast.AST | None) -> _Names:
+def _names_read(*nodes: ast.AST | None) -> _Names:
     return frozenset(
         each.id
         for node in nodes
@@ -84,20 +84,22 @@ def _reads(*nodes: ast.AST | None) -> _Names:
     )
 
 
-def dead_targets(function: ast.FunctionDef) -> list[ast.Name]:
+def dead_store_targets(function: ast.FunctionDef) -> list[ast.Name]:
     """Return the targets of a function's dead stores, in source order.
 
     Exempt are names that start with `_`, unpacked tuples, and defaults that are overwritten.
     """
     liveness = _Liveness()
-    liveness.block(function.body, frozenset(), frozenset())
+    liveness.live_before_block(function.body, frozenset(), frozenset())
     stores = sorted(liveness.is_live, key=lambda each: each.lineno)
     dead = [each for each in stores if not liveness.is_live[each] and not each.id.startswith("_")]
     if not dead:
         return []
     # A closure reads its variables when it is called, which may be after any store.
     inner = (node for statement in function.body for node in ast.walk(statement))
-    captured = _reads(*(each for each in inner if isinstance(each, ast.Lambda | ast.FunctionDef)))
+    captured = _names_read(
+        *(each for each in inner if isinstance(each, ast.Lambda | ast.FunctionDef))
+    )
     names = [each for each in ast.walk(function) if isinstance(each, ast.Name)]
     first = {each.id: each for each in sorted(names, key=lambda each: -each.lineno)}
     used = {each.id for each in stores if liveness.is_live[each]}
@@ -115,40 +117,44 @@ class _Liveness:
         self.is_live: dict[ast.Name, bool] = {}
         """Whether the target of each assignment is live after it."""
 
-    def block(self, body: Sequence[ast.stmt], live: _Names, at_jump: _Names) -> _Names:
+    def live_before_block(self, body: Sequence[ast.stmt], live: _Names, at_jump: _Names) -> _Names:
         """Return what is live before `body`, given what is live after it and after a jump."""
         for statement in reversed(body):
-            live = self._statement(statement, live, at_jump)
+            live = self._live_before_statement(statement, live, at_jump)
         return live
 
-    def _statement(self, statement: ast.stmt, live: _Names, at_jump: _Names) -> _Names:
+    def _live_before_statement(self, statement: ast.stmt, live: _Names, at_jump: _Names) -> _Names:
         match statement:
             case (
                 ast.Assign(targets=[ast.Name() as target], value=value)
                 | ast.AnnAssign(target=ast.Name() as target, value=ast.expr() as value)
             ):
                 self.is_live[target] = target.id in live
-                return (live - {target.id}) | _reads(value)
+                return (live - {target.id}) | _names_read(value)
             case ast.AugAssign(target=ast.Name() as target, value=value):
                 self.is_live[target] = target.id in live
-                return live | {target.id} | _reads(value)
+                return live | {target.id} | _names_read(value)
             case ast.If(test=test, body=body, orelse=orelse):
-                branches = self.block(body, live, at_jump) | self.block(orelse, live, at_jump)
-                return branches | _reads(test)
+                branches = self.live_before_block(body, live, at_jump) | self.live_before_block(
+                    orelse, live, at_jump
+                )
+                return branches | _names_read(test)
             case ast.Match(subject=subject, cases=cases):
-                before = live | _reads(subject)
+                before = live | _names_read(subject)
                 for case in cases:
-                    before |= self.block(case.body, live, at_jump) | _reads(case.guard)
+                    before |= self.live_before_block(case.body, live, at_jump) | _names_read(
+                        case.guard
+                    )
                 return before
             case ast.For(target=target, iter=iterable, body=body, orelse=orelse):
                 bound = {each.id for each in ast.walk(target) if isinstance(each, ast.Name)}
-                head = live | self.block(orelse, live, at_jump)
-                while not (entry := self.block(body, head, head) - bound) <= head:
+                head = live | self.live_before_block(orelse, live, at_jump)
+                while not (entry := self.live_before_block(body, head, head) - bound) <= head:
                     head |= entry
-                return head | _reads(iterable)
+                return head | _names_read(iterable)
             case ast.Break() | ast.Continue():
                 return at_jump
             case ast.Return(value=value):
-                return _reads(value)
+                return _names_read(value)
             case _:
-                return live | _reads(statement)
+                return live | _names_read(statement)

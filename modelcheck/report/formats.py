@@ -7,11 +7,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.ci.github import annotation, join_annotations
+from modelcheck.report.ci.github import format_annotation, join_annotations
 from modelcheck.report.ci.junit import junit_document, junit_error_suite, junit_suite
-from modelcheck.report.ci.markdown import markdown, markdown_error_section, markdown_section
+from modelcheck.report.ci.markdown import (
+    join_markdown_sections,
+    markdown_error_section,
+    markdown_section,
+)
 from modelcheck.report.ci.problems import collect_problems, problem_from_diagnostic
-from modelcheck.report.ci.sarif import sarif, sarif_fragment
+from modelcheck.report.ci.sarif import sarif_fragment, sarif_log
 from modelcheck.report.format_names import TRACE_FORMATS
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.json_report import json_report
@@ -43,20 +47,20 @@ def render_outcome(
         case "json":
             return json_report(outcome)
         case "html":
-            from modelcheck.report.html.render import section
+            from modelcheck.report.html.render import spec_section
 
-            text = _render_text(outcome, options.in_file(), titled=titled)
-            return section(build_spec_view(outcome, text))
+            text = _render_text(outcome, options.for_file(), titled=titled)
+            return spec_section(build_spec_view(outcome, text))
         case _ if form in TRACE_FORMATS:
             return render_trace(outcome, form)
         case "junit":
-            return junit_suite(outcome, lambda each: _render_text(each, options.in_file()))
+            return junit_suite(outcome, lambda each: _render_text(each, options.for_file()))
         case "sarif":
             return sarif_fragment(collect_problems(outcome))
         case "github":
-            return "\n".join(map(annotation, collect_problems(outcome)))
+            return "\n".join(map(format_annotation, collect_problems(outcome)))
         case "markdown":
-            return markdown_section(outcome, _render_text(outcome, options.in_file()))
+            return markdown_section(outcome, _render_text(outcome, options.for_file()))
         case _:
             return _render_text(outcome, options, titled=titled)
 
@@ -90,7 +94,7 @@ def render_no_verdict(failure: NoVerdict, sources: Mapping[str, SourceFile], for
 def _render_diagnostics_for_ci(failure: NoVerdict, form: str) -> str:
     problems = [problem_from_diagnostic(failure.subject or "mc", each) for each in failure.findings]
     if form == "github":
-        return "\n".join(map(annotation, problems))
+        return "\n".join(map(format_annotation, problems))
     located = [each for each in problems if each.span.line]
     rest = "\n".join(each.message for each in problems if each not in located)
     return sarif_fragment(located, rest or f"no verdict: {failure.why.value}")
@@ -100,18 +104,18 @@ def join_reports(parts: Sequence[str], form: str, subject: str | None) -> str:
     """Join the parts of several specs into one document; `subject` is the HTML page's title."""
     match form:
         case "html":
-            from modelcheck.report.html.render import document
+            from modelcheck.report.html.render import html_document
 
-            return document(subject or "modelcheck", parts)
+            return html_document(subject or "modelcheck", parts)
         case "mermaid":
             return join_diagrams(parts)
         case "junit":
             return junit_document("modelcheck", parts)
         case "sarif":
-            return sarif(parts)
+            return sarif_log(parts)
         case "github":
             return join_annotations(line for each in parts for line in each.splitlines())
         case "markdown":
-            return markdown(parts)
+            return join_markdown_sections(parts)
         case _:
             return ("\n\n" if form == "text" else "\n").join(parts)

@@ -24,8 +24,8 @@ def mutants_json(result: MutationResult) -> str:
         "exit_code": result.exit_code,
         "score": result.score,
         "floor": result.floor,
-        "counts": {each.value: len(result.having(each)) for each in MutantStatus},
-        "mutants": [_mutant(result, each) for each in result.mutants],
+        "counts": {each.value: len(result.with_status(each)) for each in MutantStatus},
+        "mutants": [_mutant_json(result, each) for each in result.mutants],
         "seconds": {"total": round(result.seconds, 3)},
     }
     return json_line(report)
@@ -36,8 +36,8 @@ def no_verdict_mutants_json(no_verdict: NoVerdict) -> str:
     return json_line({**no_verdict_object(no_verdict, "mutate"), "mutants": []})
 
 
-def _mutant(result: MutationResult, mutant: Mutant) -> Json:
-    change, trace = mutant.change, mutant.run
+def _mutant_json(result: MutationResult, mutant: Mutant) -> Json:
+    change, trace = mutant.change, mutant.trace
     before, after = diff_lines(result.source, change.span, change.text)
     return {
         "change": change.kind.value,
@@ -47,7 +47,7 @@ def _mutant(result: MutationResult, mutant: Mutant) -> Json:
         "before": "\n".join(before),
         "after": "\n".join(after),
         "fate": mutant.fate.value,
-        "by": list(mutant.by),
-        "lacks": mutant.lacks,
+        "by": list(mutant.killed_by),
+        "lacks": mutant.lacks_trace,
         "trace": None if trace is None else trace_json(trace, result.module),
     }

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module, Typed
     from modelcheck.report.results.outcome import ExpectedViolations, Outcome
     from modelcheck.semantics.results.proof import AssumptionNecessity
-    from modelcheck.semantics.results.vacuity import Untested
+    from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import (
         AbstractActionCoverage,
         ActionCount,
@@ -48,30 +48,30 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         "spec": outcome.spec,
         "spec_hash": outcome.spec_hash,
         "model": outcome.model,
-        "parameters": _binding(module.parameters),
+        "parameters": _binding_json(module.parameters),
         "verdict": outcome.verdict.value,
         "reason": outcome.reason,
         "exit_code": outcome.exit_code,
         "engine": outcome.engine,
         "method": result.method.value,
         "complete": result.complete,
-        "distinct": result.figures.distinct if result.method.counts_states else None,
-        "generated": result.figures.generated if result.method.counts_states else None,
-        "depth": result.figures.depth,
-        "symmetry": _symmetry(result.symmetry),
+        "distinct": result.statistics.distinct if result.method.counts_states else None,
+        "generated": result.statistics.generated if result.method.counts_states else None,
+        "depth": result.statistics.depth,
+        "symmetry": _symmetry_json(result.symmetry),
         "properties": [
-            _property(each, module) | _proof(each.name, result, module)
+            _property_json(each, module) | _proof_json(each.name, result, module)
             for each in (*result.properties, *outcome.skipped_lemmas)
         ],
-        "covers": [_cover(each, module) for each in result.covers],
-        "actions": _actions(result.actions, module),
+        "covers": [_cover_json(each, module) for each in result.covers],
+        "actions": _action_counts_json(result.actions, module),
         "assumptions": [{"name": each.name, "holds": each.holds} for each in result.assumptions],
     }
     if module.fixed:
-        report["constants"] = _binding(module.fixed)
-    report |= _extras(result, outcome.declared)
+        report["constants"] = _binding_json(module.fixed)
+    report |= _optional_report_keys(result, outcome.declared)
     if result.untested or (result.complete and result.method is Method.EXHAUSTIVE):
-        report["untested"] = [_untested(each, outcome) for each in result.untested]
+        report["untested"] = [_untested_json(each, outcome) for each in result.untested]
     if outcome.not_proved:
         report["not_proved"] = list(outcome.not_proved)
     if result.lemmas:
@@ -93,12 +93,12 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
     return report
 
 
-def _untested(untested: Untested, outcome: Outcome) -> Json:
+def _untested_json(untested: VacuousPass, outcome: Outcome) -> Json:
     entry, trace = vacuity_json(untested, outcome.module, outcome.sources), vacuity_trace(untested)
     return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}
 
 
-def _actions(counts: Iterable[ActionCount], module: Module) -> list[Json]:
+def _action_counts_json(counts: Iterable[ActionCount], module: Module) -> list[Json]:
     faults = {each.name for each in module.actions if each.fault}
     marks: dict[bool, dict[str, Json]] = {True: {"fault": True}, False: {}}
     return [
@@ -106,7 +106,7 @@ def _actions(counts: Iterable[ActionCount], module: Module) -> list[Json]:
     ]
 
 
-def _symmetry(symmetry: Symmetry) -> Json:
+def _symmetry_json(symmetry: Symmetry) -> Json:
     return {
         "applied": symmetry.group_order > 1,
         "sorts": list(symmetry.sorts),
@@ -114,7 +114,7 @@ def _symmetry(symmetry: Symmetry) -> Json:
     }
 
 
-def _extras(result: Result, declared: ExpectedViolations | None) -> dict[str, Json]:
+def _optional_report_keys(result: Result, declared: ExpectedViolations | None) -> dict[str, Json]:
     extras: dict[str, Json] = {}
     if declared is not None:
         extras["variant"] = {
@@ -124,20 +124,22 @@ def _extras(result: Result, declared: ExpectedViolations | None) -> dict[str, Js
         }
     if result.within:
         extras["within"] = list(result.within)
-    if result.outside:
-        extras["outside"] = result.outside
-    if result.matched:
-        extras["refinement"] = _matched(result.matched[0])
-    if len(result.matched) > 1:
-        extras["refinements"] = [_matched(each) for each in result.matched]
-    if result.states_for_runs is not None:
-        extras["states_for_runs"] = result.states_for_runs
+    if result.excluded_states:
+        extras["outside"] = result.excluded_states
+    if result.refinement_coverage:
+        extras["refinement"] = _abstract_coverage_json(result.refinement_coverage[0])
+    if len(result.refinement_coverage) > 1:
+        extras["refinements"] = [
+            _abstract_coverage_json(each) for each in result.refinement_coverage
+        ]
+    if result.liveness_states is not None:
+        extras["states_for_runs"] = result.liveness_states
     if result.lengths:
         extras["lengths"] = [[length, runs] for length, runs in result.lengths]
     return extras
 
 
-def _property(claim_result: PropertyResult, module: Typed) -> dict[str, Json]:
+def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Json]:
     entry: dict[str, Json] = {
         "name": claim_result.name,
         "kind": claim_result.kind.value,
@@ -151,111 +153,122 @@ def _property(claim_result: PropertyResult, module: Typed) -> dict[str, Json]:
         case Holds(completeness, fair, needs, within):
             word = "holds within" if within else "holds"
             held: dict[str, Json] = {"verdict": word, "method": completeness.method.value}
-            needed: dict[str, Json] = {"needs": [_fair_need(each, module) for each in needs]}
+            needed: dict[str, Json] = {
+                "needs": [_required_fairness_json(each, module) for each in needs]
+            }
             named: dict[str, Json] = {"fair": dict[str, Json](fair)}
             return entry | held | (named if fair else {}) | (needed if needs else {})
         case Inconclusive(reason, _, needs):
             entry |= {"verdict": "inconclusive", "reason": reason.value}
             if needs:
-                entry["needs"] = [_fair_need(each, module) for each in needs]
+                entry["needs"] = [_required_fairness_json(each, module) for each in needs]
             return entry
         case Violated(trace, binding, message, raiser, unmatched, loop):
             counterexample: dict[str, Json] = {
                 "verdict": "violated",
                 "depth": trace.depth,
-                "binding": _binding(binding),
+                "binding": _binding_json(binding),
                 "trace": trace_json(trace, module),
             }
             details: dict[str, Json] = {} if message is None else {"message": message}
             if loop is not None:
-                details |= {"loop": loop.start, "fair": [_fair(each) for each in loop.fair]}
-                if loop.missing or loop.is_lost:
-                    details["missing"] = None if loop.is_lost else dict(loop.missing)
+                details |= {
+                    "loop": loop.start,
+                    "fair": [_fairness_witness_json(each) for each in loop.fair],
+                }
+                if loop.missing or loop.is_unfixable_by_fairness:
+                    details["missing"] = (
+                        None if loop.is_unfixable_by_fairness else dict(loop.missing)
+                    )
                 if loop.is_missing_vacuous:
                     details["missing_is_vacuous"] = True
             if unmatched is not None:
-                details |= _unmatched(unmatched, module.refinement(claim_result.name).abstract)
+                details |= _refinement_violation_json(
+                    unmatched, module.refinement(claim_result.name).abstract
+                )
             return entry | counterexample | details | ({} if raiser is None else {"claim": raiser})
         case _:
             assert_never(claim_result.verdict)
 
 
-def _fair(witness: FairnessWitness) -> Json:
+def _fairness_witness_json(witness: FairnessWitness) -> Json:
     return {
         "name": witness.name,
-        "binding": _binding(witness.binding),
+        "binding": _binding_json(witness.binding),
         "taken": witness.taken,
-        "impossible": witness.impossible,
+        "impossible": witness.disabled_after,
     }
 
 
-def _fair_need(need: RequiredFairness, module: Typed) -> Json:
+def _required_fairness_json(need: RequiredFairness, module: Typed) -> Json:
     """Encode a required fairness condition and the counterexample without it."""
-    violation = need.broken
+    violation = need.counterexample
     return {
         "name": need.name,
         "kind": need.kind,
-        "binding": _binding(violation.binding),
+        "binding": _binding_json(violation.binding),
         "loop": None if violation.loop is None else violation.loop.start,
         "trace": trace_json(violation.trace, module),
     }
 
 
-def _proof(name: str, result: Result, module: Typed) -> dict[str, Json]:
+def _proof_json(name: str, result: Result, module: Typed) -> dict[str, Json]:
     """Encode the claim's proof or CTI; the result is empty if no proof was attempted."""
     claim_proof = next((each for each in result.proofs if each.name == name), None)
     if claim_proof is None:
         return {}
-    cti = claim_proof.obstacle
+    cti = claim_proof.counterexample_to_induction
     proof: dict[str, Json] = {"k": claim_proof.k, "lemmas": list(claim_proof.lemmas)}
     if cti is not None:
         proof["counterexample_to_induction"] = {
             "reachable": cti.is_reachable,
-            "values": _binding(cti.values),
+            "values": _binding_json(cti.values),
             "trace": trace_json(cti.trace, module),
             **({} if cti.lemma is None else {"lemma": cti.lemma}),
         }
-    if claim_proof.says:
-        proof["says"] = claim_proof.says
-    if claim_proof.needs:
-        proof["assumptions"] = [_need(each, module) for each in claim_proof.needs]
-    if claim_proof.found:
-        proof["invariant"] = list(claim_proof.found)
+    if claim_proof.solver_message:
+        proof["says"] = claim_proof.solver_message
+    if claim_proof.assumption_necessity:
+        proof["assumptions"] = [
+            _assumption_necessity_json(each, module) for each in claim_proof.assumption_necessity
+        ]
+    if claim_proof.inferred_invariant:
+        proof["invariant"] = list(claim_proof.inferred_invariant)
     return {"proof": proof}
 
 
-def _need(need: AssumptionNecessity, module: Typed) -> Json:
+def _assumption_necessity_json(need: AssumptionNecessity, module: Typed) -> Json:
     entry: dict[str, Json] = {
         "name": need.assumption,
         "condition": need.text,
         "needed": need.is_needed,
     }
-    counterexample = need.shown_by
+    counterexample = need.counterexample
     if counterexample is not None:
         entry["counterexample"] = {
             "instead": counterexample.instead,
-            "values": _binding(counterexample.values),
+            "values": _binding_json(counterexample.values),
             "depth": counterexample.trace.depth,
             "trace": trace_json(counterexample.trace, module),
         }
     return entry
 
 
-def _unmatched(unmatched: RefinementViolation, abstract: Module) -> dict[str, Json]:
+def _refinement_violation_json(unmatched: RefinementViolation, abstract: Module) -> dict[str, Json]:
     fields = [field.name for field in abstract.fields]
     step: dict[str, Json] = {
         "spec": abstract.name,
-        "before": None if unmatched.before is None else _state(unmatched.before, fields),
-        "after": _state(unmatched.after, fields),
+        "before": None if unmatched.before is None else _state_json(unmatched.before, fields),
+        "after": _state_json(unmatched.after, fields),
         "instead": [
-            {"action": name, "states": [_state(each, fields) for each in states]}
-            for name, states in unmatched.ways
+            {"action": name, "states": [_state_json(each, fields) for each in states]}
+            for name, states in unmatched.allowed
         ],
     }
     return {"abstract": step}
 
 
-def _matched(matched: AbstractActionCoverage) -> Json:
+def _abstract_coverage_json(matched: AbstractActionCoverage) -> Json:
     actions = [(name, True) for name in matched.taken] + [(name, False) for name in matched.missed]
     return {
         "name": matched.name,
@@ -264,12 +277,12 @@ def _matched(matched: AbstractActionCoverage) -> Json:
     }
 
 
-def _cover(cover: CoverResult, module: Typed) -> Json:
+def _cover_json(cover: CoverResult, module: Typed) -> Json:
     return {
         "name": cover.name,
         "reached": cover.witness is not None,
         "depth": None if cover.witness is None else cover.witness.depth,
-        "binding": _binding(cover.binding),
+        "binding": _binding_json(cover.binding),
         "trace": None if cover.witness is None else trace_json(cover.witness, module),
     }
 
@@ -277,30 +290,30 @@ def _cover(cover: CoverResult, module: Typed) -> Json:
 def trace_json(trace: Trace, module: Typed) -> list[Json]:
     """Encode a trace of `module` as a list of steps."""
     fields = [field.name for field in module.fields]
-    steps = [_step(number, step, fields) for number, step in enumerate(trace.steps)]
+    steps = [_step_json(number, step, fields) for number, step in enumerate(trace.steps)]
     if any(step.choices for step in trace.steps):
         labeler = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):
-            chosen = labeler.choices(None if before is None else before.state, step)
+            chosen = labeler.label_choices(None if before is None else before.state, step)
             if chosen:
                 entry["chosen_for"] = [each.name for each in chosen]
     return [*steps]
 
 
-def _step(number: int, step: Step, fields: list[str]) -> dict[str, Json]:
+def _step_json(number: int, step: Step, fields: list[str]) -> dict[str, Json]:
     entry: dict[str, Json] = {
         "step": number,
         "action": step.action,
-        "arguments": _binding(step.arguments),
+        "arguments": _binding_json(step.arguments),
         "choices": [encode(choice) for choice in step.choices],
-        "state": None if step.state is None else _state(step.state, fields),
+        "state": None if step.state is None else _state_json(step.state, fields),
     }
     return entry if step.error is None else entry | {"error": step.error}
 
 
-def _state(state: State, fields: list[str]) -> Json:
+def _state_json(state: State, fields: list[str]) -> Json:
     return {name: encode(value) for name, value in zip(fields, state, strict=True)}
 
 
-def _binding(binding: Binding) -> dict[str, Json]:
+def _binding_json(binding: Binding) -> dict[str, Json]:
     return {name: encode(value) for name, value in binding}

@@ -22,8 +22,10 @@ def sweep_json(sweep: Sweep) -> str:
         "axes": [{"name": axis.name, "values": list(axis.values)} for axis in sweep.axes],
         "parameters": dict(sweep.fixed),
         "exit_code": sweep.exit_code,
-        "tight": not sweep.astray and not sweep.undecided if sweep.has_bound else None,
-        "cells": [_cell(cell) for cell in sweep.cells],
+        "tight": not sweep.unexpected_cells and not sweep.undecided
+        if sweep.crosses_assumption
+        else None,
+        "cells": [_cell_json(cell) for cell in sweep.cells],
         "seconds": {"total": round(sweep.seconds, 3)},
     }
     if all(cell.kind is CellVerdict.REFUSED for cell in sweep.cells):
@@ -38,7 +40,7 @@ def no_verdict_sweep_json(no_verdict: NoVerdict) -> str:
     return json_line({**no_verdict_object(no_verdict, "sweep"), "cells": []})
 
 
-def _cell(cell: Cell) -> Json:
+def _cell_json(cell: Cell) -> Json:
     statistics = cell.figures
     return {
         "at": dict(cell.point),

@@ -35,8 +35,8 @@ from modelcheck.ir.values import (
     Record,
     Value,
     is_tuple,
+    make_tuple_value,
     sorted_canonically,
-    tuple_of,
 )
 
 if TYPE_CHECKING:
@@ -65,21 +65,21 @@ def encode(value: Value) -> Json:
         case tuple():
             return [encode(each) for each in value]
         case MapValue(items):
-            return _keyed([(key, encode(item)) for key, item in items])
+            return _encode_map([(key, encode(item)) for key, item in items])
         case BagValue(counts):
-            return _keyed([(element, count) for element, count in counts])
+            return _encode_map([(element, count) for element, count in counts])
         case _:
             assert_never(value)
 
 
-def _keyed(items: Sequence[tuple[Value, Json]]) -> Json:
-    names = [_key_name(key) for key, _ in items]
+def _encode_map(items: Sequence[tuple[Value, Json]]) -> Json:
+    names = [_key_as_member_name(key) for key, _ in items]
     if any(name is None for name in names):
         return [[encode(key), item] for key, item in items]
     return {str(name): item for name, (_, item) in zip(names, items, strict=True)}
 
 
-def _key_name(key: Value) -> str | None:
+def _key_as_member_name(key: Value) -> str | None:
     match key:
         case bool():
             return "true" if key else "false"
@@ -108,30 +108,32 @@ def decode(json: object, type_: Type, path: str = "the value") -> Value:
             if json is None:
                 return None
         case EnumType(name, members):
-            return _atom(json, name, members, path)
+            return _decode_atom(json, name, members, path)
         case SortType(name, size, _):
-            return _atom(json, name, [f"{name}{n}" for n in range(1, size + 1)], path)
+            return _decode_atom(json, name, [f"{name}{n}" for n in range(1, size + 1)], path)
         case RecordType(name, fields) if is_tuple(name):
-            return tuple_of(_tuple(json, tuple(each for _, each in fields), type_, path))
+            return make_tuple_value(
+                _decode_tuple(json, tuple(each for _, each in fields), type_, path)
+            )
         case RecordType():
-            return _record(json, type_, path)
+            return _decode_record(json, type_, path)
         case UnionType(options):
             return _decode_union(json, options, type_, path)
         case SetType(element):
-            return frozenset(_elements(json, element, type_, path))
+            return frozenset(_decode_elements(json, element, type_, path))
         case ListType(element) | IterableType(element):
-            return tuple(_elements(json, element, type_, path))
+            return tuple(_decode_elements(json, element, type_, path))
         case TupleType(items):
-            return _tuple(json, items, type_, path)
+            return _decode_tuple(json, items, type_, path)
         case MapType(key, item):
-            pairs = _pairs(json, key, type_, path)
+            pairs = _decode_map_keys(json, key, type_, path)
             return MapValue(
                 (raw_key, decode(each, item, f"{path}[{name}]")) for raw_key, each, name in pairs
             )
         case BagType(element):
             return BagValue(
-                (raw_key, _count(each, f"{path}[{name}]"))
-                for raw_key, each, name in _pairs(json, element, type_, path)
+                (raw_key, _decode_count(each, f"{path}[{name}]"))
+                for raw_key, each, name in _decode_map_keys(json, element, type_, path)
             )
         case NeverType():
             pass
@@ -147,31 +149,31 @@ def _decode_error(json: object, type_: Type, path: str) -> DecodeError:
 def describe_json(json: object) -> str:
     """Describe a JSON value for an error message: verbatim if short, else by its shape."""
     text = dumps(json, ensure_ascii=False)
-    if len(text) <= _SHOWN:
+    if len(text) <= _MAX_SHOWN_LENGTH:
         return text
     if _is_object(json):
         kind = json.get("is")
         if isinstance(kind, str):
             return f"an object that is {dumps(kind, ensure_ascii=False)}"
         names = [dumps(each, ensure_ascii=False) for each in json]
-        more = ", ..." if len(names) > _NAMES else ""
-        return f"an object with {', '.join(names[:_NAMES])}{more}"
+        more = ", ..." if len(names) > _MAX_SHOWN_KEYS else ""
+        return f"an object with {', '.join(names[:_MAX_SHOWN_KEYS])}{more}"
     if _is_list(json):
         return f"a list of {len(json)}"
-    return f"{text[:_SHOWN]}..."
+    return f"{text[:_MAX_SHOWN_LENGTH]}..."
 
 
-_SHOWN, _NAMES = 40, 3
+_MAX_SHOWN_LENGTH, _MAX_SHOWN_KEYS = 40, 3
 
 
-def _atom(json: object, type_name: str, names: Sequence[str], path: str) -> Value:
+def _decode_atom(json: object, type_name: str, names: Sequence[str], path: str) -> Value:
     if isinstance(json, str) and json in names:
         return Atom(type_name, json, names.index(json))
     message = f"{path} is {describe_json(json)}, which is not of type {type_name}"
     raise DecodeError(message)
 
 
-def _record(json: object, type_: RecordType, path: str) -> Value:
+def _decode_record(json: object, type_: RecordType, path: str) -> Value:
     if not _is_object(json) or json.get("is") != type_.name:
         raise _decode_error(json, type_, path)
     expected = [name for name, _ in type_.fields]
@@ -204,25 +206,27 @@ def _decode_union(json: object, members: Iterable[Type], type_: Type, path: str)
     raise _decode_error(json, type_, path)
 
 
-def _elements(json: object, element: Type, type_: Type, path: str) -> list[Value]:
+def _decode_elements(json: object, element: Type, type_: Type, path: str) -> list[Value]:
     if not _is_list(json):
         raise _decode_error(json, type_, path)
     return [decode(each, element, f"{path}[{n}]") for n, each in enumerate(json)]
 
 
-def _tuple(json: object, items: Sequence[Type], type_: Type, path: str) -> tuple[Value, ...]:
+def _decode_tuple(json: object, items: Sequence[Type], type_: Type, path: str) -> tuple[Value, ...]:
     if not _is_list(json) or len(json) != len(items):
         raise _decode_error(json, type_, path)
     pairs = enumerate(zip(json, items, strict=True))
     return tuple(decode(each, item, f"{path}[{n}]") for n, (each, item) in pairs)
 
 
-def _pairs(json: object, key: Type, type_: Type, path: str) -> list[tuple[Value, object, str]]:
+def _decode_map_keys(
+    json: object, key: Type, type_: Type, path: str
+) -> list[tuple[Value, object, str]]:
     """Return each entry's decoded key, raw value, and key as written."""
     if _is_object(json):
-        return [(_named_key(name, key, path), each, name) for name, each in json.items()]
+        return [(_decode_member_name(name, key, path), each, name) for name, each in json.items()]
     if _is_list(json):
-        entries = [_pair(each, type_, path) for each in json]
+        entries = [_unpack_map_entry(each, type_, path) for each in json]
         return [
             (decode(raw_key, key, f"a key of {path}"), each, describe_json(raw_key))
             for raw_key, each in entries
@@ -230,14 +234,14 @@ def _pairs(json: object, key: Type, type_: Type, path: str) -> list[tuple[Value,
     raise _decode_error(json, type_, path)
 
 
-def _pair(json: object, type_: Type, path: str) -> tuple[object, object]:
+def _unpack_map_entry(json: object, type_: Type, path: str) -> tuple[object, object]:
     if _is_list(json) and len(json) == 2:  # noqa: PLR2004  # a pair
         return json[0], json[1]
     message = f"{path} has {describe_json(json)} where {show_type(type_)} needs a key and a value"
     raise DecodeError(message)
 
 
-def _named_key(name: str, key: Type, path: str) -> Value:
+def _decode_member_name(name: str, key: Type, path: str) -> Value:
     """Decode a map key from the name of a JSON object's member."""
     keys: list[object] = [name]
     if name in {"true", "false"}:
@@ -252,7 +256,7 @@ def _named_key(name: str, key: Type, path: str) -> Value:
     raise _decode_error(name, key, f"a key of {path}")
 
 
-def _count(json: object, path: str) -> int:
+def _decode_count(json: object, path: str) -> int:
     if isinstance(json, int) and not isinstance(json, bool):
         return json
     message = f"{path} is {describe_json(json)}, which is not a count"

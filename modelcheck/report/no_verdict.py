@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.source.quoting import escape_controls
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -66,4 +66,7 @@ def no_verdict_object(no_verdict: NoVerdict, subject_key: str) -> dict[str, Json
 def no_verdict_text(no_verdict: NoVerdict, sources: Mapping[str, SourceFile]) -> str:
     """Return a "no verdict" heading, a blank line and the diagnostics."""
     what = "" if no_verdict.subject is None else f"{escape_controls(no_verdict.subject)}: "
-    return f"{what}no verdict ({no_verdict.why.value})\n\n{render(no_verdict.findings, sources)}"
+    return (
+        f"{what}no verdict "
+        f"({no_verdict.why.value})\n\n{render_diagnostics(no_verdict.findings, sources)}"
+    )

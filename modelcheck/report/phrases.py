@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 
 def violation_title(claim_result: PropertyResult) -> str:
     """Return the claim's name; for an evaluation error, also the claim that raised it."""
-    raiser = claim_result.verdict.raiser if isinstance(claim_result.verdict, Violated) else None
+    raiser = (
+        claim_result.verdict.raising_claim if isinstance(claim_result.verdict, Violated) else None
+    )
     return claim_result.name if raiser is None else f"{claim_result.name} of {raiser}"
 
 
@@ -33,7 +35,7 @@ def claim_location(outcome: Outcome, claim_result: PropertyResult) -> str:
         last = claim_result.verdict.trace.steps[-1].action
         body = outcome.module.init if last is None else outcome.module.action(last).function
         spans["evaluation"] = body.span
-        name = claim_result.verdict.raiser or name
+        name = claim_result.verdict.raising_claim or name
     span = spans.get(name)
     return f"{escape_controls(span.path)}:{span.line}" if span is not None and span.line else ""
 
@@ -41,8 +43,12 @@ def claim_location(outcome: Outcome, claim_result: PropertyResult) -> str:
 def model_text(outcome: Outcome) -> str:
     """Describe the sizes and constants that the states depend on, and the assumptions."""
     module = outcome.module
-    shown = [(name, value) for name, value in module.parameters if name not in module.idle]
-    parameters = "  ".join(f"{name}={_typed(value)}" for name, value in (*shown, *module.fixed))
+    shown = [
+        (name, value) for name, value in module.parameters if name not in module.unused_parameters
+    ]
+    parameters = "  ".join(
+        f"{name}={_format_parameter(value)}" for name, value in (*shown, *module.fixed)
+    )
     assumed = ", ".join(
         f"{each.name} {'holds' if each.holds else 'is false'}"
         for each in outcome.result.assumptions
@@ -51,20 +57,20 @@ def model_text(outcome: Outcome) -> str:
     return f"{parameters or 'no parameters'}; {rest}"
 
 
-def _typed(value: Value) -> str:
+def _format_parameter(value: Value) -> str:
     """Format a value as it is typed after `-p NAME=`."""
     match value:
         case tuple():
-            return ",".join(map(_typed, value)) + ("," if len(value) == 1 else "")
+            return ",".join(map(_format_parameter, value)) + ("," if len(value) == 1 else "")
         case MapValue(items):
-            return ",".join(_typed(each) for _, each in items)
+            return ",".join(_format_parameter(each) for _, each in items)
         case Record(values=parts):
-            return f"({','.join(map(_typed, parts))})"
+            return f"({','.join(map(_format_parameter, parts))})"
         case _:
             return format_value(value)
 
 
-def length_text(outcome: Outcome, trace: Trace) -> str:
+def trace_length_text(outcome: Outcome, trace: Trace) -> str:
     """Describe a trace's length, and whether it is a shortest or a random one."""
     if not trace.depth:
         return "an initial state"
@@ -99,7 +105,7 @@ def inconclusive_reason_text(reason: Reason) -> str:
             return "z3 returned unknown"
         case Reason.INDUCTION:
             return "not inductive"
-        case Reason.BEYOND:
+        case Reason.NOT_ENCODABLE:
             return "cannot be encoded in SMT"
         case _:
             assert_never(reason)
@@ -115,7 +121,7 @@ def debug_command_lines(outcome: Outcome, name: str, step: int) -> list[str]:
     if not _is_reproducible(outcome):
         saved = "save the trace with `--report json -o run.json`, then run:"
         return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {selector}"]
-    return [f"mc debug {_call(outcome)} {selector}"]
+    return [f"mc debug {_command_arguments(outcome)} {selector}"]
 
 
 def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
@@ -123,7 +129,7 @@ def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
     first, *others = names
     if not _is_reproducible(outcome):
         return [f"add `--property {first}` to see that cover's trace"]
-    call = f"mc check {_call(outcome)} --property {first}"
+    call = f"mc check {_command_arguments(outcome)} --property {first}"
     return [call, "(pass another cover's name to see its trace)"] if others else [call]
 
 
@@ -132,7 +138,7 @@ def _is_reproducible(outcome: Outcome) -> bool:
     return outcome.result.method not in {Method.SIMULATION, Method.BOUNDED}
 
 
-def _call(outcome: Outcome) -> str:
+def _command_arguments(outcome: Outcome) -> str:
     """Return the shell-quoted spec and the options that reproduce the search."""
     options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.given)
     sorts = (each.type for each in outcome.module.named)

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, State
 
-FEW = 3
+MAX_SHOWN_ELEMENTS = 3
 """The maximum number of examples in `Elements.shown`."""
 
 
@@ -57,7 +57,7 @@ class Fact:
     """
 
     expr: Expr
-    held: bool
+    truth: bool
     values: tuple[tuple[Expr, Value], ...]
 
 
@@ -66,7 +66,7 @@ class AllOperands:
     """An `or` is false, or an `and` is true, because all its operands are."""
 
     expr: Expr
-    held: bool
+    truth: bool
     parts: tuple[Explanation, ...]
 
 
@@ -75,13 +75,13 @@ class Witness:
     """One element decides `expr`: `body` explains the result under the binding `names`."""
 
     expr: Expr
-    held: bool
+    truth: bool
     names: Binding
     body: Explanation
 
 
 @dataclass(frozen=True, slots=True)
-class Element:
+class ElementExplanation:
     """The explanation for one binding of a quantifier's variables."""
 
     names: Binding
@@ -97,8 +97,8 @@ class Elements:
     """
 
     expr: Expr
-    held: bool
-    shown: tuple[Element, ...]
+    truth: bool
+    shown: tuple[ElementExplanation, ...]
     more: int
 
 
@@ -110,7 +110,7 @@ class Branch:
     """
 
     expr: Expr
-    held: bool
+    truth: bool
     tests: tuple[Explanation, ...]
     taken: Explanation | None
 
@@ -120,7 +120,7 @@ class CallExplanation:
     """The helper call `expr` returns `truth` for `arguments`, as `body` explains."""
 
     expr: Call
-    held: bool
+    truth: bool
     arguments: Binding
     body: Explanation
 
@@ -138,23 +138,23 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
         case Not(operand) | Narrow(operand):
             return explain_expr(operand, env)
         case And(operands) | Or(operands):
-            return _connected(expr, operands, env)
+            return _explain_connective(expr, operands, env)
         case Conditional(test, then, otherwise):
             taken = then if evaluate_bool(test, env) else otherwise
             truth = evaluate_bool(taken, env)
             reason = None if isinstance(taken, Literal) else explain_expr(taken, env)
             return Branch(taken, truth, (explain_expr(test, env),), reason)
         case Quantified():
-            return _quantified(expr, env)
+            return _explain_quantifier(expr, env)
         case Call():
-            return _inside(expr, env)
+            return _explain_call(expr, env)
         case Let(name, value, body):
             return explain_expr(body, env.with_local(name, evaluate(value, env)))
         case _:
-            return _fact(expr, env)
+            return _explain_leaf(expr, env)
 
 
-def _fact(expr: Expr, env: Env) -> Fact:
+def _explain_leaf(expr: Expr, env: Env) -> Fact:
     match expr:
         case Literal():
             operands: tuple[Expr, ...] = ()
@@ -171,7 +171,7 @@ def _fact(expr: Expr, env: Env) -> Fact:
     )
 
 
-def _connected(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
+def _explain_connective(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
     deciding_value = isinstance(expr, Or)
     for operand in operands:
         if evaluate_bool(operand, env) is deciding_value:
@@ -181,41 +181,43 @@ def _connected(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanat
     )
 
 
-def _quantified(expr: Quantified, env: Env) -> Explanation:
+def _explain_quantifier(expr: Quantified, env: Env) -> Explanation:
     deciding_value = expr.quantifier is Quantifier.ANY
     names = tuple(name for each in expr.generators for name in each.targets)
     accepted: list[Env] = []
     rejected: list[tuple[Env, Expr]] = []
-    for inner, condition in _tries(expr.generators, env):
+    for inner, condition in _iterations_with_rejections(expr.generators, env):
         if condition is not None:
             rejected.append((inner, condition))
         elif evaluate_bool(expr.body, inner) is deciding_value:
             return Witness(
-                expr, deciding_value, _values(names, inner), explain_expr(expr.body, inner)
+                expr, deciding_value, _bound_values(names, inner), explain_expr(expr.body, inner)
             )
         else:
             accepted.append(inner)
     examples = [(inner, expr.body) for inner in accepted] or rejected
     shown = tuple(
-        Element(_values(names, example_env), explain_expr(clause, example_env))
-        for example_env, clause in examples[:FEW]
+        ElementExplanation(_bound_values(names, example_env), explain_expr(clause, example_env))
+        for example_env, clause in examples[:MAX_SHOWN_ELEMENTS]
     )
     return Elements(expr, not deciding_value, shown, len(examples) - len(shown))
 
 
-def _tries(generators: tuple[Generator, ...], env: Env) -> Iterator[tuple[Env, Expr | None]]:
+def _iterations_with_rejections(
+    generators: tuple[Generator, ...], env: Env
+) -> Iterator[tuple[Env, Expr | None]]:
     """Yield each iteration's environment, with the filter that rejects it, if any."""
     first, *others = generators
     for element in iterate(first.iterable, env):
-        inner = env.bound(first.targets, element, unpack=first.unpack)
+        inner = env.with_loop_targets(first.targets, element, unpack=first.unpack)
         failed = next((each for each in first.conditions if not evaluate_bool(each, inner)), None)
         if failed is not None or not others:
             yield inner, failed
         else:
-            yield from _tries(tuple(others), inner)
+            yield from _iterations_with_rejections(tuple(others), inner)
 
 
-def _values(names: tuple[str, ...], env: Env) -> Binding:
+def _bound_values(names: tuple[str, ...], env: Env) -> Binding:
     """Return the values of those `names` that are bound in `env`."""
     return tuple((name, env.locals[name]) for name in names if name in env.locals)
 
@@ -227,11 +229,11 @@ def explain_claim(
 
     Raises: whatever `claim_holds` raises.
     """
-    return _why_body(claim.function, claim_env(module, binding, state, old))
+    return _explain_function_result(claim.function, claim_env(module, binding, state, old))
 
 
 @dataclass(frozen=True, slots=True)
-class Raising:
+class ErrorExplanation:
     """The operation `expr` raises under the binding `names`, for the operands `values`."""
 
     expr: Expr
@@ -241,7 +243,7 @@ class Raising:
 
 def explain_error(
     module: Module, claim: Claim, binding: Binding, state: State, old: State | None = None
-) -> Raising | None:
+) -> ErrorExplanation | None:
     """Explain which operation of `claim` raises; the arguments are as for `explain_claim`.
 
     Returns `None` if nothing raises or the error is not an operation's, such as a `fail`.
@@ -249,42 +251,42 @@ def explain_error(
     try:
         claim_holds(module, claim, binding, state, old)
     except EvaluationError as error:
-        return None if error.moment is None else _raising(*error.moment)
+        return None if error.context is None else _explain_failed_operation(*error.context)
     return None
 
 
-def _raising(expr: Expr, env: Env) -> Raising:
-    names = _values(tuple(dict.fromkeys(each.name for each in free_variables(expr))), env)
+def _explain_failed_operation(expr: Expr, env: Env) -> ErrorExplanation:
+    names = _bound_values(tuple(dict.fromkeys(each.name for each in free_variables(expr))), env)
     values: list[tuple[Expr, Value]] = []
     for operand in filter(is_expr, children(expr)):
         try:
             values.append((operand, evaluate(operand, env)))
         except EvaluationError:  # it uses a comprehension variable
             continue
-    return Raising(expr, names, tuple(values))
+    return ErrorExplanation(expr, names, tuple(values))
 
 
-def _inside(call: Call, env: Env) -> Explanation:
+def _explain_call(call: Call, env: Env) -> Explanation:
     arguments = tuple(evaluate(argument, env) for argument in call.arguments)
     names = tuple(parameter.name for parameter in call.function.parameters)
-    body = _why_body(call.function, callee_env(call, arguments, env))
-    return CallExplanation(call, body.held, tuple(zip(names, arguments, strict=True)), body)
+    body = _explain_function_result(call.function, callee_env(call, arguments, env))
+    return CallExplanation(call, body.truth, tuple(zip(names, arguments, strict=True)), body)
 
 
-def _why_body(function: Function, env: Env) -> Explanation:
+def _explain_function_result(function: Function, env: Env) -> Explanation:
     """Explain the Boolean result of a claim's or helper's body."""
-    _, tests, end = _walk(function.body, env)
+    _, tests, end = _trace_block(function.body, env)
     if not isinstance(end, _Return):
         message = f"{function.name} ends without a value"
         raise EvaluationError(message, function.span)
-    parts = tuple(each.why for each in tests if each.decides(held=end.held))
+    parts = tuple(each.why for each in tests if each.is_responsible(truth=end.truth))
     if parts:
-        return Branch(end.expr, end.held, parts, end.taken)
-    return end.taken or Fact(end.expr, end.held, ())
+        return Branch(end.expr, end.truth, parts, end.taken)
+    return end.taken or Fact(end.expr, end.truth, ())
 
 
 @dataclass(frozen=True, slots=True)
-class _Test:
+class _BranchTest:
     """The test of an `if` that contains a `return`.
 
     `otherwise` is the branch not taken, or `None` if the body returned in the taken one.
@@ -293,9 +295,9 @@ class _Test:
     why: Explanation
     otherwise: tuple[Stmt, ...] | None
 
-    def decides(self, *, held: bool) -> bool:
+    def is_responsible(self, *, truth: bool) -> bool:
         """Return whether the other outcome of the test might have changed the result."""
-        return self.otherwise is None or _may_return(self.otherwise, not held)
+        return self.otherwise is None or _may_return(self.otherwise, not truth)
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,25 +305,25 @@ class _Return:
     """The body returned `expr`; `taken` explains it, and is `None` for a literal."""
 
     expr: Expr
-    held: bool
+    truth: bool
     taken: Explanation | None
 
 
-_Walked: TypeAlias = tuple[Env, tuple[_Test, ...], "Completion | _Return"]
+_TraceResult: TypeAlias = tuple[Env, tuple[_BranchTest, ...], "Completion | _Return"]
 
 
-def _walk(body: tuple[Stmt, ...], env: Env) -> _Walked:
+def _trace_block(body: tuple[Stmt, ...], env: Env) -> _TraceResult:
     """Execute `body`; return the environment, the tests on the path and how it ended."""
-    tests: tuple[_Test, ...] = ()
+    tests: tuple[_BranchTest, ...] = ()
     for statement in body:
-        env, more, end = _walk_statement(statement, env)
+        env, more, end = _trace_statement(statement, env)
         tests += more
         if end is not Jump.NONE:
             return env, tests, end
     return env, tests, Jump.NONE
 
 
-def _walk_statement(statement: Stmt, env: Env) -> _Walked:
+def _trace_statement(statement: Stmt, env: Env) -> _TraceResult:
     match statement:
         case Return(value) if value is not None:
             reason = None if isinstance(value, Literal) else explain_expr(value, env)
@@ -329,33 +331,33 @@ def _walk_statement(statement: Stmt, env: Env) -> _Walked:
         case If(test, then, otherwise) if _may_return((statement,), None):
             taken, untaken = (then, otherwise) if evaluate_bool(test, env) else (otherwise, then)
             reason = explain_expr(test, env)
-            env, tests, end = _walk(taken, env)
-            branch_test = _Test(reason, None if isinstance(end, _Return) else untaken)
+            env, tests, end = _trace_block(taken, env)
+            branch_test = _BranchTest(reason, None if isinstance(end, _Return) else untaken)
             return env, (branch_test, *tests), end
         case For() if _may_return((statement,), None):
-            return _walk_loop(statement, env)
+            return _trace_loop(statement, env)
         case _:
             env, ending = execute((statement,), env)
             return env, (), ending
 
 
-def _walk_loop(loop: For, env: Env) -> _Walked:
-    tests: tuple[_Test, ...] = ()
+def _trace_loop(loop: For, env: Env) -> _TraceResult:
+    tests: tuple[_BranchTest, ...] = ()
     for element in iterate(loop.iterable, env):
-        env = env.bound(loop.targets, element, unpack=loop.unpack)
-        names = _values(loop.targets, env)
-        env, more, end = _walk(loop.body, env)
-        tests += tuple(replace(each, why=_witness(each.why, names)) for each in more)
+        env = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
+        names = _bound_values(loop.targets, env)
+        env, more, end = _trace_block(loop.body, env)
+        tests += tuple(replace(each, why=_wrap_in_witness(each.why, names)) for each in more)
         if isinstance(end, _Return):
-            taken = None if end.taken is None else _witness(end.taken, names)
+            taken = None if end.taken is None else _wrap_in_witness(end.taken, names)
             return env, tests, replace(end, taken=taken)
         if end is Jump.BREAK:
             break
     return env, tests, Jump.NONE
 
 
-def _witness(reason: Explanation, names: Binding) -> Explanation:
-    return Witness(reason.expr, reason.held, names, reason)
+def _wrap_in_witness(reason: Explanation, names: Binding) -> Explanation:
+    return Witness(reason.expr, reason.truth, names, reason)
 
 
 def _may_return(body: tuple[Stmt, ...], wanted: bool | None) -> bool:  # a value, not a flag

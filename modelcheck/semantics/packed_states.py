@@ -8,7 +8,9 @@ from typing import Final, TypeAlias
 BitSlice: TypeAlias = int
 """One bit per state; the first state is the least significant bit."""
 
-_TABLES: Final = tuple(bytes(b"01"[byte >> bit & 1] for byte in range(256)) for bit in range(8))
+_BIT_TO_DIGIT_TABLES: Final = tuple(
+    bytes(b"01"[byte >> bit & 1] for byte in range(256)) for bit in range(8)
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +36,7 @@ class PackedStates:
     """
 
     size: int
-    bytes_each: int
+    bytes_per_state: int
     packed: bytes
     cells: tuple[BitField, ...]
     is_complete: bool
@@ -46,5 +48,5 @@ class PackedStates:
 
     def column(self, bit: int) -> BitSlice:
         """Return one bit of every state.  Cost: linear, a few nanoseconds per state."""
-        byte_column = self.packed[bit // 8 :: self.bytes_each]
-        return int(byte_column.translate(_TABLES[bit % 8])[::-1] or b"0", 2)
+        byte_column = self.packed[bit // 8 :: self.bytes_per_state]
+        return int(byte_column.translate(_BIT_TO_DIGIT_TABLES[bit % 8])[::-1] or b"0", 2)

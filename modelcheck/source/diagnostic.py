@@ -29,9 +29,9 @@ class Diagnostic(_LazyDataclass):
     code: ClassVar[str]
     severity: ClassVar[str] = "error"
     """`error` or `warning`; a warning affects neither verdicts nor the exit code."""
-    says: ClassVar[str]
+    message_template: ClassVar[str]
     """The message template, one sentence; `{name}` expands to the field `name`."""
-    advises: ClassVar[str]
+    help_template: ClassVar[str]
     """The help template, one sentence; `{name!t}` expands to a shell-quoted field."""
 
     span: Span = field(default=NO_SPAN, kw_only=True)
@@ -39,14 +39,14 @@ class Diagnostic(_LazyDataclass):
     @property
     def message(self) -> str:
         """The formatted one-line message."""
-        return escape_controls(self.says.format(**self._words()))
+        return escape_controls(self.message_template.format(**self._template_fields()))
 
     @property
     def help(self) -> str:
         """The formatted one-line suggestion."""
-        return escape_controls(format_template(self.advises, self._words()))
+        return escape_controls(format_template(self.help_template, self._template_fields()))
 
-    def _words(self) -> dict[str, object]:
+    def _template_fields(self) -> dict[str, object]:
         return {each.name: getattr(self, each.name) for each in fields(self)}
 
 

@@ -46,15 +46,15 @@ def escape_controls(text: str) -> str:
     The result stays on one line, cannot move the cursor, and is valid in XML and in every
     Unicode encoding.
     """
-    return _UNPRINTABLE.sub(_escape, text)
+    return _UNPRINTABLE.sub(_escape_match, text)
 
 
 def escape_controls_multiline(text: str, colours: Collection[str] = ()) -> str:
     """Like `escape_controls`, but keep newlines, tabs and the ANSI sequences in `colours`."""
     return _UNPRINTABLE_MULTILINE.sub(
-        lambda match: match[0] if match[0] in colours else _escape(match), text
+        lambda match: match[0] if match[0] in colours else _escape_match(match), text
     )
 
 
-def _escape(match: re.Match[str]) -> str:
+def _escape_match(match: re.Match[str]) -> str:
     return match[0].encode("unicode_escape").decode("ascii")

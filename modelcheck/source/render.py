@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile, Span
 
-_TAB = 4
+_TAB_WIDTH = 4
 
 
-def render(
+def render_diagnostics(
     diagnostics: Iterable[Diagnostic],
     sources: Mapping[str, SourceFile],
     width: int | None = None,
@@ -44,7 +44,7 @@ def _render_diagnostic(diagnostic: Diagnostic, source: SourceFile | None, width:
     elif span.path:
         rows.append(f" --> {escape_controls(span.path)}")
     if span.line and source is not None:
-        caret_start, caret_width = _columns(source.line(span.line), span)
+        caret_start, caret_width = _caret_range(source.line(span.line), span)
         rows += [
             f"{gutter} |",
             f"{span.line} | {_expand_tabs(source.line(span.line))}".rstrip(),
@@ -52,11 +52,13 @@ def _render_diagnostic(diagnostic: Diagnostic, source: SourceFile | None, width:
         ]
     if diagnostic.help:
         prefix = f"{gutter} = help: "
-        rows.append(_wrapped(diagnostic.help, prefix, width) if width else prefix + diagnostic.help)
+        rows.append(
+            _wrap_with_prefix(diagnostic.help, prefix, width) if width else prefix + diagnostic.help
+        )
     return "\n".join(rows)
 
 
-def _wrapped(text: str, prefix: str, width: int) -> str:
+def _wrap_with_prefix(text: str, prefix: str, width: int) -> str:
     return textwrap.fill(
         text,
         width,
@@ -67,7 +69,7 @@ def _wrapped(text: str, prefix: str, width: int) -> str:
     )
 
 
-def _columns(line: str, span: Span) -> tuple[int, int]:
+def _caret_range(line: str, span: Span) -> tuple[int, int]:
     """Return the terminal columns before the span, and the width of its first line."""
     end = span.end_column - 1 if span.end_line == span.line else len(line.rstrip())
     start = _display_width(line[: span.column - 1])
@@ -78,7 +80,11 @@ def _expand_tabs(line: str) -> str:
     """Expand tabs to four-column stops, consistently with the caret positions."""
     text = ""
     for character in line:
-        text += " " * (_TAB - _display_width(text) % _TAB) if character == "\t" else character
+        text += (
+            " " * (_TAB_WIDTH - _display_width(text) % _TAB_WIDTH)
+            if character == "\t"
+            else character
+        )
     return text
 
 

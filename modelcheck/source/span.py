@@ -84,17 +84,17 @@ class SourceFile:
     def span(self, node: HasLocation) -> Span:
         """Return the span of an AST node.  Memoised, since most are requested repeatedly."""
         location = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
-        span = self._spans.get(location)
+        span = self._span_cache.get(location)
         if span is None:
-            span = self._spans[location] = self._span(*location)
+            span = self._span_cache[location] = self._make_span(*location)
         return span
 
     @cached_property
-    def _spans(self) -> dict[tuple[int, int, int | None, int | None], Span]:
+    def _span_cache(self) -> dict[tuple[int, int, int | None, int | None], Span]:
         """Spans by the line numbers and byte offsets of their nodes."""
         return {}
 
-    def _span(self, line: int, byte: int, end_line: int | None, end_byte: int | None) -> Span:
+    def _make_span(self, line: int, byte: int, end_line: int | None, end_byte: int | None) -> Span:
         end_line = end_line or line
         return Span(
             self.path,

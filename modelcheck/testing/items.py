@@ -36,14 +36,14 @@ class SharedCheck:
         """Start without any result."""
         self._path = path
         self._parameters = parameters
-        self._answers: dict[tuple[str | None, str | None], WorkerResponse] = {}
+        self._responses: dict[tuple[str | None, str | None], WorkerResponse] = {}
 
-    def result(self, spec: str | None, variant: str | None) -> CheckResult:
+    def get_result(self, spec: str | None, variant: str | None) -> CheckResult:
         """Return the result of a spec or of its variant; `spec=None` means the file's only spec.
 
         Raises: `CheckError`.
         """
-        if (spec, variant) not in self._answers:
+        if (spec, variant) not in self._responses:
             path = os.path.relpath(self._path)
             request = WorkerRequest(
                 spec=path if spec is None else f"{path}::{spec}",
@@ -52,15 +52,15 @@ class SharedCheck:
                 alone=variant is not None,
                 keep_going=True,
             )
-            self._answers[spec, variant] = check_in_child(request)
-        response = self._answers[spec, variant]
+            self._responses[spec, variant] = check_in_child(request)
+        response = self._responses[spec, variant]
         if isinstance(response, CheckError):
             raise response
         return response
 
-    def findings(self, spec: str | None) -> tuple[Finding, ...]:
+    def cached_diagnostics(self, spec: str | None) -> tuple[Finding, ...]:
         """Return the diagnostics of a spec that has been checked and rejected."""
-        response = self._answers.get((spec, None))
+        response = self._responses.get((spec, None))
         return response.findings if isinstance(response, CheckError) else ()
 
 
@@ -91,9 +91,9 @@ class SpecTest(pytest.Item):
         Raises: `SpecFailure` or `CheckError`, whose message is the report.
         """
         try:
-            result = self.search.result(self.spec, self.variant)
+            result = self.search.get_result(self.spec, self.variant)
         except CheckError as error:
-            if not self._is_told(error):
+            if not self._is_reported_by_spec_test(error):
                 raise
             message = f"{error.code}: `{self.spec}` cannot be checked; see its own test"
             raise SpecFailure(message) from error
@@ -109,7 +109,7 @@ class SpecTest(pytest.Item):
                 excluded = (
                     set[str]()
                     if self.variant
-                    else {each.claim for each in self._beside() if each.claim}
+                    else {each.claim for each in self._sibling_tests() if each.claim}
                 )
                 raise SpecFailure(_report_excluding(result, excluded))
         elif self.claim not in result.claims:
@@ -126,7 +126,7 @@ class SpecTest(pytest.Item):
             with warnings.catch_warnings(action="always"):
                 self.warn(warning)
 
-    def _beside(self) -> list[SpecTest]:
+    def _sibling_tests(self) -> list[SpecTest]:
         """Return this session's other tests of the same spec and parameters, except variants."""
         return [
             each
@@ -136,10 +136,10 @@ class SpecTest(pytest.Item):
             and (each.search, each.spec, each.variant) == (self.search, self.spec, None)
         ]
 
-    def _is_told(self, error: CheckError) -> bool:
+    def _is_reported_by_spec_test(self, error: CheckError) -> bool:
         """Return whether the test of the whole spec reports the same error."""
-        is_tested = any(each.claim is None for each in self._beside())
-        return is_tested and self.search.findings(self.spec) == error.findings
+        is_tested = any(each.claim is None for each in self._sibling_tests())
+        return is_tested and self.search.cached_diagnostics(self.spec) == error.findings
 
     def repr_failure(
         self,

@@ -31,7 +31,7 @@ def parameters_from_marks(marks: Iterable[pytest.MarkDecorator]) -> Iterator[Par
     """
     for mark in marks:
         if mark.name == _MARK:
-            yield _pairs(map(str, mark.args), "the mark `parameters`", mark.kwargs)
+            yield _parse_assignments(map(str, mark.args), "the mark `parameters`", mark.kwargs)
         elif mark.name.startswith(_MISSPELLINGS):
             message = (
                 f"the mark `{mark.name}` sets no parameters of a spec: "
@@ -50,8 +50,8 @@ def parameters_from_config(lines: Iterable[str], path: Path) -> Iterator[Paramet
         if not colon:
             message = f"spec_parameters: {line!r} names no file, as in `raft*.py: Node=3 Term=2`"
             raise ValueError(message)
-        parameters = _pairs(words.split(), "spec_parameters", {})
-        if _matches(path, pattern):
+        parameters = _parse_assignments(words.split(), "spec_parameters", {})
+        if _path_matches(path, pattern):
             yield parameters
 
 
@@ -72,14 +72,16 @@ def check_patterns(lines: Iterable[str], specs: Iterable[Path]) -> None:
             message = f"spec_parameters: `{unmatched[0]}` matches no spec file; {hint}"
             raise ValueError(message)
         names.append(path.name)
-        unmatched = [each for each in unmatched if not _matches(path, each)]
+        unmatched = [each for each in unmatched if not _path_matches(path, each)]
 
 
-def _matches(path: Path, pattern: str) -> bool:
+def _path_matches(path: Path, pattern: str) -> bool:
     return fnmatch(path.as_posix(), f"*/{pattern.strip()}")
 
 
-def _pairs(words: Iterable[str], origin: str, keywords: Mapping[str, object]) -> Parameters:
+def _parse_assignments(
+    words: Iterable[str], origin: str, keywords: Mapping[str, object]
+) -> Parameters:
     parameters: Parameters = {}
     for word in words:
         name, equals, text = word.partition("=")

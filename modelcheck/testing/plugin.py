@@ -36,15 +36,15 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> SpecFile |
     """Collect a spec file from a folder; the next hook takes those named as arguments."""
     if file_path.suffix != ".py" or parent.session.isinitpath(file_path):
         return None
-    return _spec_file(file_path, parent)
+    return _collect_if_spec(file_path, parent)
 
 
 def pytest_pycollect_makemodule(module_path: Path, parent: pytest.Collector) -> SpecFile | None:
     """Collect a spec file named on the command line, which pytest would otherwise import."""
-    return _spec_file(module_path, parent)
+    return _collect_if_spec(module_path, parent)
 
 
-def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
+def _collect_if_spec(path: Path, parent: pytest.Collector) -> SpecFile | None:
     patterns: list[str] = parent.config.getini("python_files")
     if any(fnmatch(str(path) if "/" in each else path.name, each) for each in patterns):
         return None
@@ -54,8 +54,8 @@ def _spec_file(path: Path, parent: pytest.Collector) -> SpecFile | None:
                 return None
     except OSError:
         return None
-    from modelcheck.testing.collector import SpecFile, is_spec
+    from modelcheck.testing.collector import SpecFile, is_spec_file
 
-    if not is_spec(path):
+    if not is_spec_file(path):
         return None
     return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest

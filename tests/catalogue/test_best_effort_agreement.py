@@ -14,7 +14,7 @@ import pytest
 from modelcheck.cli.main import run
 
 SPEC = Path(__file__).parents[2] / "specs" / "best_effort_broadcast.py"
-ASKED = ["check", f"{SPEC}::ExpectingAgreement", "--property", "agreement_when_quiet", "--json"]
+COMMAND = ["check", f"{SPEC}::ExpectingAgreement", "--property", "agreement_when_quiet", "--json"]
 
 MODELS = [
     ("F=0", 3, None),
@@ -27,7 +27,7 @@ MODELS = [
 def test_best_effort_broadcast_has_agreement_only_without_crashes(
     crashes: str, processes: int, steps: int | None, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code = run([*ASKED, "-p", crashes, "-p", f"Process={processes}"])
+    code = run([*COMMAND, "-p", crashes, "-p", f"Process={processes}"])
     report = json.loads(capsys.readouterr().out)
     depths = {each["name"]: each["depth"] for each in report["properties"]}
     assert depths["agreement_when_quiet"] == steps

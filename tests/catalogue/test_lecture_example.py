@@ -20,12 +20,12 @@ EXAMPLE = ROOT / "specs" / "traces" / "isis_lecture_example.json"
 Json: TypeAlias = dict[str, Any]  # Any: JSON values
 
 
-def report() -> Json:
+def load_example() -> Json:
     saved: Json = json.loads(EXAMPLE.read_text(encoding="utf-8"))
     return saved
 
 
-def steps(saved: Json) -> list[Json]:
+def witness_steps(saved: Json) -> list[Json]:
     (trace,) = (each["trace"] for each in saved["covers"] if each["name"] == "done")
     witness: list[Json] = trace
     return witness
@@ -44,7 +44,7 @@ def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
     def priority(value: Json) -> tuple[int, int]:
         return value["number"], names[value["proposer"]]
 
-    taken = steps(report())
+    taken = witness_steps(load_example())
     answers = [each["arguments"]["answer"] for each in taken if each["action"] == "collect"]
     news = [each["arguments"]["news"] for each in taken if each["action"] == "learn"]
     proposed = {(each["message"], priority(each["priority"])) for each in answers}
@@ -58,14 +58,14 @@ def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
     assert agreed == {("Message1", (3, 4)), ("Message2", (3, 3))}
     last = ["Message2", "Message1"]
     assert taken[-1]["state"]["log"] == {"Receiver1": last, "Receiver2": last}
-    assert report()["parameters"] == {"BASE": 1, "Message": 2, "Receiver": 2}
+    assert load_example()["parameters"] == {"BASE": 1, "Message": 2, "Receiver": 2}
 
 
 def test_a_modified_step_is_rejected_and_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    changed = report()
-    taken = steps(changed)
+    changed = load_example()
+    taken = witness_steps(changed)
     taken[11], taken[3] = taken[3], taken[11]  # nothing is agreed yet after two steps
     path = tmp_path / "changed.json"
     path.write_text(json.dumps(changed), encoding="utf-8")
@@ -78,8 +78,8 @@ def test_a_modified_step_is_rejected_and_named(
 def test_a_modified_state_is_rejected_and_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    changed = report()
-    steps(changed)[14]["state"]["log"]["Receiver2"] = ["Message1", "Message2"]
+    changed = load_example()
+    witness_steps(changed)[14]["state"]["log"]["Receiver2"] = ["Message1", "Message2"]
     path = tmp_path / "changed.json"
     path.write_text(json.dumps(changed), encoding="utf-8")
     assert run(["replay", SPEC, str(path)]) == 12

@@ -11,8 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.commands.common.loader import PreparedSpec, load_target, one_target, prepare_spec
-from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, violated
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    load_target,
+    prepare_spec,
+    resolve_single_target,
+)
+from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
@@ -23,16 +28,16 @@ RESILIENCE, FAULTS = "N > 3 * T", "F <= T"
 
 
 @cache
-def proved(name: str, for_all: str) -> Outcome:
+def prove_cached(name: str, for_all: str) -> Outcome:
     (outcome,) = prove_all(ProveRequest(str(ALL_N / name), for_all=tuple(for_all.split(","))))
     assert isinstance(outcome, Outcome), outcome
     return outcome
 
 
-def needed(outcome: Outcome, claim: str) -> set[str]:
+def needed_assumptions(outcome: Outcome, claim: str) -> set[str]:
     (proof,) = (each for each in outcome.result.proofs if each.name == claim)
-    assert all(each.is_needed is not None for each in proof.needs)
-    return {each.text for each in proof.needs if each.is_needed}
+    assert all(each.is_needed is not None for each in proof.assumption_necessity)
+    return {each.text for each in proof.assumption_necessity if each.is_needed}
 
 
 @pytest.mark.no_cover
@@ -41,7 +46,7 @@ def needed(outcome: Outcome, claim: str) -> set[str]:
     [("bracha.py", "N,T,F"), ("srikanth_toueg.py", "N,T,F"), ("majority_vote.py", "N")],
 )
 def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
-    outcome = proved(name, for_all)
+    outcome = prove_cached(name, for_all)
     assert {each.verdict for each in outcome.result.properties} == {
         Holds(Completeness(Method.FOR_ALL, None))
     }
@@ -64,27 +69,27 @@ def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
 def test_each_claim_needs_the_assumptions_that_the_literature_says(
     name: str, claim: str, carried_by: set[str]
 ) -> None:
-    outcome = proved(name, "N,T,F")
-    assert needed(outcome, claim) & {FAULTS, RESILIENCE} == carried_by
+    outcome = prove_cached(name, "N,T,F")
+    assert needed_assumptions(outcome, claim) & {FAULTS, RESILIENCE} == carried_by
     (proof,) = (each for each in outcome.result.proofs if each.name == claim)
-    for need in proof.needs:
+    for need in proof.assumption_necessity:
         if need.text in carried_by:
-            assert need.shown_by is not None
-            sizes = dict(need.shown_by.values)
+            assert need.counterexample is not None
+            sizes = dict(need.counterexample.values)
             n, t, f = sizes["N"], sizes["T"], sizes["F"]
             assert isinstance(n, int)
             assert isinstance(t, int)
             assert isinstance(f, int)
             is_resilient, is_within = n > 3 * t, f <= t
             assert (is_resilient, is_within) == (need.text != RESILIENCE, need.text != FAULTS)
-            again = instantiate_spec(spec_of(name), {"N": n, "T": t, "F": f})
-            replayed = violated(again, claim, need.shown_by.trace)
+            again = instantiate_spec(prepare_all_n_spec(name), {"N": n, "T": t, "F": f})
+            replayed = confirm_violation(again, claim, need.counterexample.trace)
             assert replayed is not None
-            assert replayed.trace == need.shown_by.trace
+            assert replayed.trace == need.counterexample.trace
 
 
-def spec_of(name: str) -> PreparedSpec:
-    target = one_target(str(ALL_N / name))
+def prepare_all_n_spec(name: str) -> PreparedSpec:
+    target = resolve_single_target(str(ALL_N / name))
     file, (outcome,) = load_target(target, ())
     return prepare_spec(target, (), file, outcome)
 

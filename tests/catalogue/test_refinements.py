@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import program_of
+from support.engines import load_program
 
 from modelcheck.explicit.engines.native import NativeOptions, explore
 from modelcheck.explicit.engines.reference import Options
@@ -28,13 +28,13 @@ ONLY_THE_MAPPING = Options(properties=frozenset({"counted"}))
 def test_a_protocol_refines_its_counter_abstraction_and_uses_all_its_actions(
     stem: str, name: str, abstract: str, n: int, t: int
 ) -> None:
-    program = program_of(SPECS / f"{stem}.py", name, N=str(n), T=str(t), F=str(t))
+    program = load_program(SPECS / f"{stem}.py", name, N=str(n), T=str(t), F=str(t))
     result = explore(program, ONLY_THE_MAPPING, NativeOptions(cache=Cache(None)))
     (refinement,) = result.properties
     assert (refinement.name, refinement.kind) == ("counted", ClaimKind.REFINEMENT)
     assert refinement.verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
     assert result.symmetry.group_order > 1
-    (matched,) = result.matched
+    (matched,) = result.refinement_coverage
     assert (matched.abstract, matched.missed) == (abstract, ())
     assert dict(program.module.parameters)["N"] == n
     assert dict(program.abstract["counted"].module.parameters) == {"N": n, "T": t, "F": t}

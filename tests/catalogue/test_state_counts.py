@@ -9,19 +9,21 @@ from dataclasses import replace
 
 import pytest
 from support.state_counts import (
-    EVERY_STATE,
-    ORBITS,
-    Numbers,
-    numbers,
-    numbers_by,
-    outcomes,
-    whole_runs,
+    NATIVE_NO_SYMMETRY,
+    NATIVE_WITH_SYMMETRY,
+    StateCounts,
+    agreed_counts,
+    check_outcomes,
+    engine_counts,
+    temporal_verdicts,
 )
 
 pytestmark = pytest.mark.no_cover  # coverage doubles the time
 
 
-def isis(done: int, held_back: int | None, example: int | None) -> dict[str, int | None]:
+def isis_cover_depths(
+    done: int, held_back: int | None, example: int | None
+) -> dict[str, int | None]:
     return {
         "done": done,
         "held_back_final": held_back,
@@ -30,49 +32,65 @@ def isis(done: int, held_back: int | None, example: int | None) -> dict[str, int
     }
 
 
-def order(total: int, pairwise: int) -> dict[str, int]:
+def order_violation_depths(total: int, pairwise: int) -> dict[str, int]:
     return {"total_order": total, "pairwise_total_order": pairwise}
 
 
 ISIS = [
-    ("Isis", "", Numbers(434, 1043, 14, {}, isis(14, 8, 10))),
-    ("Isis", "BASE=1", Numbers(434, 1043, 14, {}, isis(14, 8, 10))),
-    ("Isis", "Receiver=3", Numbers(5762, 19427, 20, {}, isis(20, 10, 14))),
-    ("WithoutTieBreak", "", Numbers(436, 1043, 14, order(12, 14), isis(14, 8, None))),
-    ("WithoutHoldingBack", "", Numbers(468, 1079, 14, order(12, 14), isis(14, None, 10))),
-    ("WithoutLearningNumbers", "", Numbers(404, 995, 14, order(12, 14), isis(14, 8, 10))),
-    ("FirstProposalWins", "", Numbers(1980, 6045, 14, order(8, 12), isis(12, 6, 8))),
+    ("Isis", "", StateCounts(434, 1043, 14, {}, isis_cover_depths(14, 8, 10))),
+    ("Isis", "BASE=1", StateCounts(434, 1043, 14, {}, isis_cover_depths(14, 8, 10))),
+    ("Isis", "Receiver=3", StateCounts(5762, 19427, 20, {}, isis_cover_depths(20, 10, 14))),
+    (
+        "WithoutTieBreak",
+        "",
+        StateCounts(436, 1043, 14, order_violation_depths(12, 14), isis_cover_depths(14, 8, None)),
+    ),
+    (
+        "WithoutHoldingBack",
+        "",
+        StateCounts(468, 1079, 14, order_violation_depths(12, 14), isis_cover_depths(14, None, 10)),
+    ),
+    (
+        "WithoutLearningNumbers",
+        "",
+        StateCounts(404, 995, 14, order_violation_depths(12, 14), isis_cover_depths(14, 8, 10)),
+    ),
+    (
+        "FirstProposalWins",
+        "",
+        StateCounts(1980, 6045, 14, order_violation_depths(8, 12), isis_cover_depths(12, 6, 8)),
+    ),
 ]
 
 
 @pytest.mark.parametrize(("name", "given", "expected"), ISIS)
-def test_isis_has_the_counts_of_the_catalogue(name: str, given: str, expected: Numbers) -> None:
-    assert numbers_by(f"specs/isis.py::{name}", given, EVERY_STATE) == expected
+def test_isis_has_the_counts_of_the_catalogue(name: str, given: str, expected: StateCounts) -> None:
+    assert engine_counts(f"specs/isis.py::{name}", given, NATIVE_NO_SYMMETRY) == expected
 
 
-def commit(committed: int, aborted: int) -> dict[str, int | None]:
+def commit_cover_depths(committed: int, aborted: int) -> dict[str, int | None]:
     return {"all_committed": committed, "all_aborted": aborted}
 
 
 TWO_PHASE_COMMIT = [
-    ("TwoPhaseCommit", 3, Numbers(288, 1146, 10, {}, commit(10, 3))),
-    ("TwoPhaseCommit", 4, Numbers(1568, 8258, 13, {}, commit(13, 4))),
-    ("TwoPhaseCommit", 5, Numbers(8832, 58146, 16, {}, commit(16, 5))),
-    ("TwoPhaseCommit", 6, Numbers(50816, 402306, 19, {}, commit(19, 6))),
-    ("EarlyCommit", 3, Numbers(348, 1359, 10, {"tc_consistent": 7}, commit(8, 3))),
-    ("LateAbort", 3, Numbers(459, 2277, 10, {"tc_consistent": 9}, commit(10, 3))),
+    ("TwoPhaseCommit", 3, StateCounts(288, 1146, 10, {}, commit_cover_depths(10, 3))),
+    ("TwoPhaseCommit", 4, StateCounts(1568, 8258, 13, {}, commit_cover_depths(13, 4))),
+    ("TwoPhaseCommit", 5, StateCounts(8832, 58146, 16, {}, commit_cover_depths(16, 5))),
+    ("TwoPhaseCommit", 6, StateCounts(50816, 402306, 19, {}, commit_cover_depths(19, 6))),
+    ("EarlyCommit", 3, StateCounts(348, 1359, 10, {"tc_consistent": 7}, commit_cover_depths(8, 3))),
+    ("LateAbort", 3, StateCounts(459, 2277, 10, {"tc_consistent": 9}, commit_cover_depths(10, 3))),
 ]
 
 
 @pytest.mark.parametrize(("name", "managers", "expected"), TWO_PHASE_COMMIT)
 def test_two_phase_commit_has_the_counts_of_the_catalogue(
-    name: str, managers: int, expected: Numbers
+    name: str, managers: int, expected: StateCounts
 ) -> None:
     spec = f"specs/two_phase_commit.py::{name}"
-    assert numbers_by(spec, f"ResourceManager={managers}", EVERY_STATE) == expected
+    assert engine_counts(spec, f"ResourceManager={managers}", NATIVE_NO_SYMMETRY) == expected
 
 
-def broadcast(midway: int | None) -> dict[str, int | None]:
+def broadcast_cover_depths(midway: int | None) -> dict[str, int | None]:
     return {
         "all_deliver": 4,
         "sender_crashed_midway": midway,
@@ -81,31 +99,43 @@ def broadcast(midway: int | None) -> dict[str, int | None]:
 
 
 EAGER_BROADCAST = [
-    ("EagerReliableBroadcast", 1, Numbers(2533, 14283, 11, {}, broadcast(7))),
-    ("EagerReliableBroadcast", 2, Numbers(4843, 30618, 11, {}, broadcast(4))),
-    ("WithoutRelay", 1, Numbers(55, 96, 5, {"agreement_when_quiet": 3}, broadcast(3))),
-    ("WithoutDuplicateTest", 1, Numbers(2929, 16370, 8, {"no_duplication": 3}, broadcast(None))),
-    ("RelayToSource", 1, Numbers(176, 446, 7, {"agreement_when_quiet": 3}, broadcast(3))),
+    ("EagerReliableBroadcast", 1, StateCounts(2533, 14283, 11, {}, broadcast_cover_depths(7))),
+    ("EagerReliableBroadcast", 2, StateCounts(4843, 30618, 11, {}, broadcast_cover_depths(4))),
+    (
+        "WithoutRelay",
+        1,
+        StateCounts(55, 96, 5, {"agreement_when_quiet": 3}, broadcast_cover_depths(3)),
+    ),
+    (
+        "WithoutDuplicateTest",
+        1,
+        StateCounts(2929, 16370, 8, {"no_duplication": 3}, broadcast_cover_depths(None)),
+    ),
+    (
+        "RelayToSource",
+        1,
+        StateCounts(176, 446, 7, {"agreement_when_quiet": 3}, broadcast_cover_depths(3)),
+    ),
 ]
 
 
 @pytest.mark.parametrize(("name", "crashes", "expected"), EAGER_BROADCAST)
 def test_eager_reliable_broadcast_has_the_counts_of_the_catalogue(
-    name: str, crashes: int, expected: Numbers
+    name: str, crashes: int, expected: StateCounts
 ) -> None:
-    assert numbers(f"specs/eager_reliable_broadcast.py::{name}", f"F={crashes}") == expected
+    assert agreed_counts(f"specs/eager_reliable_broadcast.py::{name}", f"F={crashes}") == expected
 
 
 BY_STATE = [
-    ("Isis", Numbers(494, 1093, 16, {}, {"overtaken": 4})),
-    ("WithoutTieBreak", Numbers(576, 1283, 16, {"total_order": 12}, {"overtaken": 4})),
+    ("Isis", StateCounts(494, 1093, 16, {}, {"overtaken": 4})),
+    ("WithoutTieBreak", StateCounts(576, 1283, 16, {"total_order": 12}, {"overtaken": 4})),
 ]
 
 
 @pytest.mark.parametrize(("name", "expected"), BY_STATE)
-def test_isis_without_a_network_has_the_reference_counts(name: str, expected: Numbers) -> None:
+def test_isis_without_a_network_has_the_reference_counts(name: str, expected: StateCounts) -> None:
     spec = f"tests/catalogue/specs/isis_by_state.py::{name}"
-    assert numbers_by(spec, "", EVERY_STATE) == expected
+    assert engine_counts(spec, "", NATIVE_NO_SYMMETRY) == expected
 
 
 TWO_PHASE_ORBITS = (34, 80, 166, 314, 553, 920, 1461, 2232, 3300)
@@ -113,12 +143,14 @@ TWO_PHASE_ORBITS = (34, 80, 166, 314, 553, 920, 1461, 2232, 3300)
 
 @pytest.mark.parametrize(("managers", "orbits"), list(enumerate(TWO_PHASE_ORBITS, 2)))
 def test_two_phase_commit_has_the_orbits_of_the_catalogue(managers: int, orbits: int) -> None:
-    counts = numbers_by("specs/two_phase_commit.py", f"ResourceManager={managers}", ORBITS)
+    counts = engine_counts(
+        "specs/two_phase_commit.py", f"ResourceManager={managers}", NATIVE_WITH_SYMMETRY
+    )
     assert (counts.distinct, counts.depth) == (orbits, 3 * managers + 1)
-    assert counts.covers == commit(3 * managers + 1, managers)
+    assert counts.covers == commit_cover_depths(3 * managers + 1, managers)
 
 
-ORBITS_OF = [
+ORBIT_COUNTS = [
     ("specs/two_phase_commit.py::EarlyCommit", "", 95),
     ("specs/two_phase_commit.py::LateAbort", "", 122),
     ("specs/isis.py", "", 218),
@@ -132,22 +164,22 @@ ORBITS_OF = [
 ]
 
 
-@pytest.mark.parametrize(("spec", "given", "orbits"), ORBITS_OF)
+@pytest.mark.parametrize(("spec", "given", "orbits"), ORBIT_COUNTS)
 def test_orbit_counts_match_the_catalogue(spec: str, given: str, orbits: int) -> None:
-    counts = numbers_by(spec, given, ORBITS)
-    every_state = numbers_by(spec, given, EVERY_STATE)
+    counts = engine_counts(spec, given, NATIVE_WITH_SYMMETRY)
+    every_state = engine_counts(spec, given, NATIVE_NO_SYMMETRY)
     assert counts.distinct == orbits
     assert replace(counts, distinct=0, generated=0) == replace(every_state, distinct=0, generated=0)
 
 
 def test_a_variant_violates_exactly_what_it_declares() -> None:
     # `mc gate` checks this for the files in `specs`.
-    spec, variant = outcomes("tests/catalogue/specs/isis_by_state.py", variant="all")
+    spec, variant = check_outcomes("tests/catalogue/specs/isis_by_state.py", variant="all")
     assert (spec.verdict.value, spec.exit_code) == ("holds", 0)
     assert (variant.verdict.value, variant.exit_code) == ("violated", 0)
 
 
-WHOLE_RUNS = [
+TEMPORAL_VERDICTS = [
     # spec, parameters, claims that hold, claims that are violated
     ("perfect_links", "", "reliable_delivery", ""),
     ("perfect_links::WeaklyFairLink", "", "", "reliable_delivery"),
@@ -205,12 +237,12 @@ WHOLE_RUNS = [
 ]
 
 
-@pytest.mark.parametrize(("spec", "given", "holding", "violated"), WHOLE_RUNS)
+@pytest.mark.parametrize(("spec", "given", "holding", "violated"), TEMPORAL_VERDICTS)
 def test_temporal_claims_have_the_verdicts_of_the_catalogue(
     spec: str, given: str, holding: str, violated: str
 ) -> None:
     file, _, name = spec.partition("::")
-    assert whole_runs(f"specs/{file}.py{name and f'::{name}'}", given) == (
+    assert temporal_verdicts(f"specs/{file}.py{name and f'::{name}'}", given) == (
         {*holding.split()},
         {*violated.split()},
     )

@@ -12,7 +12,7 @@ from modelcheck.cli.main import run
 SPEC = Path(__file__).parents[2] / "specs" / "virtual_synchrony.py"
 
 
-def found_by(
+def check_counts(
     capsys: pytest.CaptureFixture[str], *arguments: str
 ) -> tuple[int, dict[str, int | None]]:
     """Run `mc check`; return the state count and each claim's counterexample length."""
@@ -21,7 +21,7 @@ def found_by(
     return report["distinct"], {each["name"]: each["depth"] for each in report["properties"]}
 
 
-def without(text: str, start: str, end: str) -> str:
+def remove_between(text: str, start: str, end: str) -> str:
     """Remove the text from `start` up to, but not including, `end`."""
     before, _, rest = text.partition(start)
     _, found, after = rest.partition(end)
@@ -33,12 +33,12 @@ def test_naming_the_leader_costs_the_symmetry_between_senders(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = SPEC.read_text(encoding="utf-8")
-    text = without(text, "    @cover\n    def leader_crashed", "\n@variant")
-    text = without(text, "LEADER: Final", "class Mode")
+    text = remove_between(text, "    @cover\n    def leader_crashed", "\n@variant")
+    text = remove_between(text, "LEADER: Final", "class Mode")
     text = text.replace("    one,\n", "")
     unnamed = tmp_path / "unnamed.py"
     unnamed.write_text(text, encoding="utf-8")
-    counts = [found_by(capsys, str(path), "-p", "SENDS=1,1,0") for path in (SPEC, unnamed)]
+    counts = [check_counts(capsys, str(path), "-p", "SENDS=1,1,0") for path in (SPEC, unnamed)]
     assert [distinct for distinct, _ in counts] == [6570, 3316]
 
 
@@ -50,5 +50,5 @@ def test_a_member_that_is_about_to_skip_has_not_installed_yet(
     hasty = tmp_path / "hasty.py"
     hasty.write_text(text[: text.rindex("    @final")], encoding="utf-8")
     claim = "survivors_install_when_quiet"
-    _, steps = found_by(capsys, f"{hasty}::SkipCrashed", "--property", claim)
+    _, steps = check_counts(capsys, f"{hasty}::SkipCrashed", "--property", claim)
     assert steps[claim] == 7

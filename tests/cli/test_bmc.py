@@ -84,7 +84,7 @@ def test_the_memory_limit_is_enforced(limit: str) -> None:
     assert not process.stderr
 
 
-FULL_AT_ONCE = '''
+INITIAL_VIOLATION_SPEC = '''
 from modelcheck.lang import Spec, action, init, invariant, oneof
 
 
@@ -112,7 +112,7 @@ def test_a_violation_in_an_initial_state_leaves_no_depth_fully_checked(
 ) -> None:
     # Finding one trace of length 0 does not mean that all of them were checked.
     path = tmp_path / "tank.py"
-    path.write_text(FULL_AT_ONCE, encoding="utf-8")
+    path.write_text(INITIAL_VIOLATION_SPEC, encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.SAFETY
     printed = capsys.readouterr().out
     assert "no depth was fully checked; stopped at the first violation" in printed
@@ -135,7 +135,7 @@ def test_ctrl_c_reports_the_depth_reached_so_far() -> None:
     assert child.exitstatus == 20
 
 
-ENDLESS = '''
+LIVENESS_SPEC = '''
 from modelcheck.lang import Formula, Spec, action, eventually, final, init, require, temporal
 
 
@@ -167,13 +167,14 @@ def test_bmc_finds_liveness_violations_by_stuttering(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "lamp.py"
-    path.write_text(ENDLESS, encoding="utf-8")
+    path.write_text(LIVENESS_SPEC, encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.LIVENESS
     assert "fair       stuttering: no action has a fairness condition\n" in capsys.readouterr().out
-    path.write_text(ENDLESS.replace("@action", '@action(fair="weak")'), encoding="utf-8")
+    path.write_text(LIVENESS_SPEC.replace("@action", '@action(fair="weak")'), encoding="utf-8")
     assert run(["bmc", str(path)]) == ExitCode.HOLDS  # no trace is longer than one step
     path.write_text(
-        ENDLESS.replace("self.burns)", "lambda: 1 // (1 if self.on else 0) > 0)"), encoding="utf-8"
+        LIVENESS_SPEC.replace("self.burns)", "lambda: 1 // (1 if self.on else 0) > 0)"),
+        encoding="utf-8",
     )
     assert run(["bmc", str(path)]) == ExitCode.EVALUATION
     assert "because    lit raises ZeroDivisionError" in capsys.readouterr().out

@@ -95,7 +95,7 @@ def shop(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def mc(shop: Path, *words: str, tries: str = "3") -> tuple[int, str]:
+def run_mc(shop: Path, *words: str, tries: str = "3") -> tuple[int, str]:
     environment = {
         **os.environ,
         "MODELCHECK_CACHE": str(shop / "cache"),
@@ -111,7 +111,7 @@ def mc(shop: Path, *words: str, tries: str = "3") -> tuple[int, str]:
 def test_a_change_outside_the_folder_invalidates_the_code_cache(shop: Path) -> None:
     # A cache keyed by the spec's text alone would return code for the old settings.
     check = ("check", "specs/payment.py", "--quiet")
-    assert mc(shop, *check) == (0, "specs/payment.py::Payment: holds\n")
+    assert run_mc(shop, *check) == (0, "specs/payment.py::Payment: holds\n")
     for file, before, after in (
         ("src/shop/settings.py", "MOST_TRIES = 3", "MOST_TRIES = 4"),
         ("src/shop/settings.py", "size=3", "size=5"),
@@ -121,15 +121,15 @@ def test_a_change_outside_the_folder_invalidates_the_code_cache(shop: Path) -> N
         path = shop / file
         text = path.read_text("utf-8")
         path.write_text(text.replace(before, after), "utf-8")
-        assert mc(shop, *check)[0] == 12, after
+        assert run_mc(shop, *check)[0] == 12, after
         path.write_text(text, "utf-8")
-    assert mc(shop, *check, tries="8")[0] == 12
+    assert run_mc(shop, *check, tries="8")[0] == 12
 
 
 def test_the_gate_sees_a_change_in_an_imported_package(shop: Path) -> None:
-    assert mc(shop, "gate", "specs")[0] == 0
+    assert run_mc(shop, "gate", "specs")[0] == 0
     settings = shop / "src/shop/settings.py"
     settings.write_text(SETTINGS.replace("MOST_TRIES = 3", "MOST_TRIES = 4"), "utf-8")
-    code, output = mc(shop, "gate", "specs")
+    code, output = run_mc(shop, "gate", "specs")
     assert code == 14
     assert "bank_allows_it" in output

@@ -12,7 +12,7 @@ import pexpect
 import pytest
 
 from modelcheck.cli.app import mc_group
-from modelcheck.cli.shell_completion import candidates
+from modelcheck.cli.shell_completion import completion_candidates
 
 ROOT = Path(__file__).parents[2]
 BASH = shutil.which("bash") or ""
@@ -54,16 +54,16 @@ def shell_env(tmp_path: Path) -> dict[str, str]:
     ],
 )
 def test_a_partial_command_line_is_completed(line: str, offered: list[str]) -> None:
-    assert candidates(mc_group, line) == offered
+    assert completion_candidates(mc_group, line) == offered
 
 
 @pytest.mark.parametrize("breaks", ["", "=:"])
 def test_a_parameter_with_its_equals_sign_has_no_completions(breaks: str) -> None:
-    assert candidates(mc_group, f"{ISIS} -p Message=", breaks) == []
+    assert completion_candidates(mc_group, f"{ISIS} -p Message=", breaks) == []
 
 
 def test_every_command_is_offered_and_loads(capsys: pytest.CaptureFixture[str]) -> None:
-    names = [each.strip() for each in candidates(mc_group, "mc ")]
+    names = [each.strip() for each in completion_candidates(mc_group, "mc ")]
     assert names == mc_group.list_commands(None)
     assert "completion" in names
     assert not capsys.readouterr().err
@@ -73,10 +73,10 @@ def test_completion_does_not_execute_the_spec_file(tmp_path: Path) -> None:
     file = tmp_path / "a b.py"
     file.write_text("class A(Spec): ...\nN: Final = 1\nraise SystemExit('executed')\n")
     quoted = str(file).replace(" ", r"\ ")
-    assert candidates(mc_group, f"mc check {quoted}::") == [f"{quoted}::A "]
-    assert candidates(mc_group, f"mc check {quoted} -p ") == ["N="]
+    assert completion_candidates(mc_group, f"mc check {quoted}::") == [f"{quoted}::A "]
+    assert completion_candidates(mc_group, f"mc check {quoted} -p ") == ["N="]
     file.write_text("class A(Spec:")
-    assert candidates(mc_group, f"mc check {quoted}::") == []
+    assert completion_candidates(mc_group, f"mc check {quoted}::") == []
 
 
 @pytest.mark.skipif(not BASH, reason="there is no bash here")

@@ -368,13 +368,13 @@ def test_the_action_that_quint_took_names_the_step(capsys) -> None:
     assert "not allowed  step 2, jump" in capsys.readouterr().out
 
 
-def saved(spec: str, form: str) -> str:
+def saved_report(spec: str, form: str) -> str:
     assert run(["check", f"s.py::{spec}", "--engine", "python", "--report", form, "-o", "out"]) > 2
     return Path("out").read_text(encoding="utf-8")
 
 
 def test_itf_output_has_bigints_and_a_type_for_each_variable() -> None:
-    text = saved("Rich", "itf")
+    text = saved_report("Rich", "itf")
     trace = json.loads(text)
     assert trace["#meta"]["varTypes"] == {
         "phase": "Str",
@@ -391,7 +391,7 @@ def test_itf_output_has_bigints_and_a_type_for_each_variable() -> None:
 
 
 def test_itf_output_distinguishes_enum_members_of_the_same_name() -> None:
-    text = saved("Ambiguous", "itf")
+    text = saved_report("Ambiguous", "itf")
     assert json.loads(text)["states"][0]["x"] == variant("Mood", "IDLE")
     assert replay("Ambiguous", text) == 0
 
@@ -406,7 +406,7 @@ def test_itf_output_of_earlier_versions_still_loads() -> None:
 
 
 def test_a_lasso_written_as_itf_is_replayed_with_its_own_length(capsys) -> None:
-    text = saved("Looping", "itf")
+    text = saved_report("Looping", "itf")
     assert (replay("Live", text), replay("Looping", text)) == (12, 0)
     assert "3 steps of Looping" in capsys.readouterr().out
 
@@ -480,7 +480,7 @@ def test_a_report_that_names_an_impossible_file_gets_a_diagnostic() -> None:
 
 @pytest.mark.parametrize("action", ["gone", {"?": 1}])
 def test_a_step_of_another_class_by_an_unknown_action_is_not_allowed(action: object) -> None:
-    report = json.loads(saved("Looping", "json"))
+    report = json.loads(saved_report("Looping", "json"))
     lasso = next(each["trace"] for each in report["properties"] if each.get("trace"))
     lasso[1]["action"] = action
     assert replay("Live", json.dumps(report)) == 12

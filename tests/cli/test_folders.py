@@ -6,7 +6,7 @@ import shlex
 from pathlib import Path
 
 import pytest
-from support.sample_specs import SPEC, changed, write_room
+from support.sample_specs import SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 
@@ -17,18 +17,18 @@ def house(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     house = Path("house")
     house.mkdir()
-    write_room(house)
+    write_room_spec(house)
     (house / "shed.py").write_text(SPEC.replace("Bright", "Dim"), encoding="utf-8")
 
 
-def table(capsys: pytest.CaptureFixture[str]) -> str:
+def summary_table(capsys: pytest.CaptureFixture[str]) -> str:
     out = capsys.readouterr().out
     return out[out.index("  spec ") :]
 
 
 def test_specs_are_grouped_by_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["check", "house", "--variant", "all"]) == 0
-    assert table(capsys) == (
+    assert summary_table(capsys) == (
         "  spec    should violate  found    states\n"
         "house/room.py\n"
         "  Room    nothing         nothing       2  as declared\n"
@@ -45,11 +45,11 @@ def test_deviations_from_the_declarations_are_listed_below_the_table(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     start, end = SPEC[: SPEC.index("@variant")], SPEC[SPEC.index("@variant") :]
-    repaired = start + changed(end, "self.on.add(lamp)", "self.on = {lamp}")
+    repaired = start + replace_once(end, "self.on.add(lamp)", "self.on = {lamp}")
     Path("house/shed.py").write_text(repaired, encoding="utf-8")
     Path("house/attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
     assert run(["check", "house", "--variant", "all"]) == 150
-    assert table(capsys) == (
+    assert summary_table(capsys) == (
         "  spec    should violate  found         states\n"
         "house/room.py\n"
         "  Room    nothing         nothing            2  as declared\n"
@@ -70,7 +70,7 @@ def test_a_rejected_variant_does_not_affect_the_others(capsys: pytest.CaptureFix
     wrong += '    """Chairs."""\n\n\n'
     Path("house/shed.py").write_text(before + wrong + decorator + after, encoding="utf-8")
     assert run(["check", "house", "--variant", "all"]) == 2
-    assert table(capsys) == (
+    assert summary_table(capsys) == (
         "  spec    should violate  found    states\n"
         "house/room.py\n"
         "  Room    nothing         nothing       2  as declared\n"
@@ -86,7 +86,7 @@ def test_a_rejected_variant_does_not_affect_the_others(capsys: pytest.CaptureFix
 
 def test_an_undeclared_violation_has_its_own_row(capsys: pytest.CaptureFixture[str]) -> None:
     dark = "    @invariant\n    def dark(self) -> bool:\n        return len(self.on) < 2\n\n"
-    spec = changed(SPEC, "    @cover", f"{dark}    @cover")
+    spec = replace_once(SPEC, "    @cover", f"{dark}    @cover")
     Path("house/shed.py").write_text(spec, encoding="utf-8")
     assert run(["check", "house/shed.py", "--variant", "all"]) == 14
     out = capsys.readouterr().out

@@ -11,7 +11,7 @@ from textwrap import indent
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.report.dead_stores import dead_targets
+from modelcheck.report.dead_stores import dead_store_targets
 
 ROOT = Path(__file__).parents[2]
 SPEC = """
@@ -152,7 +152,7 @@ def test_a_dead_store_passes_the_gate() -> None:
 )
 def test_a_store_is_dead_if_no_path_reads_it(body: str, lines: list[int]) -> None:
     (function,) = ast.parse(f"def f():\n{indent(body, '    ')}").body
-    assert [each.lineno - 1 for each in dead_targets(function)] == lines
+    assert [each.lineno - 1 for each in dead_store_targets(function)] == lines
 
 
 def test_the_shipped_specs_have_no_dead_stores() -> None:
@@ -163,6 +163,6 @@ def test_the_shipped_specs_have_no_dead_stores() -> None:
         for path in (ROOT / folder).rglob("*.py")
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.FunctionDef)
-        for target in dead_targets(node)
+        for target in dead_store_targets(node)
     ]
     assert dead_stores == []

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.sample_specs import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.commands.replay import find_trace
@@ -15,10 +15,10 @@ from modelcheck.commands.replay import find_trace
 @pytest.fixture(autouse=True)
 def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
 
 
-def reports(capsys: pytest.CaptureFixture[str], *words: str) -> list[dict[str, object]]:
+def json_reports(capsys: pytest.CaptureFixture[str], *words: str) -> list[dict[str, object]]:
     run(["check", *words, "--json"])
     return [json.loads(line) for line in capsys.readouterr().out.splitlines()]
 
@@ -38,12 +38,12 @@ def test_a_model_sets_parameters_and_the_command_line_overrides_them(
     lamps: int,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    (report,) = reports(capsys, "room.py", *words)
+    (report,) = json_reports(capsys, "room.py", *words)
     assert (report["model"], report["parameters"]) == (model, {"Lamp": lamps})
 
 
 def test_variants_are_checked_with_the_same_model(capsys: pytest.CaptureFixture[str]) -> None:
-    result = reports(capsys, "room.py", "--model", "large", "--variant", "all")
+    result = json_reports(capsys, "room.py", "--model", "large", "--variant", "all")
     assert [(each["model"], each["parameters"]) for each in result] == [("large", {"Lamp": 3})] * 2
     assert [each["exit_code"] for each in result] == [0, 0]
 
@@ -77,9 +77,9 @@ def test_a_parameter_given_twice_is_an_error_with_a_model_too(
 
 def test_debug_uses_the_parameters_of_the_model() -> None:
     result = find_trace("room.py::Bright", (), "one_lamp", model="large")
-    assert result.ready.given == (("Lamp", "3"),)
+    assert result.spec.given == (("Lamp", "3"),)
     overridden = find_trace("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
-    assert overridden.ready.given == (("Lamp", "4"),)
+    assert overridden.spec.given == (("Lamp", "4"),)
 
 
 def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFixture[str]) -> None:
@@ -90,7 +90,7 @@ def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFix
 @pytest.fixture
 def variant_with_parameters() -> None:
     """Make the room's variant set its own value of `Lamp`."""
-    text = changed(SPEC, 'breaks="one_lamp")', 'breaks="one_lamp", parameters={"Lamp": 2})')
+    text = replace_once(SPEC, 'breaks="one_lamp")', 'breaks="one_lamp", parameters={"Lamp": 2})')
     Path("room.py").write_text(text, encoding="utf-8")
 
 
@@ -126,7 +126,7 @@ def test_a_variant_keeps_its_parameters_with_a_note_when_checked_with_its_spec(
 def test_a_model_does_not_override_the_parameters_of_a_variant(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    (report,) = reports(capsys, "room.py::Bright", "--model", "large")
+    (report,) = json_reports(capsys, "room.py::Bright", "--model", "large")
     assert report["parameters"] == {"Lamp": 2}
     variant_table = MANIFEST[
         MANIFEST.index("[models.default.twins.Bright]") : MANIFEST.index("[models.l")

@@ -25,14 +25,14 @@ def at_the_root(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
 
 
-def printed(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, str]:
+def run_prove(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, str]:
     code = run(["prove", *words])
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 
 
 def test_proved_claims_are_listed_with_their_lemmas(capsys: pytest.CaptureFixture[str]) -> None:
-    code, out, _ = printed(capsys, "specs/two_phase_commit.py")
+    code, out, _ = run_prove(capsys, "specs/two_phase_commit.py")
     assert code == ExitCode.HOLDS
     first, second, *rest = out.splitlines()
     assert first.split()[:2] == ["proved", "tc_consistent"]
@@ -45,7 +45,7 @@ def test_a_proof_for_all_sizes_lists_the_assumptions_it_needs(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
-    code, out, _ = printed(capsys, *words)
+    code, out, _ = run_prove(capsys, *words)
     assert code == ExitCode.HOLDS
     assert "  needs    2 * F < N: with 2 * F <= N, N = " in out
     assert "  unused   N >= 1, F >= 0\n" in out
@@ -54,7 +54,7 @@ def test_a_proof_for_all_sizes_lists_the_assumptions_it_needs(
 
 def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[str]) -> None:
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
-    code, out, _ = printed(capsys, *words, "--json")
+    code, out, _ = run_prove(capsys, *words, "--json")
     report = json.loads(out)
     assert code == report["exit_code"] == ExitCode.HOLDS
     assert report["method"] == "proved for all N"
@@ -75,12 +75,12 @@ def test_a_non_inductive_claim_is_inconclusive_with_a_counterexample_to_inductio
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = ("specs/g_set.py", "--k", "1")
-    code, out, _ = printed(capsys, *words)
+    code, out, _ = run_prove(capsys, *words)
     assert code == ExitCode.INCONCLUSIVE
     assert "not inductive  " in out
     assert "the pre-state is unreachable" in " ".join(out.split())
     assert "start" not in out
-    code, out, _ = printed(capsys, *words, "--json")
+    code, out, _ = run_prove(capsys, *words, "--json")
     obstacles = [
         each["proof"]["counterexample_to_induction"]
         for each in json.loads(out)["properties"]
@@ -94,7 +94,7 @@ def test_a_variant_is_violated_at_the_reported_sizes(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     words = (f"{ALL_N}srikanth_toueg.py::AcceptanceOfTwo", "--for-all", "N,T,F")
-    code, out, _ = printed(capsys, *words, "--property", "relay_when_quiet")
+    code, out, _ = run_prove(capsys, *words, "--property", "relay_when_quiet")
     assert code == ExitCode.SAFETY
     assert out.startswith("violated   relay_when_quiet")
     assert "\nmodel      N = 4, T = 1, F = 1\n" in out
@@ -119,20 +119,20 @@ def test_a_variant_is_violated_at_the_reported_sizes(
 def test_invalid_arguments_are_a_usage_error(
     words: tuple[str, ...], expected: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, out, err = printed(capsys, *words)
+    code, out, err = run_prove(capsys, *words)
     assert (code, out) == (ExitCode.USAGE, "")
     assert expected in err
     assert "Traceback" not in err
 
 
 def test_nothing_is_proved_under_a_false_assumption(capsys: pytest.CaptureFixture[str]) -> None:
-    code, out, _ = printed(capsys, f"{ALL_N}bracha.py", "-p", "N=3")
+    code, out, _ = run_prove(capsys, f"{ALL_N}bracha.py", "-p", "N=3")
     assert code == ExitCode.ASSUMPTION
     assert "proved" not in out
 
 
 def test_a_folder_is_proved_spec_by_spec(capsys: pytest.CaptureFixture[str]) -> None:
-    code, out, _ = printed(capsys, ALL_N)
+    code, out, _ = run_prove(capsys, ALL_N)
     assert code == ExitCode.HOLDS
     assert len(out.splitlines()) == 6
 
@@ -168,13 +168,13 @@ def test_a_missing_z3_is_a_usage_error(tmp_path: Path) -> None:
 
 
 def test_claims_left_at_the_time_limit_are_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
-    code, out, _ = printed(capsys, "specs/isis.py", "--time", "0.3")
+    code, out, _ = run_prove(capsys, "specs/isis.py", "--time", "0.3")
     assert code == ExitCode.INCONCLUSIVE
     assert "time limit reached" in out
     assert not re.search("^proved", out, re.MULTILINE)
 
 
-ENDLESS = '''
+LIVENESS_SPEC = '''
 from modelcheck.lang import Formula, Spec, action, eventually, final, init, require, temporal
 
 
@@ -206,8 +206,8 @@ def test_a_liveness_claim_is_reported_as_unproved(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "lamp.py"
-    path.write_text(ENDLESS, encoding="utf-8")
-    _, out, _ = printed(capsys, str(path))
+    path.write_text(LIVENESS_SPEC, encoding="utf-8")
+    _, out, _ = run_prove(capsys, str(path))
     assert "unproved   lit: `mc prove` does not support liveness claims; use `mc check`\n" in out
     assert "no claims" not in out
 
@@ -215,10 +215,10 @@ def test_a_liveness_claim_is_reported_as_unproved(
 def test_every_report_lists_the_claims_left_to_mc_check(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py")
+    _, out, _ = run_prove(capsys, "specs/srikanth_toueg_broadcast.py")
     expected = "counted: use `mc check` to check the refinement of SrikanthTouegCounters"
     assert expected in " ".join(out.split())
-    _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--json")
+    _, out, _ = run_prove(capsys, "specs/srikanth_toueg_broadcast.py", "--json")
     assert json.loads(out)["not_proved"] == ["correctness", "relay", "counted"]
-    _, out, _ = printed(capsys, "specs/srikanth_toueg_broadcast.py", "--report", "markdown")
+    _, out, _ = run_prove(capsys, "specs/srikanth_toueg_broadcast.py", "--report", "markdown")
     assert out.endswith("; use `mc check` for `correctness`, `relay`, `counted`\n")

@@ -125,7 +125,7 @@ def requests(monkeypatch: pytest.MonkeyPatch) -> list[WorkerRequest]:
     return received
 
 
-def run(folder: Path, *arguments: str) -> Recorder:
+def run_pytest(folder: Path, *arguments: str) -> Recorder:
     recorder = Recorder()
     disabled = ("modelcheck", "cacheprovider", "hypothesispytest", "unraisableexception")
     always = [word for each in disabled for word in ("-p", f"no:{each}")]
@@ -142,7 +142,7 @@ def test_specs_claims_and_variants_are_tests_with_one_search_per_class(
     (tmp_path / "room.py").write_text(SPEC)
     (tmp_path / "helpers.py").write_text(HELPERS)
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, str(tmp_path))
+    recorder = run_pytest(tmp_path, str(tmp_path))
     assert recorder.passed == ["room.py::Room.few[Lamp=3]", "room.py::Bright[Lamp=3]"]
     assert [*recorder.failed] == [
         "room.py::Room[Lamp=3]",
@@ -172,7 +172,7 @@ def test_a_spec_test_that_runs_alone_shows_the_whole_report(
         "[pytest]\nmarkers = quick: fast\nspec_parameters =\n  r*.py: Lamp=1\n  x.py: N=1\n"
     )
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, "room.py::Room", "-m", "quick")
+    recorder = run_pytest(tmp_path, "room.py::Room", "-m", "quick")
     assert [*recorder.failed] == ["room.py::Room", "room.py::Room[Lamp=1]"]
     assert "because    this is false:" in recorder.failed["room.py::Room"]
     assert len(requests) == 2
@@ -184,7 +184,7 @@ def test_a_rejected_spec_shows_its_diagnostic_once(
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "self.on"))
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, "room.py", "-k", "Room")
+    recorder = run_pytest(tmp_path, "room.py", "-k", "Room")
     first, *rest = recorder.failed.values()
     assert "return self.on" in first
     assert all("see its own test" in each for each in rest)
@@ -195,7 +195,7 @@ def test_pytest_modules_are_not_collected_as_specs(
 ) -> None:
     (tmp_path / "test_room.py").write_text(f"{SPEC}\ndef test_it() -> None:\n    pass\n")
     monkeypatch.chdir(tmp_path)
-    assert run(tmp_path, str(tmp_path)).passed == ["test_room.py::test_it"]
+    assert run_pytest(tmp_path, str(tmp_path)).passed == ["test_room.py::test_it"]
     assert requests == []
 
 
@@ -205,7 +205,7 @@ def test_a_vacuous_claim_is_a_warning(
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
     (tmp_path / "room.py").write_text(spec)
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, "room.py::Room", "-W", "default")
+    recorder = run_pytest(tmp_path, "room.py::Room", "-W", "default")
     (warned,) = recorder.warned
     assert "never: `len(self.on) <= 3` is always true (line 38)" in warned
     assert len(requests) == len(recorder.passed) == 1
@@ -237,7 +237,7 @@ def test_malformed_parameters_are_a_collection_error(
     config = f"[pytest]\nmarkers = quick: fast\nspec_parameters = {line}\n"
     (tmp_path / "pytest.ini").write_text(config)
     monkeypatch.chdir(tmp_path)
-    (error,) = run(tmp_path, "room.py").collection_errors
+    (error,) = run_pytest(tmp_path, "room.py").collection_errors
     assert says in error
 
 
@@ -261,7 +261,7 @@ def test_parameters_are_read_from_every_kind_of_assignment(
 ) -> None:
     (tmp_path / "room.py").write_text(SPEC.replace(MARKS, marks))
     monkeypatch.chdir(tmp_path)
-    assert run(tmp_path, "room.py", "-k", "few").passed == ["room.py::Room.few[Lamp=3]"]
+    assert run_pytest(tmp_path, "room.py", "-k", "few").passed == ["room.py::Room.few[Lamp=3]"]
 
 
 @pytest.mark.parametrize(
@@ -292,7 +292,7 @@ def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.M
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
     (tmp_path / "room.py").write_text(spec.replace('("few", "never")', '"few"'))
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, "room.py::Bright", "-W", "error")
+    recorder = run_pytest(tmp_path, "room.py::Bright", "-W", "error")
     assert recorder.passed == ["room.py::Bright[Lamp=3]"]
 
 
@@ -301,7 +301,7 @@ def test_a_dead_store_fails_no_test(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     spec = SPEC.replace("<= 0", "<= 1").replace("= set()", "= set()\n        unused = 1")
     (tmp_path / "room.py").write_text(spec)
     monkeypatch.chdir(tmp_path)
-    assert run(tmp_path, "room.py::Room", "-W", "error").passed == ["room.py::Room[Lamp=3]"]
+    assert run_pytest(tmp_path, "room.py::Room", "-W", "error").passed == ["room.py::Room[Lamp=3]"]
 
 
 FORCED_FAULT = """
@@ -330,7 +330,7 @@ def test_vacuous_liveness_is_a_warning_even_where_warnings_are_errors(
 ) -> None:
     (tmp_path / "fuse.py").write_text(FORCED_FAULT)
     monkeypatch.chdir(tmp_path)
-    recorder = run(tmp_path, "fuse.py::Fuse", "-W", "error")
+    recorder = run_pytest(tmp_path, "fuse.py::Fuse", "-W", "error")
     assert (recorder.passed, len(requests)) == (["fuse.py::Fuse"], 1)
     (warned,) = recorder.warned
     assert "blows: holds only because the fairness of `blow` forces the fault `blow`" in warned

@@ -41,13 +41,13 @@ class Command:
     printed: str
 
 
-def files_of(page: str) -> dict[str, str]:
+def page_files(page: str) -> dict[str, str]:
     """Return the files that a page creates, by name."""
     blocks = re.findall(r"^```python\n# (\S+\.py)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
     return {name: f"# {name}\n{text}" for name, text in blocks}
 
 
-def commands_of(page: str) -> list[Command]:
+def page_commands(page: str) -> list[Command]:
     """Return the commands of a page, in order."""
     commands: list[Command] = []
     for block in _CONSOLE.finditer(page):
@@ -60,7 +60,7 @@ def commands_of(page: str) -> list[Command]:
     return commands
 
 
-def prints(words: tuple[str, ...]) -> str:
+def command_output(words: tuple[str, ...]) -> str:
     """Run a command and return its output, followed by its exit code if that is not 0."""
     assert words[0] == "mc"
     printed = io.StringIO()
@@ -69,21 +69,21 @@ def prints(words: tuple[str, ...]) -> str:
     return printed.getvalue() + (f"[exit {code}]\n" if code else "")
 
 
-def masked(text: str) -> str:
+def mask_volatile(text: str) -> str:
     """Mask timings, hashes and versions, and strip trailing whitespace."""
     for pattern, form in _MASKS:
         text = re.sub(pattern, form, text)
     return "\n".join(line.rstrip() for line in text.splitlines()).strip("\n")
 
 
-def rewritten(page: str) -> str:
+def regenerate_page(page: str) -> str:
     """Return the page with each command's current output."""
 
     def session(block: re.Match[str]) -> str:
         lines: list[str] = []
         for line in block[1].splitlines():
             if line.startswith("$ "):
-                lines += [line, masked(prints(tuple(shlex.split(line[2:]))))]
+                lines += [line, mask_volatile(command_output(tuple(shlex.split(line[2:]))))]
         return "\n".join(["```console", *filter(None, lines), "```"])
 
     return _CONSOLE.sub(session, page)
@@ -95,16 +95,18 @@ def test_the_sessions_of_a_page_print_what_it_says(
 ) -> None:
     text = page.read_text(encoding="utf-8")
     (tmp_path / "specs").symlink_to(HERE.parents[1] / "specs")
-    for name, content in files_of(text).items():
+    for name, content in page_files(text).items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(content, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     if request.config.getoption("--update-golden"):
-        text = rewritten(text)
+        text = regenerate_page(text)
         page.write_text(text, encoding="utf-8")
         return
-    commands = commands_of(text)
+    commands = page_commands(text)
     assert commands, "a page without a session tests nothing"
     for command in commands:
         location = f"{page.name}:{command.line}: {shlex.join(command.words)}"
-        assert masked(prints(command.words)) == masked(command.printed), location
+        assert mask_volatile(command_output(command.words)) == mask_volatile(command.printed), (
+            location
+        )

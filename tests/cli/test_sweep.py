@@ -75,13 +75,13 @@ def poll(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return "poll.py"
 
 
-def printed(capsys: pytest.CaptureFixture[str]) -> str:
+def grid_text(capsys: pytest.CaptureFixture[str]) -> str:
     """Return the grid and its legend, without the table of statistics."""
     blocks = capsys.readouterr().out.split("\n\n")
     return "\n\n".join(blocks[:-1])
 
 
-def swept(capsys: pytest.CaptureFixture[str], *words: str) -> dict[str, dict[str, object]]:
+def sweep_cells(capsys: pytest.CaptureFixture[str], *words: str) -> dict[str, dict[str, object]]:
     """Run a sweep and return its JSON cells, keyed by their parameter values."""
     run(["sweep", "poll.py", *words, "--json"])
     report = json.loads(capsys.readouterr().out)
@@ -91,7 +91,7 @@ def swept(capsys: pytest.CaptureFixture[str], *words: str) -> dict[str, dict[str
 
 def test_the_grid_shows_a_tight_bound(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["sweep", poll, "-p", "N=2..5", "-p", "F=1..2", "-p", "T=F"]) == 0
-    assert printed(capsys) == (
+    assert grid_text(capsys) == (
         " F \\ N  2         3         4         5\n"
         "     1  open 2 *  holds     holds     holds\n"
         "     2  open 2 *  open 3 *  open 4 *  holds\n"
@@ -105,7 +105,7 @@ def test_cells_that_contradict_the_assumption_are_listed(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["sweep", poll, "-p", "N=2..4", "-p", "F=0..2", "-p", "T=1"]) == 12
-    assert printed(capsys) == (
+    assert grid_text(capsys) == (
         " F \\ N  2          3        4\n"
         "     0  holds * -  holds -  holds -\n"
         "     1  open 2 *   holds    holds\n"
@@ -124,7 +124,7 @@ def test_an_error_outside_the_assumption_is_not_a_verdict(
     text = POLL.replace("le=N)", "le=N - 1)").replace("self.count < N and ", "")
     Path(poll).write_text(text, encoding="utf-8")
     assert run(["sweep", poll, "-p", "N=2..4", "-p", "F=1..1", "-p", "T=F"]) == 0
-    assert printed(capsys) == (
+    assert grid_text(capsys) == (
         " F \\ N  2               3      4\n"
         "     1  evaluation 2 *  holds  holds\n"
         "\n"
@@ -163,7 +163,7 @@ def test_a_third_range_gives_one_grid_per_value(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["sweep", poll, "-p", "N=3..4", "-p", "F=1..1", "-p", "T=0..1"]) == 0
-    assert printed(capsys) == (
+    assert grid_text(capsys) == (
         "T=0\n F \\ N  3      4\n     1  holds  holds\n\n"
         "T=1\n F \\ N  3      4\n     1  holds  holds"
     )
@@ -202,7 +202,7 @@ def test_a_cell_that_reaches_a_limit_is_undecided(
 ) -> None:
     words = ["-p", "N=3..6", "-p", "F=1..2", "-p", "T=F", "--max-states", "4"]
     assert run(["sweep", poll, *words]) == 20
-    assert printed(capsys) == (
+    assert grid_text(capsys) == (
         " F \\ N  3         4      5      6\n"
         "     1  holds     holds  holds  holds\n"
         "     2  open 3 *  .. *   ..     ..\n"
@@ -219,13 +219,13 @@ def test_ctrl_c_keeps_the_cells_that_are_done(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     def interrupting_check(request: CheckRequest, _: object = None) -> Iterator[SpecResult]:
-        if ("N", "5") in request.given:
+        if ("N", "5") in request.parameters:
             raise KeyboardInterrupt
         return check(request)
 
     monkeypatch.setattr(sweeping, "check", interrupting_check)
     assert poll == "poll.py"
-    cells = swept(capsys, "-p", "N=3..7")
+    cells = sweep_cells(capsys, "-p", "N=3..7")
     verdicts = [(each["verdict"], each["reason"]) for each in cells.values()]
     cut = ("inconclusive", "interrupted")
     assert verdicts == [("holds", None), ("holds", None), cut, cut, cut]
@@ -235,7 +235,7 @@ def test_the_json_report_has_a_cell_per_point(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert poll == "poll.py"
-    cells = swept(capsys, "-p", "N=2..3", "-p", "F=0..1", "-p", "T=F")
+    cells = sweep_cells(capsys, "-p", "N=2..3", "-p", "F=0..1", "-p", "T=F")
     assert list(cells) == ["N2 F0", "N2 F1", "N3 F0", "N3 F1"]
     violated = cells["N2 F1"]
     assert violated["violated"] == {"open": 2}

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.sample_specs import changed
+from support.sample_specs import replace_once
 
 from modelcheck.cli.main import run
 
@@ -72,8 +72,8 @@ def test_the_gate_checks_the_within_key_of_the_manifest(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    (tmp_path / "counter.py").write_text(changed(SPEC, *spec), encoding="utf-8")
-    (tmp_path / "counter.toml").write_text(changed(MANIFEST, *manifest), encoding="utf-8")
+    (tmp_path / "counter.py").write_text(replace_once(SPEC, *spec), encoding="utf-8")
+    (tmp_path / "counter.toml").write_text(replace_once(MANIFEST, *manifest), encoding="utf-8")
     result = run(["gate", str(tmp_path / "counter.py"), "--workers", "1"])
     captured = capsys.readouterr()
     text = captured.err + captured.out
@@ -81,7 +81,7 @@ def test_the_gate_checks_the_within_key_of_the_manifest(
     assert result == code
 
 
-def told(path: Path, *words: str) -> dict[str, object]:
+def json_report(path: Path, *words: str) -> dict[str, object]:
     """Return the JSON report of `mc check` on a file."""
     out = path.with_suffix(".json")
     run(["check", str(path), *words, "--json", "-o", str(out)])
@@ -89,8 +89,8 @@ def told(path: Path, *words: str) -> dict[str, object]:
     return result
 
 
-MARKED = "@constraint(within=True)\n    def small"
-ALSO = """
+WITHIN_CONSTRAINT = "@constraint(within=True)\n    def small"
+SECOND_CONSTRAINT = """
     @constraint
     def even_smaller(self) -> bool:
         return self.n <= 2
@@ -103,10 +103,16 @@ ALSO = """
     [
         (SPEC, (), "inconclusive", None, 20),
         (SPEC, ("--within", "small"), "holds within", ["small"], 0),
-        (changed(SPEC, "@constraint\n    def small", MARKED), (), "holds within", ["small"], 0),
-        (changed(SPEC, "n <= 3", "n <= 4"), ("--within", "small"), "violated", None, 75),
-        (changed(SPEC, "n >= 0", "n < 3"), ("--within", "small"), "violated", None, 12),
-        (SPEC + ALSO, ("--within", "small"), "inconclusive", None, 20),
+        (
+            replace_once(SPEC, "@constraint\n    def small", WITHIN_CONSTRAINT),
+            (),
+            "holds within",
+            ["small"],
+            0,
+        ),
+        (replace_once(SPEC, "n <= 3", "n <= 4"), ("--within", "small"), "violated", None, 75),
+        (replace_once(SPEC, "n >= 0", "n < 3"), ("--within", "small"), "violated", None, 12),
+        (SPEC + SECOND_CONSTRAINT, ("--within", "small"), "inconclusive", None, 20),
         (SPEC, ("--within", "small", "--max-depth", "2"), "inconclusive", None, 20),
     ],
 )
@@ -121,7 +127,7 @@ def test_holds_within_succeeds_only_if_the_constraint_is_declared(
 ) -> None:
     path = tmp_path / "counter.py"
     path.write_text(spec, encoding="utf-8")
-    result = told(path, *words, "--engine", engine)
+    result = json_report(path, *words, "--engine", engine)
     assert (result["verdict"], result.get("within"), result["exit_code"]) == (verdict, within, code)
     if within:
         assert result["outside"] == 1
@@ -140,9 +146,9 @@ def test_the_text_report_never_shortens_holds_within_to_holds(
 
 
 def test_the_gate_passes_if_the_spec_declares_within(tmp_path: Path) -> None:
-    marked = changed(SPEC, "@constraint\n    def small", MARKED)
+    marked = replace_once(SPEC, "@constraint\n    def small", WITHIN_CONSTRAINT)
     (tmp_path / "counter.py").write_text(marked, encoding="utf-8")
-    manifest = changed(MANIFEST, 'within = ["small"]\n', "")
+    manifest = replace_once(MANIFEST, 'within = ["small"]\n', "")
     (tmp_path / "counter.toml").write_text(manifest, encoding="utf-8")
     assert run(["gate", str(tmp_path)]) == 0
 
@@ -151,9 +157,13 @@ def test_a_claim_violated_outside_a_constraint_is_not_proved(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "counter.py"
-    spec = changed(changed(SPEC, "le=4", "le=9"), "n >= 0", "n <= 5")
-    spec = changed(changed(spec, "self.n += 1", "self.n = min(9, self.n + 1)"), "n <= 3", "n <= 2")
-    path.write_text(changed(spec, "@constraint\n    def small", MARKED), encoding="utf-8")
+    spec = replace_once(replace_once(SPEC, "le=4", "le=9"), "n >= 0", "n <= 5")
+    spec = replace_once(
+        replace_once(spec, "self.n += 1", "self.n = min(9, self.n + 1)"), "n <= 3", "n <= 2"
+    )
+    path.write_text(
+        replace_once(spec, "@constraint\n    def small", WITHIN_CONSTRAINT), encoding="utf-8"
+    )
     assert run(["check", str(path)]) == 0
     assert "holds within" in capsys.readouterr().out
     assert run(["prove", str(path), "--k", "12", "--property", "not_negative"]) == 20

@@ -1,4 +1,4 @@
-"""Files that `mc` writes: what a rewritten file keeps, and which files are never replaced."""
+"""Files that `run_mc` writes: what a rewritten file keeps, and which files are never replaced."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.sample_specs import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.host.atomic_write import write_atomically
 
 posix_only = pytest.mark.skipif(os.name != "posix", reason="needs file modes and symbolic links")
 
-STALE = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7")
+STALE = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 7")
 WRITE = "gate . --workers 1 --write --yes"
 OUTPUTS = [
     ("check room.py --report html -o run.html", "run.html"),
@@ -30,27 +30,27 @@ OUTPUTS = [
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     return tmp_path
 
 
-def mc(call: str) -> int:
+def run_mc(call: str) -> int:
     return run(call.split())
 
 
-def names(folder: str) -> list[str]:
+def tla_files(folder: str) -> list[str]:
     return sorted(each.relative_to(folder).as_posix() for each in Path(folder).rglob("*.tla"))
 
 
 @posix_only
 @pytest.mark.parametrize(("call", "name"), OUTPUTS)
 def test_a_rewritten_file_keeps_its_mode_its_line_endings_and_links_to_it(call, name) -> None:
-    assert mc(call) == 0
+    assert run_mc(call) == 0
     target = Path(name).rename("target")
     Path(name).symlink_to(target)
     target.write_bytes(target.read_bytes().replace(b"\n", b"\r\n") + b"stale\r\n")
     target.chmod(0o640)
-    assert mc(call) == 0
+    assert run_mc(call) == 0
     data = target.read_bytes()
     assert b"stale\r\n" not in data
     assert data.count(b"\r\n") == data.count(b"\n") == data.count(b"\r") > 0
@@ -60,7 +60,7 @@ def test_a_rewritten_file_keeps_its_mode_its_line_endings_and_links_to_it(call, 
 
 @posix_only
 def test_a_new_file_has_the_default_mode() -> None:
-    assert mc("doc room.py -o room.md") == 0
+    assert run_mc("doc room.py -o room.md") == 0
     assert Path("room.md").stat().st_mode == Path("room.py").stat().st_mode
 
 
@@ -80,14 +80,14 @@ def test_a_manifest_keeps_its_encoding_and_its_line_endings(bom, encoding, newli
 
     Path("room.toml").write_bytes(saved(STALE))
     Path("modelcheck.toml").write_bytes(saved("[folder]\nleastRuns = 1\n"))
-    assert mc(WRITE) == 0
+    assert run_mc(WRITE) == 0
     assert Path("room.toml").read_bytes() == saved(MANIFEST)
     assert Path("modelcheck.toml").read_bytes() == saved("[folder]\nleastRuns = 2\n")
 
 
 def test_a_report_is_utf_8_whatever_it_replaces() -> None:
     Path("run.json").write_text("saved by PowerShell", encoding="utf-16")
-    assert mc("check room.py --report json -o run.json") == 0
+    assert run_mc("check room.py --report json -o run.json") == 0
     assert Path("run.json").read_bytes().startswith(b"{")
 
 
@@ -97,7 +97,7 @@ def test_pages_do_not_replace_a_handwritten_file(name, capsys) -> None:
     Path("modelcheck.toml").write_text('[folder]\npages = "README"\n', encoding="utf-8")
     Path(name).write_text("# What holds\n\nWritten by hand.\n", encoding="utf-8")
     before = {each: each.read_bytes() for each in Path().glob("*.*")}
-    assert mc(WRITE) == 2
+    assert run_mc(WRITE) == 2
     stderr = capsys.readouterr().err
     assert f"error[MC373]: the output would replace `{name}`, which `mc` has not written" in stderr
     assert "set `pages` to another name" in stderr
@@ -106,11 +106,11 @@ def test_pages_do_not_replace_a_handwritten_file(name, capsys) -> None:
 
 def test_pages_named_after_their_folder_are_found_from_inside_it(monkeypatch) -> None:
     Path("house").mkdir()
-    write_room(Path("house"))
+    write_room_spec(Path("house"))
     Path("house/modelcheck.toml").write_text('[folder]\npages = "."\n', encoding="utf-8")
-    assert mc("gate house --workers 1 --write --yes") == 0
+    assert run_mc("gate house --workers 1 --write --yes") == 0
     monkeypatch.chdir("house")
-    assert mc("gate . --workers 1") == 0
+    assert run_mc("gate . --workers 1") == 0
 
 
 RELEASED_ABOUT = "Each claim was looked at in every reachable state of each model, or in all runs"
@@ -122,14 +122,14 @@ RELEASED_PAGES = {
 
 def test_pages_of_a_released_version_are_replaced(capsys) -> None:
     Path("modelcheck.toml").write_text('[folder]\npages = "out/all"\n', encoding="utf-8")
-    assert mc(WRITE) == 0  # creates the folder
+    assert run_mc(WRITE) == 0  # creates the folder
     assert capsys.readouterr().out.endswith("\n2 pages written\n")
-    write_room(Path(), changed(SPEC, "At most one lamp burns.", "There is little light."))
-    assert mc(WRITE) == 0
+    write_room_spec(Path(), replace_once(SPEC, "At most one lamp burns.", "There is little light."))
+    assert run_mc(WRITE) == 0
     for name, text in RELEASED_PAGES.items():
         Path(name).write_text(text, encoding="utf-8", newline="\r\n")
-    assert mc(WRITE) == 0
-    assert mc("gate . --workers 1") == 0
+    assert run_mc(WRITE) == 0
+    assert run_mc("gate . --workers 1") == 0
 
 
 @pytest.mark.parametrize(
@@ -159,21 +159,21 @@ def test_a_derived_path_is_replaced_only_if_mc_generated_it(
     call, name, released, handwritten
 ) -> None:
     Path(name).write_text(handwritten, encoding="utf-8")
-    assert mc(call) == 2
+    assert run_mc(call) == 2
     assert Path(name).read_text(encoding="utf-8") == handwritten
-    assert names(".") == []
+    assert tla_files(".") == []
     Path(name).write_text(released, encoding="utf-8")
-    assert mc(call) == 0
+    assert run_mc(call) == 0
     assert "one_lamp" in Path(name).read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("variant", ["Bright", "BRIGHT"])
 def test_classes_of_one_name_are_exported_to_different_files(variant, capsys) -> None:
     other = SPEC.replace("Room", "Yard").replace("Bright", variant).replace("self.on", "self.lit")
-    Path("yard.py").write_text(changed(other, "    on: ", "    lit: "), encoding="utf-8")
+    Path("yard.py").write_text(replace_once(other, "    on: ", "    lit: "), encoding="utf-8")
     for _ in range(2):
-        assert mc("export . -o tla --variant all") == 0
-        assert names("tla") == ["Bright.tla", "Room.tla", "Yard.tla", f"yard/{variant}.tla"]
+        assert run_mc("export . -o tla --variant all") == 0
+        assert tla_files("tla") == ["Bright.tla", "Room.tla", "Yard.tla", f"yard/{variant}.tla"]
     assert f"module in {Path('tla', 'yard', variant)}.tla" in capsys.readouterr().out
     assert "lit'" not in Path("tla/Bright.tla").read_text(encoding="utf-8")
     assert "lit'" in Path(f"tla/yard/{variant}.tla").read_text(encoding="utf-8")
@@ -183,7 +183,7 @@ def test_an_exported_variant_stays_beside_the_module_that_it_extends() -> None:
     head = SPEC[: SPEC.index("@variant(")].replace("Room", "Yard")
     variant = '@variant(breaks="one_lamp", parameters={"Lamp": 3})\nclass Bright(Yard):\n    pass\n'
     Path("yard.py").write_text(head + variant, encoding="utf-8")
-    assert mc("export . -o tla --variant all") == 0
+    assert run_mc("export . -o tla --variant all") == 0
     assert "EXTENDS Yard" in Path("tla/yard/Bright.tla").read_text(encoding="utf-8")
     assert Path("tla/yard/Yard.tla").read_bytes() == Path("tla/Yard.tla").read_bytes()
 
@@ -202,9 +202,9 @@ class ROOM(Room):
 
 def test_a_spec_named_like_its_abstract_spec_is_not_exported_over_it(capsys) -> None:
     Path("inner.py").write_text(REFINING, encoding="utf-8")
-    assert mc("export inner.py -o tla") == 2
+    assert run_mc("export inner.py -o tla") == 2
     assert "rename one of the two classes" in capsys.readouterr().err
-    assert names("tla") == []
+    assert tla_files("tla") == []
 
 
 @pytest.mark.parametrize("can_rename", [True, False])
@@ -238,10 +238,10 @@ def test_checking_a_spec_does_not_import_tomlkit() -> None:
 
 def test_specs_whose_pages_would_have_one_name_get_a_page_each() -> None:
     Path("attic").mkdir()
-    write_room(Path("attic"))
+    write_room_spec(Path("attic"))
     Path("Attic.room.py").write_text(SPEC, encoding="utf-8")
     Path("pages").mkdir()
-    assert mc("doc . -o pages") == 0
+    assert run_mc("doc . -o pages") == 0
     assert len({each.name.casefold() for each in Path("pages").iterdir()}) == 3
 
 
@@ -249,7 +249,7 @@ def test_specs_whose_pages_would_have_one_name_get_a_page_each() -> None:
     "call", ["prove . --certificate out.json", "prove room.py --certificate out.json -o out.json"]
 )
 def test_a_certificate_cannot_share_its_file_with_another_output(call) -> None:
-    assert mc(call) == 2
+    assert run_mc(call) == 2
     assert not Path("out.json").exists()
 
 
@@ -259,14 +259,14 @@ TOO_LONG = "a" * 300
 @posix_only
 @pytest.mark.parametrize("command", ["check", "bmc", "prove", "simulate", "doc", "export", "gate"])
 def test_a_spec_name_that_is_too_long_is_a_usage_error(command, capsys) -> None:
-    assert mc(f"{command} {TOO_LONG}.py") == 2
+    assert run_mc(f"{command} {TOO_LONG}.py") == 2
     assert os.strerror(errno.ENAMETOOLONG) in capsys.readouterr().err
 
 
 @posix_only
 def test_a_spec_name_that_is_too_long_leaves_no_stale_report() -> None:
     Path("run.json").write_text("stale", encoding="utf-8")
-    assert mc(f"check {TOO_LONG}.py --report json -o run.json") == 2
+    assert run_mc(f"check {TOO_LONG}.py --report json -o run.json") == 2
     assert "stale" not in Path("run.json").read_text(encoding="utf-8")
 
 
@@ -275,5 +275,5 @@ def test_a_spec_name_that_is_too_long_leaves_no_stale_report() -> None:
 @pytest.mark.parametrize("command", ["check", "doc"])
 def test_an_unusable_output_name_is_reported(command, name, capsys) -> None:
     Path("loop").symlink_to("loop")
-    assert mc(f"{command} room.py -o {name}") == 2
+    assert run_mc(f"{command} room.py -o {name}") == 2
     assert f"error[MC306]: the output cannot be written to `{name}`" in capsys.readouterr().err

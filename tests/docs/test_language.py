@@ -13,14 +13,22 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
-from support.doc_examples import DOCS, PAGES, ROOT, Session, blocks, files, sessions
+from support.doc_examples import (
+    DOCS,
+    PAGES,
+    ROOT,
+    Session,
+    code_blocks,
+    console_sessions,
+    example_files,
+)
 
 from modelcheck import lang
 from modelcheck.cli.main import run
 from modelcheck.commands import mutate
 
 
-def prints(command: str) -> str:
+def command_output(command: str) -> str:
     """Run an `mc` command and return its output, followed by its exit code if that is not 0."""
     printed = io.StringIO()
     with redirect_stdout(printed), redirect_stderr(printed):
@@ -28,13 +36,13 @@ def prints(command: str) -> str:
     return printed.getvalue() + (f"[exit {code}]\n" if code else "")
 
 
-def tidy(text: str) -> list[str]:
+def normalised_lines(text: str) -> list[str]:
     """Return the non-blank lines, with timings normalised and trailing spaces removed."""
     lines = re.sub(r"\d+\.\d+ s\b", "0.00 s", text).splitlines()
     return [line.rstrip() for line in lines if line.strip()]
 
 
-def shows(shown: list[str], printed: list[str]) -> bool:
+def matches_with_ellipsis(shown: list[str], printed: list[str]) -> bool:
     """Return whether `printed` matches `shown`, in which `...` matches any lines."""
     pattern = "".join(r"(?:.*\n)*?" if line == "..." else f"{re.escape(line)}\\n" for line in shown)
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in printed)) is not None
@@ -43,7 +51,7 @@ def shows(shown: list[str], printed: list[str]) -> bool:
 SESSIONS = [
     pytest.param(page.name, session, id=f"{page.name}-{session.command}")
     for page in PAGES
-    for session in sessions(page)
+    for session in console_sessions(page)
 ]
 
 
@@ -56,20 +64,22 @@ def test_a_session_prints_what_the_page_says(
     Path("specs").symlink_to(ROOT / "specs")
     for name, text in session.files.items():
         Path(name).write_text(text, encoding="utf-8")
-    output = prints(session.command)
+    output = command_output(session.command)
     message = f"{page}: mc {session.command} prints\n{output}"
-    assert shows(tidy(session.printed), tidy(output)), message
+    assert matches_with_ellipsis(normalised_lines(session.printed), normalised_lines(output)), (
+        message
+    )
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_every_file_on_a_page_is_checked_there(page: Path) -> None:
-    commands = " ".join(session.command for session in sessions(page))
-    assert {name for name in files(page) if f"check {name}" not in commands} == set()
+    commands = " ".join(session.command for session in console_sessions(page))
+    assert {name for name in example_files(page) if f"check {name}" not in commands} == set()
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_python_blocks_on_a_page_parse(page: Path) -> None:
-    for block in blocks(page, "python"):
+    for block in code_blocks(page, "python"):
         ast.parse(block)
 
 

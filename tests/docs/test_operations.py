@@ -5,18 +5,18 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.operations_page import ENGINES, NODES, forms, page
+from support.operations_page import ENGINES, NODES, expression_handlers, render_operations_page
 
 PAGE = Path(__file__).parents[2] / "docs" / "operations.md"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_an_engine_has_a_case_for_each_expression(engine: str) -> None:
-    assert forms(*ENGINES[engine]).keys() == NODES.keys()
+    assert expression_handlers(*ENGINES[engine]).keys() == NODES.keys()
 
 
 def test_the_page_of_operations_is_up_to_date(pytestconfig: pytest.Config) -> None:
     if pytestconfig.getoption("--update-golden"):
-        PAGE.write_text(page(), encoding="utf-8")
-    is_current = PAGE.read_text(encoding="utf-8") == page()
+        PAGE.write_text(render_operations_page(), encoding="utf-8")
+    is_current = PAGE.read_text(encoding="utf-8") == render_operations_page()
     assert is_current, "the source says something else: run with --update-golden, and read the diff"

@@ -10,9 +10,9 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from support.spec_library import BY_SPEC, SPECS, opened, spec_of
+from support.spec_library import BY_SPEC, SPECS, load_cached_file, lower_cached_spec
 
-from modelcheck.commands.common.loader import own_parameters
+from modelcheck.commands.common.loader import variant_parameters
 from modelcheck.commands.doc import build_spec_doc
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.frontend.pipeline import LoadedSpec
@@ -23,15 +23,19 @@ ROOT = Path(__file__).parents[2]
 PAGES = ROOT / "docs" / "protocols"
 
 
-def lowered(path: Path, spec: SpecClass, parameters: RawParameters) -> LoadedSpec:
+def lower_cached(path: Path, spec: SpecClass, parameters: RawParameters) -> LoadedSpec:
     """Lower a spec class through the cache that the other tests share."""
-    return spec_of(path, spec.name, *{**dict(parameters), **own_parameters(spec)}.items())
+    return lower_cached_spec(
+        path, spec.name, *{**dict(parameters), **variant_parameters(spec)}.items()
+    )
 
 
 @BY_SPEC
 def test_the_page_of_a_protocol_is_up_to_date(path: Path, pytestconfig: pytest.Config) -> None:
-    file = opened(path)
-    page = spec_page(build_spec_doc(str(path), file, file.main(), (), partial(lowered, path)))
+    file = load_cached_file(path)
+    page = spec_page(
+        build_spec_doc(str(path), file, file.main_spec(), (), partial(lower_cached, path))
+    )
     text = page.replace(f"{ROOT}{os.sep}", "")  # make paths relative to the project root
     page_path = PAGES / f"{path.stem}.md"
     if pytestconfig.getoption("--update-golden"):

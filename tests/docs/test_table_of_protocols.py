@@ -6,12 +6,14 @@
 from __future__ import annotations
 
 from protocols import PAGE, format_table, parse_timings, replace_table
-from support.spec_library import main, spec_of
+from support.spec_library import lower_cached_spec, main_spec_name
 
 
 def test_the_table_of_protocols_is_up_to_date() -> None:
     text = PAGE.read_text(encoding="utf-8")
-    table = format_table(parse_timings(text), lambda path: spec_of(path, main(path)).module)
+    table = format_table(
+        parse_timings(text), lambda path: lower_cached_spec(path, main_spec_name(path)).module
+    )
     assert replace_table(text, table) == text, "python benchmarks/protocols.py --write"
 
 

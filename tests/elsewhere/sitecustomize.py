@@ -12,7 +12,7 @@ import signal
 import sys
 from types import ModuleType
 
-LACKING = {
+MISSING_NAMES = {
     "ctypes": "CDLL",  # libc's functions are not portable
     "fcntl": None,
     "grp": None,
@@ -32,7 +32,7 @@ LACKING = {
 """Names missing on macOS or Windows, by module; `None` if the whole module is missing."""
 
 
-class Elsewhere(ModuleType):
+class RestrictedModule(ModuleType):
     """A proxy that hides some attributes of a module and forwards assignments to it."""
 
     def __init__(self, module: ModuleType, lacking: str) -> None:
@@ -50,26 +50,26 @@ class Elsewhere(ModuleType):
         setattr(object.__getattribute__(self, "__dict__")["module"], name, value)
 
 
-def is_ours(module: object) -> bool:
+def is_modelcheck_module(module: object) -> bool:
     return str(module).partition(".")[0] == "modelcheck"
 
 
-def importing(name: str, globals=None, locals=None, fromlist=(), level=0):  # noqa: A002
-    if level or name not in MODULES or not is_ours((globals or {}).get("__name__")):
+def restricted_import(name: str, globals=None, locals=None, fromlist=(), level=0):  # noqa: A002
+    if level or name not in MODULES or not is_modelcheck_module((globals or {}).get("__name__")):
         return import_any(name, globals, locals, fromlist, level)
     if MODULES[name] is None:
         raise ModuleNotFoundError(name)
     return MODULES[name]
 
 
-def opening(file, *others, **named):
+def restricted_open(file, *others, **named):
     caller = sys._getframe(1).f_globals  # noqa: SLF001  # the only way to identify the caller
-    if str(file).startswith("/proc") and is_ours(caller.get("__name__")):
+    if str(file).startswith("/proc") and is_modelcheck_module(caller.get("__name__")):
         raise FileNotFoundError(file)
     return open_any(file, *others, **named)
 
 
-def waking(number: int, **named: object) -> int:
+def set_wakeup_fd(number: int, **named: object) -> int:
     """Accept a blocking descriptor, as `signal.set_wakeup_fd` does on Windows."""
     if number >= 0 and hasattr(os, "set_blocking"):
         os.set_blocking(number, False)
@@ -78,10 +78,10 @@ def waking(number: int, **named: object) -> int:
 
 import_any, open_any = builtins.__import__, builtins.open
 MODULES = {
-    name: None if lacking is None else Elsewhere(import_any(name), lacking)
-    for name, lacking in LACKING.items()
+    name: None if lacking is None else RestrictedModule(import_any(name), lacking)
+    for name, lacking in MISSING_NAMES.items()
 }
-MODULES["sys"] = Elsewhere(sys, "")
+MODULES["sys"] = RestrictedModule(sys, "")
 object.__getattribute__(MODULES["sys"], "__dict__")["instead_of_platform"] = "elsewhere"
-object.__getattribute__(MODULES["signal"], "__dict__")["instead_of_set_wakeup_fd"] = waking
-builtins.__import__, builtins.open = importing, opening
+object.__getattribute__(MODULES["signal"], "__dict__")["instead_of_set_wakeup_fd"] = set_wakeup_fd
+builtins.__import__, builtins.open = restricted_import, restricted_open

@@ -8,10 +8,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.expected_diagnostics import diagnostics_of, expected_in, places_of
+from support.expected_diagnostics import collect_diagnostics, expected_line_codes, line_codes
 from support.golden import Golden
 
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import SourceFile
 
 CASES = sorted((Path(__file__).parent / "cases").glob("*/MC*.py"))
@@ -22,8 +22,8 @@ def test_an_invalid_spec_reports_its_annotated_diagnostics_and_matches_its_golde
     path: Path, golden: Golden
 ) -> None:
     text = path.read_text(encoding="utf-8")
-    expected, diagnostics = expected_in(text), diagnostics_of(path)
+    expected, diagnostics = expected_line_codes(text), collect_diagnostics(path)
     assert path.stem in {code for _, code in expected}
-    assert places_of(diagnostics) == expected
-    rendered = render(diagnostics, {path.name: SourceFile(path.name, text)})
+    assert line_codes(diagnostics) == expected
+    rendered = render_diagnostics(diagnostics, {path.name: SourceFile(path.name, text)})
     golden(f"errors/{path.parent.name}/{path.stem}.txt", f"{rendered}\n")

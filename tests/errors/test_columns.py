@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.expected_diagnostics import diagnostics_of
+from support.expected_diagnostics import collect_diagnostics
 
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import SourceFile
 
 SPEC = '''from __future__ import annotations
@@ -50,7 +50,7 @@ def diagnostic_locations(body: str, folder: Path) -> list[Location]:
             span.end_line - header_lines,
             span.end_column,
         )
-        for each in diagnostics_of(path)
+        for each in collect_diagnostics(path)
         for span in [each.span]
     )
 
@@ -155,7 +155,7 @@ def test_carets_are_aligned_by_display_width(
     path = tmp_path / "spec.py"
     path.write_text(SPEC + body, encoding="utf-8")
     source = SourceFile(path.name, SPEC + body)
-    rows = render(diagnostics_of(path), {path.name: source}).splitlines()
+    rows = render_diagnostics(collect_diagnostics(path), {path.name: source}).splitlines()
     assert [row[5:] for row in rows[3:5]] == [line, carets]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from support.expected_diagnostics import diagnostics_of, expected_in, places_of
+from support.expected_diagnostics import collect_diagnostics, expected_line_codes, line_codes
 
 SPEC = '''"""A spec that mixes overlapping types."""
 
@@ -93,4 +93,4 @@ class Slot(Spec):
 def test_mixing_bool_with_int_or_equal_records_or_empty_sets_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "slot.py"
     path.write_text(SPEC, encoding="utf-8")
-    assert places_of(diagnostics_of(path)) == expected_in(SPEC)
+    assert line_codes(collect_diagnostics(path)) == expected_line_codes(SPEC)

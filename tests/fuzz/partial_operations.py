@@ -16,9 +16,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from fuzz.protocols import Deed, Field, World, protocol
-from fuzz.source.draw import Pen
-from fuzz.source.specs import MadeUp
+from fuzz.protocols import Effect, FieldTemplate, ProtocolVocabulary, random_protocol
+from fuzz.source.draw import RandomSource
+from fuzz.source.specs import GeneratedSpec
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError
@@ -57,7 +57,7 @@ _MAX_BRANCHING: Final = 100
 
 
 @dataclass(frozen=True)
-class _Shape:
+class _FieldTemplates:
     """A field: its initial values, the statements that write it, and templates that read it."""
 
     declared: str
@@ -67,7 +67,7 @@ class _Shape:
 
 
 _SHAPES: Final = (
-    _Shape(
+    _FieldTemplates(
         "votes: dict[Proc, Small]",
         ("{}", "{x: 0 for x in Proc}", "{FIRST: 1}"),
         (
@@ -88,7 +88,7 @@ _SHAPES: Final = (
             "procs": ("set(self.votes)",),
         },
     ),
-    _Shape(
+    _FieldTemplates(
         "acks: dict[Proc, dict[Proc, bool]]",
         (
             "{}; self.acks[FIRST] = {}",
@@ -113,7 +113,7 @@ _SHAPES: Final = (
             "procs": ("set(self.acks)", "set(self.acks[<proc>])"),
         },
     ),
-    _Shape(
+    _FieldTemplates(
         "last: Note | None",
         ("None", "Note(FIRST, 0)"),
         ("self.last = None", "self.last = <note>", "self.last = <note> if <bool> else None"),
@@ -123,7 +123,7 @@ _SHAPES: Final = (
             "note": ("(<note> if self.last is None else self.last)",),
         },
     ),
-    _Shape(
+    _FieldTemplates(
         "inbox: dict[Proc, Note | None]",
         ("{}", "{x: None for x in Proc}"),
         ("self.inbox = {}", "self.inbox[p] = None", "self.inbox[p] = <note>"),
@@ -133,7 +133,7 @@ _SHAPES: Final = (
             "note": ("the((n for n in self.inbox.values() if n is not None), default=<note>)",),
         },
     ),
-    _Shape(
+    _FieldTemplates(
         "options: dict[Phase, set[bool]]",
         (
             "{Phase.IDLE: {True}, Phase.BUSY: {False}, Phase.DONE: set()}",
@@ -153,7 +153,7 @@ _SHAPES: Final = (
             ),
         },
     ),
-    _Shape(
+    _FieldTemplates(
         "heard: set[Proc]",
         ("set()", "{FIRST}", "set(oneof(subsets(Proc)))"),
         ("self.heard.add(p)", "self.heard = set()", "self.heard = <procs> | <procs>"),
@@ -201,8 +201,8 @@ _LEAVES: Final = {
 class _Grammar:
     """Expands templates over the fields `shapes`, with the variables that are in scope."""
 
-    pen: Pen
-    shapes: Sequence[_Shape]
+    rng: RandomSource
+    shapes: Sequence[_FieldTemplates]
     may_choose: bool
     depth: int = 3
     procs: tuple[str, ...] = ("p", "p", "q", "FIRST")
@@ -210,7 +210,7 @@ class _Grammar:
 
     def expand(self, template: str) -> str:
         """Return the template with a random expression in each hole."""
-        x, c = self.pen.fresh("x"), self.pen.fresh("c")
+        x, c = self.rng.fresh_name("x"), self.rng.fresh_name("c")
         outer = replace(self, depth=self.depth - 1)
         inner = replace(
             outer,
@@ -224,7 +224,7 @@ class _Grammar:
 
     def draw(self, kind: str) -> str:
         """Return a random expression of a kind."""
-        rng = self.pen
+        rng = self.rng
         if kind in {"proc", "phase"}:
             return rng.pick(self.procs if kind == "proc" else self.phases)
         if self.depth <= 0 or rng.one_in(5):
@@ -235,11 +235,11 @@ class _Grammar:
         return self.expand(rng.pick(reads if reads and rng.one_in(2) else _COMMON[kind]))
 
 
-def partial_protocol(rng: Pen) -> MadeUp:
+def random_partial_protocol(rng: RandomSource) -> GeneratedSpec:
     """Return a protocol over two of the fields above and a flag; `Proc` may have any size."""
     while True:
-        spec = _candidate(rng)
-        if _branching(ast.parse(spec.text)) > _MAX_BRANCHING:
+        spec = _random_candidate(rng)
+        if _estimate_branching(ast.parse(spec.text)) > _MAX_BRANCHING:
             continue
         with TemporaryDirectory() as folder:
             path = Path(folder) / "generated.py"
@@ -251,9 +251,9 @@ def partial_protocol(rng: Pen) -> MadeUp:
         return spec
 
 
-def _branching(node: ast.AST) -> int:
+def _estimate_branching(node: ast.AST) -> int:
     """Estimate the outcomes of the widest statement, with three processes."""
-    parts = [_branching(each) for each in ast.iter_child_nodes(node)]
+    parts = [_estimate_branching(each) for each in ast.iter_child_nodes(node)]
     match node:
         case ast.Module() | ast.ClassDef() | ast.FunctionDef():
             return max(parts)
@@ -265,8 +265,8 @@ def _branching(node: ast.AST) -> int:
             return prod(parts)
 
 
-def _candidate(rng: Pen) -> MadeUp:
-    shapes = rng.some(_SHAPES, 2, 2)
+def _random_candidate(rng: RandomSource) -> GeneratedSpec:
+    shapes = rng.sample(_SHAPES, 2, 2)
 
     def statement(template: str) -> str:
         rng.choices = 2
@@ -275,10 +275,10 @@ def _candidate(rng: Pen) -> MadeUp:
     def condition() -> str:
         return _Grammar(rng, shapes, may_choose=False).draw("bool")
 
-    def field(shape: _Shape, fact: Callable[[], str]) -> Field:
-        effects = tuple(Deed(statement(each), fact()) for each in shape.writes)
-        return Field(shape.declared, rng.pick(shape.starts), effects, (condition(),), ())
+    def field(shape: _FieldTemplates, fact: Callable[[], str]) -> FieldTemplate:
+        effects = tuple(Effect(statement(each), fact()) for each in shape.writes)
+        return FieldTemplate(shape.declared, rng.pick(shape.starts), effects, (condition(),), ())
 
-    flag = _Shape("hit: bool", ("False",), ("self.hit = <bool>",) * 2, {})
+    flag = _FieldTemplates("hit: bool", ("False",), ("self.hit = <bool>",) * 2, {})
     fields = (*(field(each, condition) for each in shapes), field(flag, lambda: "self.hit"))
-    return protocol(rng, World(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))
+    return random_protocol(rng, ProtocolVocabulary(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))

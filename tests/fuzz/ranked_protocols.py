@@ -4,9 +4,16 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzz.protocols import DECLARED, SETS, Deed, Field, World, protocol
-from fuzz.source.draw import Pen
-from fuzz.source.specs import MadeUp
+from fuzz.protocols import (
+    DECLARED,
+    SETS,
+    Effect,
+    FieldTemplate,
+    ProtocolVocabulary,
+    random_protocol,
+)
+from fuzz.source.draw import RandomSource
+from fuzz.source.specs import GeneratedSpec
 
 _DECLARED: Final = '''
 class Rank(Ordered, size=2):
@@ -20,17 +27,17 @@ QUORUM: Final[int] = 2
 
 _UP_FROM: Final = "{{x for x in Rank if x >= {}}}"
 _FIELDS: Final = (
-    Field(
+    FieldTemplate(
         "voted: dict[Rank, set[Proc]]",
         "{b: set() for b in Rank}",
         (
-            Deed("self.voted[b].add(p)", "p in self.voted[b]", "p not in self.voted[b]"),
-            Deed(
+            Effect("self.voted[b].add(p)", "p in self.voted[b]", "p not in self.voted[b]"),
+            Effect(
                 "self.voted[b] |= self.voted[c]",
                 "self.voted[b] >= self.voted[c]",
                 "c < b and len(self.voted[c]) >= QUORUM",
             ),
-            Deed(
+            Effect(
                 "some = oneof(subsets(Proc)); require(len(some) >= QUORUM); "
                 "self.voted[b] = set(some)",
                 "len(self.voted[b]) >= QUORUM",
@@ -42,14 +49,14 @@ _FIELDS: Final = (
             "any(p in self.voted[x] for x in Rank if x < b)",
             "all(self.voted[x] <= self.voted[b] for x in Rank if x > c)",
         ),
-        (Deed("self.voted[max(x for x in Rank if x < b)].add(p)", "p in self.voted[b]"),),
+        (Effect("self.voted[max(x for x in Rank if x < b)].add(p)", "p in self.voted[b]"),),
     ),
-    Field(
+    FieldTemplate(
         "top: Rank | None",
         "None",
         (
-            Deed("self.top = b", f"self.top in {_UP_FROM.format('b')}", "self.top is None"),
-            Deed(
+            Effect("self.top = b", f"self.top in {_UP_FROM.format('b')}", "self.top is None"),
+            Effect(
                 "self.top = min(x for x in Rank if self.top is None or x > self.top)",
                 "self.top in Rank",
                 "self.top != max(Rank)",
@@ -58,27 +65,27 @@ _FIELDS: Final = (
         ("self.top == b", "self.top == max(Rank)"),
         (),
     ),
-    Field(
+    FieldTemplate(
         "seen: set[Rank]",
         "set()",
         (
-            Deed("self.seen.add(b)", "b in self.seen", "all(x < b for x in self.seen)"),
-            Deed(
+            Effect("self.seen.add(b)", "b in self.seen", "all(x < b for x in self.seen)"),
+            Effect(
                 "self.seen = {x for x in self.seen if x >= b}",
                 "min(self.seen, default=b) >= b",
                 "b in self.seen",
             ),
         ),
         ("max(self.seen, default=c) == c", "len(self.seen) * 2 > len(Rank)"),
-        (Deed("self.seen.remove(min(self.seen))", "b not in self.seen"),),
+        (Effect("self.seen.remove(min(self.seen))", "b not in self.seen"),),
     ),
-    Field(
+    FieldTemplate(
         "at: dict[Proc, Rank]",
         "{p: min(Rank) for p in Proc}",
         (
-            Deed("self.at[p] = b", "self.at[p] >= b", "self.at[p] < b"),
-            Deed("self.at[p] = max(self.at[p], self.at[q])", "self.at[p] >= self.at[q]"),
-            Deed(
+            Effect("self.at[p] = b", "self.at[p] >= b", "self.at[p] < b"),
+            Effect("self.at[p] = max(self.at[p], self.at[q])", "self.at[p] >= self.at[q]"),
+            Effect(
                 "self.at = {x: max(self.at[x], b) for x in Proc}",
                 "all(self.at[x] >= b for x in Proc)",
             ),
@@ -90,17 +97,17 @@ _FIELDS: Final = (
         ),
         (),
     ),
-    Field(
+    FieldTemplate(
         "asked: set[tuple[Proc, Rank]]",
         "set()",
         (
-            Deed("self.asked.add((p, b))", "(p, b) in self.asked"),
-            Deed(
+            Effect("self.asked.add((p, b))", "(p, b) in self.asked"),
+            Effect(
                 "self.asked = {(x, y) for x, y in self.asked if x != p}",
                 "not any(x == p for x, _ in self.asked)",
                 "(p, b) in self.asked",
             ),
-            Deed(
+            Effect(
                 "self.asked |= {(x, b) for x in Proc if (x, c) in self.asked}",
                 "len({x for x in Proc if (x, b) in self.asked}) >= QUORUM",
                 "len({x for x in Proc if (x, c) in self.asked}) >= QUORUM",
@@ -110,14 +117,14 @@ _FIELDS: Final = (
             "any((p, x) in self.asked for x in Rank if x < b)",
             "len({x for x, _ in self.asked}) * 2 > len(Proc)",
         ),
-        (Deed("self.asked.remove((p, b))", "(p, b) not in self.asked"),),
+        (Effect("self.asked.remove((p, b))", "(p, b) not in self.asked"),),
     ),
-    Field(
+    FieldTemplate(
         "first: dict[Rank, Proc | None]",
         "{b: None for b in Rank}",
         (
-            Deed("self.first[b] = p", "self.first[b] == p", "self.first[b] is None"),
-            Deed(
+            Effect("self.first[b] = p", "self.first[b] == p", "self.first[b] is None"),
+            Effect(
                 "self.first[b] = self.first[max(x for x in Rank if x < b)]",
                 "any(self.first[x] == self.first[b] for x in Rank if x < b)",
                 "b > min(Rank)",
@@ -131,7 +138,7 @@ _FIELDS: Final = (
     ),
 )
 
-RANKS: Final = World(
+RANKS: Final = ProtocolVocabulary(
     f"{DECLARED}\n{_DECLARED}",
     (*SETS, *_FIELDS),
     {"p": "Proc", "q": "Proc", "b": "Rank", "c": "Rank"},
@@ -143,6 +150,6 @@ RANKS: Final = World(
 )
 
 
-def ranked(rng: Pen) -> MadeUp:
+def random_ranked_protocol(rng: RandomSource) -> GeneratedSpec:
     """Generate a protocol for any sizes of `Proc` and `Rank`, with intersecting quorums."""
-    return protocol(rng, RANKS)
+    return random_protocol(rng, RANKS)

@@ -7,14 +7,14 @@ from random import Random
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
-from support.thoroughness import IS_FULL, made_up
+from support.thoroughness import IS_FULL, fuzz_spec_count
 
-from fuzz.source.draw import Pen, roll_of
-from fuzz.source.specs import MadeUp, written
+from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.source.specs import GeneratedSpec, random_spec
 
 
-def try_specs(
-    test: Callable[[MadeUp], None], default_count: int, which: int, *, shrinks: bool = False
+def run_on_generated_specs(
+    test: Callable[[GeneratedSpec], None], default_count: int, seed: int, *, shrinks: bool = False
 ) -> None:
     """Run `test` on `default_count` specs, generated deterministically from `seed`.
 
@@ -23,10 +23,10 @@ def try_specs(
     """
     if not IS_FULL:
         for number in range(default_count):
-            test(written(Pen(roll_of(which, number))))
+            test(random_spec(RandomSource(seeded_randint(seed, number))))
         return
     chosen = settings(
-        max_examples=made_up(default_count),
+        max_examples=fuzz_spec_count(default_count),
         deadline=None,
         database=None,
         suppress_health_check=[
@@ -37,17 +37,17 @@ def try_specs(
         phases=(Phase.generate, Phase.shrink) if shrinks else (Phase.generate,),
         derandomize=False,
     )
-    chosen(given(_specs())(test))()
+    chosen(given(_spec_strategy())(test))()
 
 
-def _specs() -> st.SearchStrategy[MadeUp]:
+def _spec_strategy() -> st.SearchStrategy[GeneratedSpec]:
     """Return a strategy for specs.
 
     Decisions come from a Hypothesis-backed `Random`. Failures still shrink, but examples are not
     spliced from earlier ones, so all are different.
     """
 
-    def generate(random: Random) -> MadeUp:
-        return written(Pen(random.randint))
+    def generate(random: Random) -> GeneratedSpec:
+        return random_spec(RandomSource(random.randint))
 
     return st.randoms(use_true_random=False).map(generate)

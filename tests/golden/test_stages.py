@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 from support.golden import Golden
-from support.nearby_states import otherwise
-from support.spec_library import BY_SPEC, main, spec_of, twins
+from support.nearby_states import variant_diff
+from support.spec_library import BY_SPEC, lower_cached_spec, main_spec_name, variant_names
 from support.spec_library import SPECS as PATHS
 from support.thoroughness import IS_FULL
 
-from modelcheck.export.tla.module import export
+from modelcheck.export.tla.module import export_module
 from modelcheck.ir.module import Typed
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.ir.verifier import verify_module
@@ -25,34 +25,34 @@ CLASSES = {
 }
 
 
-def typed(name: str) -> Typed:
-    return spec_of(SPECS[name], CLASSES[name]).module
+def typed_module(name: str) -> Typed:
+    return lower_cached_spec(SPECS[name], CLASSES[name]).module
 
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_the_typed_ir_matches_its_golden_file(name: str, golden: Golden) -> None:
-    golden(f"{name}.typed.txt", show_typed(typed(name)))
+    golden(f"{name}.typed.txt", show_typed(typed_module(name)))
 
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_the_normal_form_matches_its_golden_file(name: str, golden: Golden) -> None:
-    golden(f"{name}.normal.txt", show_normal(normalise(typed(name))))
+    golden(f"{name}.normal.txt", show_normal(normalise(typed_module(name))))
 
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_the_tla_export_matches_its_golden_file(name: str, golden: Golden) -> None:
-    module = export(typed(name))
+    module = export_module(typed_module(name))
     golden(f"{name}.tla", module.text)
     golden(f"{name}.cfg", module.config.text)
 
 
 @BY_SPEC
 def test_every_stage_of_every_spec_and_variant_passes_the_verifier(path: Path) -> None:
-    base = spec_of(path, main(path)).module
+    base = lower_cached_spec(path, main_spec_name(path)).module
     assert verify_module(base) == ()
     assert verify_module(normalise(base)) == ()
-    for name in twins(path)[:: 1 if IS_FULL else 2]:
-        variant = spec_of(path, name).module
-        module = variant if IS_FULL else otherwise(variant, base)
+    for name in variant_names(path)[:: 1 if IS_FULL else 2]:
+        variant = lower_cached_spec(path, name).module
+        module = variant if IS_FULL else variant_diff(variant, base)
         assert verify_module(module) == ()
         assert verify_module(normalise(module)) == ()

@@ -51,9 +51,9 @@ from comparison.peers import TLC, Tools, describe_missing_tools, find_tools, pee
 from comparison.plan import LIVENESS_CASES, SCALING_CASES, plan_benchmarks
 from comparison.report import ReportMetadata, format_report
 
-NOTHING = Tools(java=None, jar=None, spin=None, rumur=None, cc=None)
+NO_TOOLS = Tools(java=None, jar=None, spin=None, rumur=None, cc=None)
 
-TLC_SAYS = """\
+TLC_OUTPUT = """\
 Model checking completed. No error has been found.
   Estimates of the probability that TLC did not check all reachable states
   calculated (optimistic):  val = 5.7E-13
@@ -61,7 +61,7 @@ Model checking completed. No error has been found.
 The depth of the complete state graph search is 14.
 """
 
-SPIN_SAYS = """\
+SPIN_OUTPUT = """\
 State-vector 20 byte, depth reached 13, errors: 0
      1568 states, stored
 \t    1568 nominal states (stored-atomic)
@@ -70,7 +70,7 @@ State-vector 20 byte, depth reached 13, errors: 0
         0 atomic steps
 """
 
-SPIN_FINDS_AN_ERROR = """\
+SPIN_ERROR_OUTPUT = """\
 pan:1: assertion violated (x<3) (at depth 2)
 Warning: Search not completed
 State-vector 12 byte, depth reached 2, errors: 1
@@ -78,7 +78,7 @@ State-vector 12 byte, depth reached 2, errors: 1
         3 transitions (= stored+matched)
 """
 
-RUMUR_SAYS = """\
+RUMUR_OUTPUT = """\
 Status:
 
 \tNo error found.
@@ -101,7 +101,7 @@ def our_report(**changes: object) -> str:
     return json.dumps(report | changes)
 
 
-def took(row: str, checker: str, repetition: int, wall_s: float) -> Outcome:
+def timed_outcome(row: str, checker: str, repetition: int, wall_s: float) -> Outcome:
     measurement = Measurement(wall_s, wall_s, 100 << 20, "")
     return Outcome(
         row, checker, repetition, measurement, SearchStatistics(1000, 5000, explore_s=wall_s / 2)
@@ -110,14 +110,14 @@ def took(row: str, checker: str, repetition: int, wall_s: float) -> Outcome:
 
 def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None:
     expected = two_phase_commit(4).counts
-    assert parse_tlc_output(TLC_SAYS).agrees_with(expected)
-    assert parse_spin_output(SPIN_SAYS).agrees_with(expected)
-    assert parse_rumur_output(RUMUR_SAYS).agrees_with(expected)
+    assert parse_tlc_output(TLC_OUTPUT).agrees_with(expected)
+    assert parse_spin_output(SPIN_OUTPUT).agrees_with(expected)
+    assert parse_rumur_output(RUMUR_OUTPUT).agrees_with(expected)
     assert parse_modelcheck_output(our_report()).agrees_with(expected)
 
 
 def test_a_rounded_transition_count_agrees_to_its_printed_precision() -> None:
-    text = SPIN_SAYS.replace("8258 trans", "1.235584e+08 trans").replace("1568 st", "10340352 st")
+    text = SPIN_OUTPUT.replace("8258 trans", "1.235584e+08 trans").replace("1568 st", "10340352 st")
     statistics = parse_spin_output(text)
     assert statistics == SearchStatistics(10_340_352, 123_558_400, rounding=100)
     assert statistics.agrees_with(two_phase_commit(9).counts)
@@ -127,15 +127,15 @@ def test_a_rounded_transition_count_agrees_to_its_printed_precision() -> None:
 
 def test_the_output_of_a_failed_or_truncated_search_is_rejected() -> None:
     with pytest.raises(UnreadableOutputError):
-        parse_spin_output(SPIN_FINDS_AN_ERROR)
+        parse_spin_output(SPIN_ERROR_OUTPUT)
     with pytest.raises(UnreadableOutputError):
-        parse_spin_output("error: max search depth too small\n" + SPIN_SAYS)
+        parse_spin_output("error: max search depth too small\n" + SPIN_OUTPUT)
     with pytest.raises(UnreadableOutputError):
-        parse_tlc_output(TLC_SAYS.replace("0 states left", "7 states left"))
+        parse_tlc_output(TLC_OUTPUT.replace("0 states left", "7 states left"))
     with pytest.raises(UnreadableOutputError):
-        parse_tlc_output(TLC_SAYS.replace("No error has", "Some error has"))
+        parse_tlc_output(TLC_OUTPUT.replace("No error has", "Some error has"))
     with pytest.raises(UnreadableOutputError):
-        parse_rumur_output(RUMUR_SAYS.replace("No error found", "1 error(s) found"))
+        parse_rumur_output(RUMUR_OUTPUT.replace("No error found", "1 error(s) found"))
     with pytest.raises(UnreadableOutputError):
         parse_modelcheck_output(our_report(verdict="violated"))
     with pytest.raises(UnreadableOutputError):
@@ -168,12 +168,12 @@ def test_spread_is_median_minimum_and_maximum() -> None:
 
 def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
     outcomes = (
-        took("grid", OURS, 0, 1.0),
-        took("grid", TLC, 0, 10.0),
-        took("grid", OURS, 1, 4.0),
-        took("grid", TLC, 1, 20.0),
-        took("grid", TLC, 2, 99.0),
-        took("other", TLC, 0, 99.0),
+        timed_outcome("grid", OURS, 0, 1.0),
+        timed_outcome("grid", TLC, 0, 10.0),
+        timed_outcome("grid", OURS, 1, 4.0),
+        timed_outcome("grid", TLC, 1, 20.0),
+        timed_outcome("grid", TLC, 2, 99.0),
+        timed_outcome("other", TLC, 0, 99.0),
     )
     assert wall_time_ratio(outcomes, "grid", TLC, OURS) == Spread(7.5, 5.0, 10.0)
     assert wall_time_ratio(outcomes, "grid", OURS_CACHED, OURS) is None
@@ -182,8 +182,8 @@ def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
 
 def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
     outcomes = (
-        took("grid-7x7", OURS, 0, 1.0),
-        took("grid-7x7", TLC, 0, 10.0),
+        timed_outcome("grid-7x7", OURS, 0, 1.0),
+        timed_outcome("grid-7x7", TLC, 0, 10.0),
         Outcome("grid-7x7", TLC, 1, fault="java ended with exit code 1"),
     )
     about = ReportMetadata("2 cores", "python run.py", ("SPIN: get it",), ("TLC, 2pc-9, turn 1",))
@@ -211,7 +211,7 @@ def python_job(code: str, counts: Counts) -> Job:
 
 
 def test_a_job_with_the_expected_counts_is_measured() -> None:
-    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8258)), repetition=3)
+    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8258)), repetition=3)
     assert outcome.repetition == 3
     assert outcome.statistics == SearchStatistics(1568, 8258)
     assert outcome.measurement is not None
@@ -219,7 +219,7 @@ def test_a_job_with_the_expected_counts_is_measured() -> None:
 
 
 def test_a_job_with_wrong_counts_is_a_fault_without_a_measurement() -> None:
-    outcome = run_job(python_job(f"print({TLC_SAYS!r})", Counts(1568, 8259)), repetition=0)
+    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8259)), repetition=0)
     assert outcome.measurement is None
     assert outcome.fault is not None
     assert "not 1,568 and 8,259" in outcome.fault
@@ -327,8 +327,8 @@ def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
 
 
 def test_missing_peers_are_reported_and_not_run(tmp_path: Path) -> None:
-    assert len(describe_missing_tools(NOTHING)) == 5
-    assert peer_jobs(grid(7, 7), NOTHING, 1.0) == ()
+    assert len(describe_missing_tools(NO_TOOLS)) == 5
+    assert peer_jobs(grid(7, 7), NO_TOOLS, 1.0) == ()
     assert find_tools(tmp_path / "no.jar").jar is None
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
     assert describe_missing_tools(everything) == ()
@@ -348,8 +348,8 @@ def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
 
 
 def test_a_quick_plan_omits_the_largest_models(tmp_path: Path) -> None:
-    quick = [group.name for group in plan_benchmarks(NOTHING, tmp_path, 2, quick=True)]
-    full = [group.name for group in plan_benchmarks(NOTHING, tmp_path, 5, quick=False)]
+    quick = [group.name for group in plan_benchmarks(NO_TOOLS, tmp_path, 2, quick=True)]
+    full = [group.name for group in plan_benchmarks(NO_TOOLS, tmp_path, 5, quick=False)]
     assert set(full) - set(quick) == {
         "isis-3x3",
         "2pc-9",

@@ -18,7 +18,7 @@ RECIPES: Final = (ROOT / "docs/recipes.md").read_text("utf-8")
 SECTIONS: Final = {each.partition("\n")[0]: each for each in RECIPES.split("\n## ")[1:]}
 
 
-def files_of(section: str) -> set[str]:
+def named_paths(section: str) -> set[str]:
     """Return the files that a recipe names; a bare file name is in the last folder named."""
     paths: set[str] = set()
     folder = ""
@@ -37,13 +37,13 @@ def test_the_expression_recipe_names_every_file_that_handles_all_expressions() -
         if len(names.intersection(re.findall(r"\w+", path.read_text("utf-8")))) > 0.9 * len(names)
     }
     assert len(exhaustive) >= 5
-    named = files_of(SECTIONS["Add an expression to the language"])
+    named = named_paths(SECTIONS["Add an expression to the language"])
     unnamed = {each for each in exhaustive if not any(each.startswith(name) for name in named)}
     assert not unnamed
 
 
 @pytest.mark.parametrize("title", SECTIONS)
 def test_every_path_in_a_recipe_exists(title: str) -> None:
-    for name in files_of(SECTIONS[title]):
+    for name in named_paths(SECTIONS[title]):
         if "name" not in name:  # a placeholder for the new file
             assert (SOURCE / name).exists() or (ROOT / name).exists(), name

@@ -13,7 +13,7 @@ from textwrap import indent
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
-from support.thoroughness import examples
+from support.thoroughness import example_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -157,30 +157,30 @@ loops = st.builds(lambda head, body: f"for {head}:\n{indent(body, '    ')}", hea
 bodies = st.lists(st.one_of(loops, loops, ends), min_size=1, max_size=3).map("\n".join)
 
 
-def swapped(value: Value) -> Value:
+def swap_in_value(value: Value) -> Value:
     """Return `value` with the two elements of `S` swapped."""
     match value:
         case Atom("S", _, index):
             return Atom("S", f"S{2 - index}", 1 - index)
         case Record(type_name, names, values):
-            return Record(type_name, names, tuple(map(swapped, values)))
+            return Record(type_name, names, tuple(map(swap_in_value, values)))
         case tuple():
-            return tuple(map(swapped, value))
+            return tuple(map(swap_in_value, value))
         case frozenset():
-            return frozenset(map(swapped, value))
+            return frozenset(map(swap_in_value, value))
         case MapValue(items):
-            return MapValue((swapped(key), swapped(item)) for key, item in items)
+            return MapValue((swap_in_value(key), swap_in_value(item)) for key, item in items)
         case BagValue(counts):
-            return BagValue((swapped(each), count) for each, count in counts)
+            return BagValue((swap_in_value(each), count) for each, count in counts)
         case _:
             return value
 
 
-def exchanged(state: State | None) -> State | None:
-    return None if state is None else tuple(map(swapped, state))
+def swap_in_state(state: State | None) -> State | None:
+    return None if state is None else tuple(map(swap_in_value, state))
 
 
-@settings(max_examples=examples(25, 100), deadline=None)
+@settings(max_examples=example_count(25, 100), deadline=None)
 @given(body=bodies)
 def test_an_accepted_action_commutes_with_swapping_elements(
     tmp_path_factory: pytest.TempPathFactory, body: str
@@ -198,10 +198,10 @@ def test_an_accepted_action_commutes_with_swapping_elements(
     for state in states:
         assert state is not None
         steps = Counter(each.state for each in successors(module, state))
-        other = exchanged(state)
+        other = swap_in_state(state)
         assert other is not None
         theirs = Counter(each.state for each in successors(module, other))
-        assert theirs == Counter(exchanged(each) for each in steps.elements())
+        assert theirs == Counter(swap_in_state(each) for each in steps.elements())
 
 
 @pytest.mark.parametrize("head", HEADS)

@@ -11,9 +11,9 @@ from textwrap import indent
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
-from support.nearby_states import Reachable
-from support.oracles.semantics_comparison import Comparison
-from support.thoroughness import examples
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.thoroughness import example_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -120,7 +120,7 @@ changes = st.one_of(
 reads = st.builds("self.n = {}".format, st.builds("len({})".format, sets))
 
 
-def some(statement: st.SearchStrategy[str], most: int) -> st.SearchStrategy[str]:
+def block_strategy(statement: st.SearchStrategy[str], most: int) -> st.SearchStrategy[str]:
     """Return a strategy for a few statements, sometimes inside a branch or a loop."""
     blocks = st.lists(statement, min_size=1, max_size=most).map("\n".join)
     inner = blocks.map(lambda block: indent(block, "    "))
@@ -133,10 +133,12 @@ def some(statement: st.SearchStrategy[str], most: int) -> st.SearchStrategy[str]
     )
 
 
-bodies = st.tuples(some(names, 3), some(changes, 2), some(reads, 2)).map("\n".join)
+bodies = st.tuples(
+    block_strategy(names, 3), block_strategy(changes, 2), block_strategy(reads, 2)
+).map("\n".join)
 
 
-@settings(max_examples=examples(50, 200), deadline=None)
+@settings(max_examples=example_count(50, 200), deadline=None)
 @given(body=bodies)
 def test_cpython_and_the_ir_agree_on_an_accepted_action(
     tmp_path_factory: pytest.TempPathFactory, body: str
@@ -150,4 +152,4 @@ def test_cpython_and_the_ir_agree_on_an_accepted_action(
             event(code)
         return
     event("accepted")
-    Comparison(Reachable(spec)).explore(20)
+    SemanticsComparison(LazyStateSpace(spec)).compare_states(20)

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import made_up
-from support.engines import natively, program_of
+from compare_engines import generate_seeded_spec
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.domains import all_bindings
@@ -24,7 +24,7 @@ from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 from modelcheck.explicit.engines.reference import explore
-from modelcheck.explicit.liveness.lasso_validation import violates
+from modelcheck.explicit.liveness.lasso_validation import lasso_violates
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
@@ -33,32 +33,34 @@ from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result,
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
-MOST = 3000
+MAX_TRACES = 3000
 """The most traces to enumerate."""
 
 
-def every_other_action_is_a_fault(program: Program) -> Program:
+def with_alternate_faults(program: Program) -> Program:
     module = program.module
     actions = [replace(each, fault=index % 2 == 0) for index, each in enumerate(module.actions)]
     return replace(program, module=Typed(replace(module, actions=tuple(actions))))
 
 
-def runs(
+def enumerate_traces(
     machine: TransitionSystem, length: int
 ) -> Iterator[tuple[tuple[int, ...], tuple[Transition, ...]]]:
     """Yield all traces of `length` steps in order, each with the indexes of its steps."""
-    stack = [((index,), (taken,)) for index, taken in enumerate(list(machine.initial()))][::-1]
+    stack = [
+        ((index,), (taken,)) for index, taken in enumerate(list(machine.initial_transitions()))
+    ][::-1]
     while stack:
         indexes, run = stack.pop()
         state = run[-1][3]
         if len(run) > length:
             yield indexes, run
         elif not isinstance(state, StepError):
-            steps = list(enumerate(list(machine.steps(state))))
+            steps = list(enumerate(list(machine.successors(state))))
             stack += [((*indexes, index), (*run, taken)) for index, taken in reversed(steps)]
 
 
-def worth(program: Program, run: tuple[Transition, ...]) -> tuple[int, int]:
+def trace_cost(program: Program, run: tuple[Transition, ...]) -> tuple[int, int]:
     """Return a trace's numbers of faults and of context switches."""
     actions = program.module.actions
     steps = [(actions[index], arguments) for index, arguments, _, _ in run if index != INIT_ACTION]
@@ -70,7 +72,7 @@ def worth(program: Program, run: tuple[Transition, ...]) -> tuple[int, int]:
     return sum(action.fault for action, _ in steps), changes
 
 
-def names_shown(
+def claims_hit(
     evaluator: ClaimEvaluator,
     machine: TransitionSystem,
     run: tuple[Transition, ...],
@@ -80,34 +82,36 @@ def names_shown(
     last = run[-1][3]
     if isinstance(last, StepError):
         return {"evaluation"} if kind is ClaimKind.EVALUATION else set()
-    hits = evaluator.of_state(last) + evaluator.outside(last)[1]
+    hits = evaluator.check_state(last) + evaluator.check_state_constraints(last)[1]
     before = run[-2][3] if len(run) > 1 else None
-    hits += evaluator.of_start(last) if len(run) == 1 else evaluator.of_step(before, last)
-    if kind is ClaimKind.DEADLOCK and not list(machine.steps(last)):
-        hits += evaluator.of_stuck(last)
+    hits += (
+        evaluator.check_initial_state(last) if len(run) == 1 else evaluator.check_step(before, last)
+    )
+    if kind is ClaimKind.DEADLOCK and not list(machine.successors(last)):
+        hits += evaluator.check_deadlock(last)
     return {each.name for each in hits if each.kind is kind}
 
 
-def best(
+def best_trace_by_enumeration(
     program: Program, kind: ClaimKind, name: str, depth: int, selected: frozenset[str]
 ) -> Trace | None:
     """Return the best trace for a claim or cover; `None` if there are too many or none."""
     machine = TransitionSystem(program)
     evaluator = ClaimEvaluator(machine, selected)
     candidates: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
-    with use_context(machine.run):
-        for number, (indexes, run) in enumerate(runs(machine, depth)):
-            if number == MOST:
+    with use_context(machine.context):
+        for number, (indexes, run) in enumerate(enumerate_traces(machine, depth)):
+            if number == MAX_TRACES:
                 return None
-            if name in names_shown(evaluator, machine, run, kind):
-                candidates.append((worth(program, run), indexes, run))
+            if name in claims_hit(evaluator, machine, run, kind):
+                candidates.append((trace_cost(program, run), indexes, run))
         if not candidates:
             return None
         _, _, run = min(candidates, key=lambda each: each[:2])
-        return Trace(tuple(map(machine.step, run)))
+        return Trace(tuple(map(machine.to_step, run)))
 
 
-def compared(program: Program, result: Result) -> Counter[ClaimKind]:
+def assert_best_traces(program: Program, result: Result) -> Counter[ClaimKind]:
     """Assert that each trace of `result` is the best one; count the non-empty ones by kind."""
     module = program.module
     shown = [
@@ -119,7 +123,7 @@ def compared(program: Program, result: Result) -> Counter[ClaimKind]:
     shown += [(ClaimKind.COVER, name, run) for name, run in covers]
     tally = Counter[ClaimKind]()
     for kind, name, trace in shown:
-        if result.stopped is not None and trace.depth >= result.figures.depth:
+        if result.stopped is not None and trace.depth >= result.statistics.depth:
             continue  # this level was not fully explored
         reached = {other for other, run in covers if run.depth < trace.depth}
         selected = (
@@ -127,7 +131,7 @@ def compared(program: Program, result: Result) -> Counter[ClaimKind]:
         )
         if kind is not ClaimKind.EVALUATION:
             selected |= {each.name for each in module.refinements}
-        expected = best(program, kind, name, trace.depth, frozenset(selected))
+        expected = best_trace_by_enumeration(program, kind, name, trace.depth, frozenset(selected))
         if expected is not None:
             steps = [(each.action, each.arguments, each.choices) for each in trace.steps]
             assert steps == [(e.action, e.arguments, e.choices) for e in expected.steps], name
@@ -135,7 +139,7 @@ def compared(program: Program, result: Result) -> Counter[ClaimKind]:
     return tally
 
 
-ENOUGH: Final = 6
+MIN_SPECS: Final = 6
 """Stop after this many generated specs, once one has a counterexample."""
 
 
@@ -143,21 +147,23 @@ ENOUGH: Final = 6
 def test_the_reported_trace_is_the_best_of_all_shortest_ones(seed: int, tmp_path: Path) -> None:
     tally = Counter[ClaimKind]()
     for number in range(60):
-        if number >= ENOUGH and tally.total() > tally[ClaimKind.COVER]:
+        if number >= MIN_SPECS and tally.total() > tally[ClaimKind.COVER]:
             break
-        generated = made_up(seed, 16 * number + 1)
+        generated = generate_seeded_spec(seed, 16 * number + 1)
         path = tmp_path / "generated.py"
         path.write_text(generated.text, encoding="utf-8")
         try:
-            program = every_other_action_is_a_fault(program_of(path, generated.name))
+            program = with_alternate_faults(load_program(path, generated.name))
         except SpecError:
             continue
         options = Options(Limits(states=100), keep_going=True, shows_covers=True)
-        tally += compared(program, explore(program, options))
+        tally += assert_best_traces(program, explore(program, options))
     assert tally.total() > tally[ClaimKind.COVER]
 
 
-def best_for_ever(program: Program, claim_result: PropertyResult, most: int = MOST) -> Trace | None:
+def best_lasso_by_enumeration(
+    program: Program, claim_result: PropertyResult, limit: int = MAX_TRACES
+) -> Trace | None:
     """Return the best fair counterexample of the same length and with the same cycle."""
     assert isinstance(claim_result.verdict, Violated)
     assert claim_result.verdict.loop is not None
@@ -165,28 +171,30 @@ def best_for_ever(program: Program, claim_result: PropertyResult, most: int = MO
     machine = TransitionSystem(program)
     (claim,) = [each for each in program.module.temporal if each.name == claim_result.name]
     candidates: list[tuple[tuple[int, int], tuple[int, ...], tuple[Transition, ...]]] = []
-    with use_context(machine.run):
-        fairness = FairnessEvaluator(machine, machine.ways)
+    with use_context(machine.context):
+        fairness = FairnessEvaluator(machine, machine.predicates)
         (arguments,) = [
             each
             for each in all_bindings(claim.head, program.classes)
             if machine.binding(claim.parameters, each) == claim_result.verdict.binding
         ]
-        states = [machine.instances.packed(each.state or ()) for each in shown.steps]
+        states = [machine.instances.intern_values(each.state or ()) for each in shown.steps]
         instance, has_ended = (
             TemporalInstance(machine, claim, arguments, states[0]),
             loop == shown.depth,
         )
-        for number, (indexes, run) in enumerate(runs(machine, shown.depth)):
-            if number == most:
+        for number, (indexes, run) in enumerate(enumerate_traces(machine, shown.depth)):
+            if number == limit:
                 return None
             taken = [each[3] for each in run if not isinstance(each[3], StepError)]
             if len(taken) < len(run) or not (has_ended or taken[loop:] == states[loop:]):
                 continue
             once = taken if has_ended else taken[:-1]
-            if violates(instance, once, loop, fairness) and not fairness.objections(once, loop):
-                candidates.append((worth(program, run), indexes, run))
-        return Trace(tuple(map(machine.step, min(candidates, key=lambda each: each[:2])[2])))
+            if lasso_violates(instance, once, loop, fairness) and not fairness.violated_constraints(
+                once, loop
+            ):
+                candidates.append((trace_cost(program, run), indexes, run))
+        return Trace(tuple(map(machine.to_step, min(candidates, key=lambda each: each[:2])[2])))
 
 
 LETTERS: Final = '''
@@ -265,12 +273,14 @@ def test_the_reported_lasso_is_the_best_with_and_without_a_final_cycle(
 ) -> None:
     path = tmp_path / "letters.py"
     path.write_text(LETTERS, encoding="utf-8")
-    program = program_of(path, name)
+    program = load_program(path, name)
     options = Options(properties=frozenset({"is_read"}))
     result = explore(program, options)
     (claim_result,) = result.properties
     assert isinstance(claim_result.verdict, Violated)
-    assert claim_result.verdict.trace == best_for_ever(program, claim_result, most=12_000)
+    assert claim_result.verdict.trace == best_lasso_by_enumeration(
+        program, claim_result, limit=12_000
+    )
     steps = [each.action for each in claim_result.verdict.trace.steps[1:]]
     assert (
         steps
@@ -286,26 +296,28 @@ def test_the_reported_lasso_is_the_best_with_and_without_a_final_cycle(
             ],  # the stem and cycle that were found
         }[name]
     )
-    assert natively(program, options, workers=1) == result
+    assert explore_native(program, options, workers=1) == result
 
 
 def test_the_reported_lasso_of_a_generated_spec_is_the_best(tmp_path: Path) -> None:
     tally = Counter[bool]()
     for number in range(1, 60):
-        if number >= ENOUGH and tally[True]:
+        if number >= MIN_SPECS and tally[True]:
             break
-        generated = made_up(0, number, of_runs=True)
+        generated = generate_seeded_spec(0, number, with_temporal=True)
         path = tmp_path / "generated.py"
         path.write_text(generated.text, encoding="utf-8")
         try:
-            program = every_other_action_is_a_fault(program_of(path, generated.name))
+            program = with_alternate_faults(load_program(path, generated.name))
         except SpecError:
             continue
         claims = frozenset(each.name for each in program.module.temporal)
         result = explore(program, Options(Limits(states=100), properties=claims))
         for each in result.properties:
             if isinstance(each.verdict, Violated) and each.verdict.loop is not None:
-                assert best_for_ever(program, each) in {None, each.verdict.trace}, generated.text
+                assert best_lasso_by_enumeration(program, each) in {None, each.verdict.trace}, (
+                    generated.text
+                )
                 tally[each.verdict.trace.depth > 1] += 1
     assert tally[True]
 
@@ -386,10 +398,10 @@ def test_both_engines_report_the_best_trace_for_refinements_errors_and_covers(
 ) -> None:
     path = tmp_path / "lamps.py"
     path.write_text(LAMPS, encoding="utf-8")
-    program = program_of(path, "Lamps")
+    program = load_program(path, "Lamps")
     options = Options(keep_going=True, shows_covers=True)
     result = explore(program, options)
-    assert compared(program, result).keys() == {
+    assert assert_best_traces(program, result).keys() == {
         *(ClaimKind.REFINEMENT, ClaimKind.EVALUATION, ClaimKind.COVER)
     }
-    assert natively(program, options, workers=2) == result
+    assert explore_native(program, options, workers=2) == result

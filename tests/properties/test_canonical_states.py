@@ -8,8 +8,8 @@ from typing import TypeAlias
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
-from support.oracles.brute_force_orbits import Canonical, renamings
-from support.thoroughness import examples
+from support.oracles.brute_force_orbits import Canonicaliser, all_permutations
+from support.thoroughness import example_count
 
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state, permute_value
@@ -66,8 +66,8 @@ USUAL: tuple[Type, ...] = (
     UnionType((NONE, PROCESS)),
     COPY,
 )
-MOST_KEYS = 48
-MOST_BITS = 600
+MAX_KEYS = 48
+MAX_BITS = 600
 
 
 @st.composite
@@ -78,18 +78,18 @@ def small_types(draw: st.DrawFn) -> Type:
         st.one_of(
             scalar,
             scalar,
-            st.lists(scalar, min_size=1, max_size=3).map(record),
-            st.lists(scalar, min_size=1, max_size=3).map(record).map(optional),
-            scalar.map(lambda each: UnionType((record([PROCESS]), each))),
+            st.lists(scalar, min_size=1, max_size=3).map(record_type),
+            st.lists(scalar, min_size=1, max_size=3).map(record_type).map(optional),
+            scalar.map(lambda each: UnionType((record_type([PROCESS]), each))),
             scalar.map(lambda each: SetType(each, frozen=True)),
             st.tuples(scalar, scalar).map(lambda each: MapType(*each, frozen=True)),
         )
     )
-    assume(cardinality(type_) <= MOST_KEYS)
+    assume(cardinality(type_) <= MAX_KEYS)
     return type_
 
 
-def record(types: list[Type]) -> Type:
+def record_type(types: list[Type]) -> Type:
     return RecordType(f"Record{len(types)}", tuple((f"part{i}", t) for i, t in enumerate(types)))
 
 
@@ -97,7 +97,7 @@ def optional(type_: Type) -> Type:
     return UnionType((NONE, type_))
 
 
-def types() -> Types:
+def field_type_strategy() -> Types:
     return st.recursive(
         small_types(),
         lambda inner: st.one_of(
@@ -105,14 +105,14 @@ def types() -> Types:
             st.builds(MapType, small_types(), inner),
             st.builds(ListType, inner, st.integers(1, 3)),
             st.builds(BagType, small_types(), st.integers(1, 2)),
-            st.lists(inner, min_size=1, max_size=2).map(record),
+            st.lists(inner, min_size=1, max_size=2).map(record_type),
         ),
         max_leaves=3,
-    ).filter(lambda each: bit_width(each) <= MOST_BITS)
+    ).filter(lambda each: bit_width(each) <= MAX_BITS)
 
 
 @cache
-def values(type_: Type) -> st.SearchStrategy[Value]:
+def value_strategy(type_: Type) -> st.SearchStrategy[Value]:
     match type_:
         case NoneType():
             return st.none()
@@ -126,28 +126,28 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
             return st.sampled_from([Atom(name, f"{name}{i + 1}", i) for i in range(size)])
         case RecordType(name=name, fields=fields):
             names = tuple(each for each, _ in fields)
-            return st.tuples(*(values(part) for _, part in fields)).map(
+            return st.tuples(*(value_strategy(part) for _, part in fields)).map(
                 lambda parts: Record(name, names, parts)
             )
         case UnionType(options=options):
-            return st.one_of(*map(values, options))
+            return st.one_of(*map(value_strategy, options))
         case SetType(element=element):
-            return st.frozensets(values(element), max_size=8)
+            return st.frozensets(value_strategy(element), max_size=8)
         case MapType(key=key, value=value):
-            return st.dictionaries(values(key), values(value), max_size=8).map(
+            return st.dictionaries(value_strategy(key), value_strategy(value), max_size=8).map(
                 lambda items: MapValue(items.items())
             )
         case ListType(element=element, max_length=int() as most):
-            return st.lists(values(element), max_size=most).map(tuple)
+            return st.lists(value_strategy(element), max_size=most).map(tuple)
         case BagType(element=element, max_count=int() as most):
-            counts = st.dictionaries(values(element), st.integers(1, most), max_size=6)
+            counts = st.dictionaries(value_strategy(element), st.integers(1, most), max_size=6)
             return counts.map(lambda found: BagValue(found.items()))
         case _:
             raise AssertionError(type_)
 
 
 @cache
-def groups() -> tuple[SymmetryGroup, ...]:
+def sample_groups() -> tuple[SymmetryGroup, ...]:
     """Return groups with one or several sorts, fixed elements, and several classes."""
     whole = SortPartition(PROCESS, ((0, 1, 2, 3, 4),))
     return (
@@ -165,7 +165,7 @@ def groups() -> tuple[SymmetryGroup, ...]:
     )
 
 
-def closed(value: Value, permutations: list[Permutation]) -> Value:
+def close_under_permutations(value: Value, permutations: list[Permutation]) -> Value:
     """Close a set or dict under the permutations, as far as possible."""
     match value:
         case frozenset():
@@ -176,7 +176,7 @@ def closed(value: Value, permutations: list[Permutation]) -> Value:
             return MapValue(
                 (
                     permute_value(key, permutation),
-                    permute_value(closed(item, permutations), permutation),
+                    permute_value(close_under_permutations(item, permutations), permutation),
                 )
                 for permutation in permutations
                 for key, item in items
@@ -185,7 +185,7 @@ def closed(value: Value, permutations: list[Permutation]) -> Value:
             return value
 
 
-def powers(renaming: Permutation) -> list[Permutation]:
+def cyclic_group(renaming: Permutation) -> list[Permutation]:
     """Return the cyclic group that a permutation generates."""
     elements = [renaming]
     while True:
@@ -201,48 +201,55 @@ def powers(renaming: Permutation) -> list[Permutation]:
 
 SETTINGS = settings(
     deadline=None,
-    max_examples=examples(25, 100),
+    max_examples=example_count(25, 100),
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 
 
-def check(data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup) -> None:
+def check_canonical_forms(
+    data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup
+) -> None:
     """Check canonicalisation on random states and on highly symmetric ones."""
-    canonical = compiled(types_, group)
-    group_elements = list(renamings(group))
+    canonical = cached_canonicaliser(types_, group)
+    group_elements = list(all_permutations(group))
     permutation = st.sampled_from(group_elements)
     for _ in range(3):
-        drawn: State = data.draw(st.tuples(*map(values, types_)))
+        drawn: State = data.draw(st.tuples(*map(value_strategy, types_)))
         # Such a state has elements that no signature distinguishes, yet cannot be swapped.
-        permutations = powers(data.draw(permutation))
-        for state in (drawn, tuple(closed(value, permutations) for value in drawn)):
-            least = canonical.check(
+        permutations = cyclic_group(data.draw(permutation))
+        for state in (
+            drawn,
+            tuple(close_under_permutations(value, permutations) for value in drawn),
+        ):
+            least = canonical.checked_canonical_form(
                 state, data.draw(st.lists(permutation, min_size=20, max_size=20))
             )
             assert any(permute_state(state, each) == least for each in group_elements)
 
 
 @cache
-def compiled(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonical:
-    return Canonical.of(tuple(Field(f"field{i}", each) for i, each in enumerate(types_)), group)
+def cached_canonicaliser(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonicaliser:
+    return Canonicaliser.compile(
+        tuple(Field(f"field{i}", each) for i, each in enumerate(types_)), group
+    )
 
 
 @SETTINGS
 @given(
     st.data(),
-    st.lists(st.one_of(st.sampled_from(USUAL), types()), min_size=1, max_size=3),
-    st.sampled_from(groups()),
+    st.lists(st.one_of(st.sampled_from(USUAL), field_type_strategy()), min_size=1, max_size=3),
+    st.sampled_from(sample_groups()),
 )
 def test_the_canonical_state_is_constant_on_an_orbit(
     data: st.DataObject, found: list[Type], group: SymmetryGroup
 ) -> None:
-    check(data, tuple(found), group)
+    check_canonical_forms(data, tuple(found), group)
 
 
 @pytest.mark.parametrize("type_", USUAL, ids=show_type)
-@settings(SETTINGS, max_examples=examples(6, 25))
-@given(st.data(), st.sampled_from(groups()))
+@settings(SETTINGS, max_examples=example_count(6, 25))
+@given(st.data(), st.sampled_from(sample_groups()))
 def test_the_canonical_state_is_constant_on_an_orbit_for_a_common_type(
     type_: Type, data: st.DataObject, group: SymmetryGroup
 ) -> None:
-    check(data, (type_,), group)
+    check_canonical_forms(data, (type_,), group)

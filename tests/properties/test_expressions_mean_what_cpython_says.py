@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.thoroughness import examples
+from support.thoroughness import example_count
 
 from modelcheck.ir.expr import (
     And,
@@ -105,7 +105,7 @@ ENTRIES = IterableType(TupleType((INT, INT)), ordered=False)
 Scope: TypeAlias = tuple[str, ...]
 """The integer variables in scope."""
 
-Both: TypeAlias = tuple[Expr, str]
+ExprWithSource: TypeAlias = tuple[Expr, str]
 """An expression and its source text."""
 
 Draw: TypeAlias = Callable[[st.SearchStrategy[Any]], Any]  # Any: as Hypothesis types `draw`
@@ -147,11 +147,11 @@ def conditional(then: Expr, test: Expr, otherwise: Expr, type_: Type) -> Expr:
     return Conditional(test, then, otherwise, type_)
 
 
-def sorted_down(operand: Expr) -> Expr:
+def sorted_descending(operand: Expr) -> Expr:
     return Sorted(operand, descending=True, type=LIST)
 
 
-def upto(operand: Expr, stop: Expr) -> Expr:
+def slice_to(operand: Expr, stop: Expr) -> Expr:
     return Slice(operand, None, stop, LIST)
 
 
@@ -159,35 +159,35 @@ def list_reversed(operand: Expr) -> Expr:
     return Convert(Reversed(operand, ORDERED), LIST)
 
 
-def pair(a: Expr, b: Expr) -> Expr:
+def pair_record(a: Expr, b: Expr) -> Expr:
     return MakeRecord((a, b), PAIR)
 
 
-def integers(*elements: Expr) -> Expr:
+def int_list_literal(*elements: Expr) -> Expr:
     return ListLiteral(elements, LIST)
 
 
-def listed_pairs(*elements: Expr) -> Expr:
+def pair_list_literal(*elements: Expr) -> Expr:
     return ListLiteral(elements, PAIRS)
 
 
-def members(*elements: Expr) -> Expr:
+def set_literal(*elements: Expr) -> Expr:
     return SetLiteral(elements, SET)
 
 
-def mapping(key: Expr, value: Expr, other: Expr, another: Expr) -> Expr:
+def map_literal(key: Expr, value: Expr, other: Expr, another: Expr) -> Expr:
     return MapLiteral(((key, value), (other, another)), MAP)
 
 
-def both(*operands: Expr) -> Expr:
+def conjunction(*operands: Expr) -> Expr:
     return And(operands)
 
 
-def either(*operands: Expr) -> Expr:
+def disjunction(*operands: Expr) -> Expr:
     return Or(operands)
 
 
-def rules(
+def rules_for_operands(
     kinds: Iterable[tuple[Kind, ...]],
     text: str,
     node: Callable[..., Expr],
@@ -198,7 +198,7 @@ def rules(
     return [Rule(operands, text, node, before, after) for operands in kinds]
 
 
-def infix(
+def infix_rules(
     kinds: Iterable[Kind], node: Callable[..., Expr], ops: Iterable[Enum], *after: object
 ) -> list[Rule | Comprehension]:
     """Return one rule per operator and operand kind."""
@@ -213,9 +213,9 @@ ONE = [(kind,) for kind in NUMBERS]
 
 RULES: dict[Kind, list[Rule | Comprehension]] = {
     K.INT: [
-        *infix((K.INT,), Arith, ArithOp),
+        *infix_rules((K.INT,), Arith, ArithOp),
         Rule((K.INT,), "(-{})", Negate),
-        *rules(((K.LIST,), (K.SET,), (K.MAP,), (K.RANGE,)), "len({})", Size),
+        *rules_for_operands(((K.LIST,), (K.SET,), (K.MAP,), (K.RANGE,)), "len({})", Size),
         Rule((K.BAG,), "{}.total()", Total),
         Rule((K.PAIR,), "{}.b", Attribute, after=("b", INT)),
         Rule((K.MAP, K.INT), "{}[{}]", Lookup, after=(INT,)),
@@ -224,10 +224,10 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
         Rule((K.LIST, K.INT), "{}.count({})", CountOf),
         Rule((K.BAG, K.INT), "{}[{}]", CountOf),
         Rule((K.LIST, K.INT), "{}.index({})", IndexOf),
-        *rules(ONE, "sum({})", Sum),
+        *rules_for_operands(ONE, "sum({})", Sum),
         Rule((K.SET,), "the({})", UniqueElement, after=(None, INT)),
-        *rules(ONE, "min({})", MinMax, Extremum.MIN, after=(None, INT)),
-        *rules(ONE, "max({})", MinMax, Extremum.MAX, after=(None, INT)),
+        *rules_for_operands(ONE, "min({})", MinMax, Extremum.MIN, after=(None, INT)),
+        *rules_for_operands(ONE, "max({})", MinMax, Extremum.MAX, after=(None, INT)),
         Rule((K.SET, K.INT), "the({}, default={})", UniqueElement, after=(INT,)),
         Rule((K.SET, K.INT), "min({}, default={})", MinMax, (Extremum.MIN,), (INT,)),
         Rule((K.ORDERED, K.INT), "max({}, default={})", MinMax, (Extremum.MAX,), (INT,)),
@@ -235,47 +235,49 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
     ],
     K.BOOL: [
         Rule((K.BOOL,), "(not {})", Not),
-        Rule((K.BOOL, K.BOOL, K.BOOL), "({} and {} and {})", both),
-        Rule((K.BOOL, K.BOOL), "({} or {})", either),
-        *infix(COMPARED, Compare, Relation),
-        *infix((K.MAP,), Compare, (Relation.EQ, Relation.NE)),
-        *rules([(K.INT, kind) for kind in (*NUMBERS, K.MAP, K.BAG)], "({} in {})", Membership),
+        Rule((K.BOOL, K.BOOL, K.BOOL), "({} and {} and {})", conjunction),
+        Rule((K.BOOL, K.BOOL), "({} or {})", disjunction),
+        *infix_rules(COMPARED, Compare, Relation),
+        *infix_rules((K.MAP,), Compare, (Relation.EQ, Relation.NE)),
+        *rules_for_operands(
+            [(K.INT, kind) for kind in (*NUMBERS, K.MAP, K.BAG)], "({} in {})", Membership
+        ),
         Rule((K.PAIR, K.PAIRS), "({} in {})", Membership),
         Comprehension((K.BOOL,), "all({} {})", Quantified, (Quantifier.ALL,)),
         Comprehension((K.BOOL,), "any({} {})", Quantified, (Quantifier.ANY,)),
         Rule((K.BOOL, K.BOOL, K.BOOL), "({} if {} else {})", conditional, after=(BOOL,)),
     ],
-    K.PAIR: [Rule((K.INT, K.INT), "Pair({}, {})", pair)],
+    K.PAIR: [Rule((K.INT, K.INT), "Pair({}, {})", pair_record)],
     K.LIST: [
-        Rule((K.INT, K.INT), "[{}, {}]", integers),
+        Rule((K.INT, K.INT), "[{}, {}]", int_list_literal),
         Rule((K.LIST, K.LIST), "({} + {})", Concat, after=(LIST,)),
         Rule((K.LIST, K.INT), "{}[{}:]", Slice, after=(None, LIST)),
-        Rule((K.LIST, K.INT), "{}[:{}]", upto),
+        Rule((K.LIST, K.INT), "{}[:{}]", slice_to),
         Rule((K.LIST, K.INT, K.INT), "{}[{}:{}]", Slice, after=(LIST,)),
-        *rules(ONE, "sorted({})", Sorted, after=(False, LIST)),
-        Rule((K.SET,), "sorted({}, reverse=True)", sorted_down),
+        *rules_for_operands(ONE, "sorted({})", Sorted, after=(False, LIST)),
+        Rule((K.SET,), "sorted({}, reverse=True)", sorted_descending),
         Rule((K.LIST,), "list(reversed({}))", list_reversed),
         Rule((K.RANGE,), "list({})", Convert, after=(LIST,)),
         Comprehension((K.INT,), "[{} {}]", ListComprehension, after=(LIST,)),
     ],
     K.PAIRS: [
-        Rule((), "[]", listed_pairs),
-        Rule((K.PAIR, K.PAIR), "[{}, {}]", listed_pairs),
+        Rule((), "[]", pair_list_literal),
+        Rule((K.PAIR, K.PAIR), "[{}, {}]", pair_list_literal),
     ],
     K.SET: [
-        Rule((K.INT, K.INT), "{{{}, {}}}", members),
-        *infix((K.SET,), SetBinary, SetOp, SET),
-        *rules(((K.LIST,), (K.ORDERED,)), "set({})", Convert, after=(SET,)),
+        Rule((K.INT, K.INT), "{{{}, {}}}", set_literal),
+        *infix_rules((K.SET,), SetBinary, SetOp, SET),
+        *rules_for_operands(((K.LIST,), (K.ORDERED,)), "set({})", Convert, after=(SET,)),
         Comprehension((K.INT,), "{{{} {}}}", SetComprehension, after=(SET,), blind=True),
     ],
     K.MAP: [
-        Rule((K.INT, K.INT, K.INT, K.INT), "{{{}: {}, {}: {}}}", mapping),
+        Rule((K.INT, K.INT, K.INT, K.INT), "{{{}: {}, {}: {}}}", map_literal),
         Rule((K.MAP, K.MAP), "({} | {})", Merge, after=(MAP,)),
         Rule((K.PAIRS,), "dict({})", Convert, after=(MAP,)),
         Comprehension((K.INT, K.INT), "{{{}: {} {}}}", MapComprehension, after=(MAP,)),
     ],
     K.BAG: [
-        *infix((K.BAG,), BagBinary, [op for op in BagOp if op is not BagOp.UPDATE], BAG),
+        *infix_rules((K.BAG,), BagBinary, [op for op in BagOp if op is not BagOp.UPDATE], BAG),
         Rule((K.BAG, K.BAG), "updated({}, {})", BagBinary, (BagOp.UPDATE,), (BAG,)),
         Rule((K.LIST,), "Counter({})", Convert, after=(BAG,)),
     ],
@@ -287,7 +289,7 @@ RULES: dict[Kind, list[Rule | Comprehension]] = {
     K.ENTRIES: [Rule((K.MAP,), "{}.items()", Items, after=(ENTRIES,))],
 }
 
-NAMED: dict[Kind, Both] = {
+NAMED: dict[Kind, ExprWithSource] = {
     K.PAIR: (Local("pair", PAIR), "pair"),
     K.LIST: (Local("items", LIST), "items"),
     K.PAIRS: (Local("pairs", PAIRS), "pairs"),
@@ -300,27 +302,29 @@ NAMED: dict[Kind, Both] = {
 }
 
 
-def write(draw: Draw, kind: Kind, depth: int, scope: Scope) -> Both:
+def draw_expression(draw: Draw, kind: Kind, depth: int, scope: Scope) -> ExprWithSource:
     """Draw an expression of at most `depth` levels."""
     if kind is K.RANGE:
         # Use only leaves, which are small, to keep ranges short.
-        (start, first), (stop, last), (step, by) = (_leaf(draw, K.INT, scope) for _ in range(3))
+        (start, first), (stop, last), (step, by) = (
+            _draw_leaf(draw, K.INT, scope) for _ in range(3)
+        )
         return Range(start, stop, step, ORDERED), f"range({first}, {last}, {by})"
     if depth == 0:
-        return _leaf(draw, kind, scope)
+        return _draw_leaf(draw, kind, scope)
     rule = draw(st.sampled_from(RULES[kind]))
     if isinstance(rule, Comprehension):
-        generators, text, inner = _generators(draw, depth - 1, scope, blind=rule.blind)
-        parts = [write(draw, part, depth - 1, inner) for part in rule.parts]
+        generators, text, inner = _draw_generators(draw, depth - 1, scope, blind=rule.blind)
+        parts = [draw_expression(draw, part, depth - 1, inner) for part in rule.parts]
         texts = [text for _, text in parts]
         built = rule.node(*rule.before, *(part for part, _ in parts), generators, *rule.after)
         return built, rule.text.format(*texts, text)
-    parts = [write(draw, part, depth - 1, scope) for part in rule.operands]
+    parts = [draw_expression(draw, part, depth - 1, scope) for part in rule.operands]
     built = rule.node(*rule.before, *(part for part, _ in parts), *rule.after)
     return built, rule.text.format(*(text for _, text in parts))
 
 
-def _leaf(draw: Draw, kind: Kind, scope: Scope) -> Both:
+def _draw_leaf(draw: Draw, kind: Kind, scope: Scope) -> ExprWithSource:
     if kind is K.BOOL:
         value: bool = draw(st.booleans())
         return Literal(value, BOOL), str(value)
@@ -333,7 +337,7 @@ def _leaf(draw: Draw, kind: Kind, scope: Scope) -> Both:
     return Literal(number, INT), f"({number})"
 
 
-def _generators(
+def _draw_generators(
     draw: Draw, depth: int, scope: Scope, *, blind: bool
 ) -> tuple[tuple[Generator, ...], str, Scope]:
     generators: list[Generator] = []
@@ -343,9 +347,9 @@ def _generators(
         kind = draw(st.sampled_from(sources))
         pairs = kind in (K.PAIRS, K.ENTRIES)
         names = tuple(f"{letter}{len(scope)}" for letter in ("vw" if pairs else "v"))
-        iterable, source = write(draw, kind, depth, scope)
+        iterable, source = draw_expression(draw, kind, depth, scope)
         scope = (*scope, *names)
-        tests = [write(draw, K.BOOL, depth, scope)] if draw(st.booleans()) else []
+        tests = [draw_expression(draw, K.BOOL, depth, scope)] if draw(st.booleans()) else []
         generators.append(Generator(names, pairs, iterable, tuple(test for test, _ in tests)))
         conditions = "".join(f" if {test}" for _, test in tests)
         texts.append(f"for {', '.join(names)} in {source}{conditions}")
@@ -353,9 +357,9 @@ def _generators(
 
 
 @st.composite
-def written_twice(draw: Draw) -> Both:
+def expressions_with_source(draw: Draw) -> ExprWithSource:
     kind = draw(st.sampled_from((K.INT, K.BOOL, K.LIST, K.SET, K.MAP, K.BAG)))
-    return write(draw, kind, 3, ("x", "y"))
+    return draw_expression(draw, kind, 3, ("x", "y"))
 
 
 small = st.integers(-2, 3)
@@ -380,7 +384,7 @@ def updated(bag: Counter[int], other: Counter[int]) -> Counter[int]:
     return later
 
 
-def value_of(obj: object) -> Value:
+def to_ir_value(obj: object) -> Value:
     """Convert a Python object to an IR value."""
     match obj:
         case bool() | int():
@@ -394,22 +398,22 @@ def value_of(obj: object) -> Value:
         case set():
             return frozenset(cast("set[int]", obj))
         case list():
-            return tuple(map(value_of, cast("list[object]", obj)))
+            return tuple(map(to_ir_value, cast("list[object]", obj)))
         case _:
             message = f"no value for {obj!r}"
             raise NotImplementedError(message)
 
 
-@settings(max_examples=examples(500, 1000), deadline=None)
-@given(written_twice(), namespaces)
+@settings(max_examples=example_count(500, 1000), deadline=None)
+@given(expressions_with_source(), namespaces)
 def test_an_expression_has_the_value_of_cpython_or_both_raise(
-    both: Both, namespace: dict[str, object]
+    both: ExprWithSource, namespace: dict[str, object]
 ) -> None:
     expr, text = both
-    env = Env({}, {name: value_of(obj) for name, obj in namespace.items()})
+    env = Env({}, {name: to_ir_value(obj) for name, obj in namespace.items()})
     functions = {"Pair": Pair, "Counter": Counter, "the": the, "updated": updated}
     try:
-        expected = value_of(eval(text, {**functions, **namespace}))  # noqa: S307  # generated by this test
+        expected = to_ir_value(eval(text, {**functions, **namespace}))  # noqa: S307  # generated by this test
     except (ArithmeticError, LookupError, ValueError):
         try:
             value = evaluate(expr, env)

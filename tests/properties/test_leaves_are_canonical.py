@@ -35,12 +35,12 @@ from modelcheck.symbolic.values.flattening import (
     IntLeaf,
     Leaf,
     LeafTerm,
-    decode,
+    decode_leaves,
     flatten,
-    keys,
-    leaves,
+    key_domain,
     unflatten,
 )
+from modelcheck.symbolic.values.flattening import type_leaves as leaves
 from modelcheck.symbolic.values.types import lift
 
 PHASE: Final = EnumType("Phase", ("IDLE", "BUSY", "DONE"))
@@ -74,14 +74,14 @@ TYPES: Final[tuple[Type, ...]] = (
 def test_each_value_has_exactly_one_canonical_leaf_assignment(
     type_: Type, numbers: IntEncoding
 ) -> None:
-    algebra = Algebra.over(numbers, (PHASE, NODE))
+    algebra = Algebra.for_types(numbers, (PHASE, NODE))
     type_leaves = leaves(type_, "value")
     decoded = [
-        decode(type_, iter(assignment), lambda name, at: algebra.atoms[name][at])
-        for assignment in product(*map(_fillings, type_leaves))
+        decode_leaves(type_, iter(assignment), lambda name, at: algebra.atoms[name][at])
+        for assignment in product(*map(_leaf_values, type_leaves))
         if _is_canonical(type_, type_leaves, assignment, algebra)
     ]
-    every: tuple[Value, ...] = keys(type_)
+    every: tuple[Value, ...] = key_domain(type_)
     assert len(decoded) == len(every)
     assert set(decoded) == set(every)
 
@@ -89,14 +89,14 @@ def test_each_value_has_exactly_one_canonical_leaf_assignment(
 @pytest.mark.parametrize("numbers", [BitVectorEncoding(), UnboundedIntEncoding()])
 @pytest.mark.parametrize("type_", TYPES, ids=str)
 def test_decoding_inverts_flattening(type_: Type, numbers: IntEncoding) -> None:
-    algebra = Algebra.over(numbers, (PHASE, NODE))
-    for value in keys(type_):
-        pieces = flatten(type_, lift(value), algebra).pieces
-        parts = iter([_known(piece) for piece in pieces])
-        assert decode(type_, parts, lambda name, at: algebra.atoms[name][at]) == value
+    algebra = Algebra.for_types(numbers, (PHASE, NODE))
+    for value in key_domain(type_):
+        pieces = flatten(type_, lift(value), algebra).leaf_values
+        parts = iter([_concrete_value(piece) for piece in pieces])
+        assert decode_leaves(type_, parts, lambda name, at: algebra.atoms[name][at]) == value
 
 
-def _fillings(leaf: Leaf) -> list[bool | int]:
+def _leaf_values(leaf: Leaf) -> list[bool | int]:
     match leaf:
         case BoolLeaf():
             return [False, True]
@@ -117,12 +117,12 @@ def _is_canonical(
     ]
     written = flatten(type_, unflatten(type_, iter(pieces), algebra), algebra)
     assert written.fits is True
-    return tuple(_known(piece) for piece in written.pieces) == assignment
+    return tuple(_concrete_value(piece) for piece in written.leaf_values) == assignment
 
 
-def _known(piece: LeafTerm) -> bool | int:
+def _concrete_value(piece: LeafTerm) -> bool | int:
     if isinstance(piece, SymbolicInt):
-        assert piece.known is not None
-        return piece.known
+        assert piece.concrete_value is not None
+        return piece.concrete_value
     assert isinstance(piece, bool)
     return piece

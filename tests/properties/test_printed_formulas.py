@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.thoroughness import examples
+from support.thoroughness import example_count
 
 from modelcheck.symbolic.chc.python_printer import to_python
 from modelcheck.symbolic.chc.variable_names import SourceName
@@ -24,7 +24,7 @@ THERE = {key: z3.Bool(f"{key} in pots") for key in KEYS}
 POTS = {key: z3.Int(f"pots[{key}]") for key in KEYS}
 
 
-def names() -> SourceNames:
+def source_names() -> SourceNames:
     entries = [
         SourceName(N, "N"),
         SourceName(OPEN, "self.open"),
@@ -43,7 +43,7 @@ small = st.integers(-4, 4)
 
 
 @st.composite
-def sums(draw: st.DrawFn) -> Term:
+def linear_terms(draw: st.DrawFn) -> Term:
     parts = draw(st.lists(st.tuples(small, st.sampled_from([N, HUE, *POTS.values()])), max_size=4))
     total = z3.Sum([z3.IntVal(draw(small)), *(coefficient * term for coefficient, term in parts)])
     divisor = draw(st.sampled_from([0, 2, 3]))
@@ -55,7 +55,7 @@ def sums(draw: st.DrawFn) -> Term:
 def conditions(draw: st.DrawFn) -> Formula:
     if draw(st.integers(0, 3)) == 0:
         return draw(st.sampled_from([OPEN, *THERE.values()]))
-    left, right = draw(sums()), draw(sums())
+    left, right = draw(linear_terms()), draw(linear_terms())
     relations = (left < right, left <= right, left > right, left >= right, left == right)
     return draw(st.sampled_from([*relations, left != right]))
 
@@ -74,7 +74,7 @@ formulas = st.recursive(
 pots = st.dictionaries(st.sampled_from(KEYS), small)
 
 
-@settings(deadline=None, max_examples=examples(70, 120))
+@settings(deadline=None, max_examples=example_count(70, 120))
 @given(formulas, small, st.booleans(), st.sampled_from(KEYS), pots)
 def test_the_printed_python_agrees_with_the_formula(
     formula: Formula,
@@ -83,7 +83,7 @@ def test_the_printed_python_agrees_with_the_formula(
     hue: str,
     held: dict[str, int],
 ) -> None:
-    printed = to_python(formula, names())
+    printed = to_python(formula, source_names())
     model = z3.Solver()
     model.add(n == N, is_open == OPEN, KEYS.index(hue) == HUE)
     for key in KEYS:

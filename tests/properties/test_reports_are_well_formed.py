@@ -10,7 +10,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from modelcheck.report.ci.gate import (
-    gate_github,
+    gate_github_annotations,
     gate_json,
     no_verdict_gate_report,
 )
@@ -35,7 +35,7 @@ ANY = st.text(st.characters(exclude_categories=()))
 NASTY = "a\nb\r\x1b[31m]]>&<\"'|`%::,\0\ud800\ufffe\u2028\x85\t\x9b2J"
 
 
-def gated(name: str, message: str) -> GateResult:
+def failing_gate_result(name: str, message: str) -> GateResult:
     finding = NoResult(message, "run it again", span=Span(name, 1, 1, 1, 2))
     row = GateRow(f"{name}::Room", name, None, None, None, 0.0, (finding,), 14)
     return GateResult(name, (row,), 0.0, 14)
@@ -46,7 +46,7 @@ def gated(name: str, message: str) -> GateResult:
 @example(NASTY, NASTY)
 def test_junit_is_xml(name: str, message: str) -> None:
     for text in (
-        gate_junit(gated(name, message)),
+        gate_junit(failing_gate_result(name, message)),
         no_verdict_gate_report(
             NoVerdict(name, NoVerdictReason.BUG, 255, (NoResult(message, ""),)), "junit"
         ),
@@ -61,7 +61,7 @@ def test_junit_is_xml(name: str, message: str) -> None:
 @example(NASTY, NASTY)
 def test_json_is_one_valid_line(name: str, message: str) -> None:
     no_verdict = NoVerdict(name, NoVerdictReason.REFUSED, 2, (NoResult(message, ""),))
-    for line in (gate_json(gated(name, message)), no_verdict_json(no_verdict)):
+    for line in (gate_json(failing_gate_result(name, message)), no_verdict_json(no_verdict)):
         assert "\n" not in line
         read = json.loads(line.encode())
         json.dumps(read, ensure_ascii=False).encode()  # no lone surrogates
@@ -88,7 +88,7 @@ def test_trace_formats_are_well_formed(name: str, message: str) -> None:
 @given(ANY, ANY)
 @example(NASTY, NASTY)
 def test_an_annotation_is_one_command(name: str, message: str) -> None:
-    text = gate_github(gated(name, message))
+    text = gate_github_annotations(failing_gate_result(name, message))
     assert "\n" not in text
     assert "\r" not in text
     properties, body = text.removeprefix("::error ").split("::", 1)
@@ -102,12 +102,12 @@ def test_an_annotation_is_one_command(name: str, message: str) -> None:
 @given(ANY, ANY)
 @example(NASTY, NASTY)
 def test_a_table_has_one_line_per_row(name: str, message: str) -> None:
-    table, _, last = gate_markdown(gated(name, message)).partition("\n\n")
+    table, _, last = gate_markdown(failing_gate_result(name, message)).partition("\n\n")
     assert last == "1 run, 1 not as declared\n"
     head, _, row = table.split("\n")
     borders = [line.replace("\\|", "").count("|") for line in (head, row)]
     assert borders == [6, 6]
-    assert len(gate_text(gated(name, message), RenderOptions()).split("\n")) == 5
+    assert len(gate_text(failing_gate_result(name, message), RenderOptions()).split("\n")) == 5
 
 
 @settings(deadline=None)

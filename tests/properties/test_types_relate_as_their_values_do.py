@@ -40,7 +40,7 @@ ranges = st.builds(
 plain = st.sampled_from([BOOL, NONE, NODE, SLOT, COLOUR, VOTE, LETTER]) | ranges
 
 
-def _union(options: list[Type]) -> Type:
+def _disjoint_union(options: list[Type]) -> Type:
     """Return the union of `options`, dropping any that overlaps an earlier one."""
     kept: list[Type] = []
     for option in options:
@@ -49,7 +49,7 @@ def _union(options: list[Type]) -> Type:
     return kept[0] if len(kept) == 1 else UnionType(tuple(kept))
 
 
-hashable = plain | st.lists(plain, min_size=2, max_size=3).map(_union)
+hashable = plain | st.lists(plain, min_size=2, max_size=3).map(_disjoint_union)
 types = st.recursive(
     hashable,
     lambda inner: st.one_of(
@@ -62,50 +62,50 @@ types = st.recursive(
 )
 
 
-def values(type_: Type) -> st.SearchStrategy[Value]:
+def value_strategy(type_: Type) -> st.SearchStrategy[Value]:
     match type_:
         case UnionType(options):
-            return st.one_of(*map(values, options))
+            return st.one_of(*map(value_strategy, options))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            parts = st.tuples(*(values(each) for _, each in fields))
+            parts = st.tuples(*(value_strategy(each) for _, each in fields))
             return parts.map(lambda found: Record(name, names, found))
         case SetType(element):
-            return st.frozensets(values(element), max_size=3)
+            return st.frozensets(value_strategy(element), max_size=3)
         case ListType(element, most):
-            return st.lists(values(element), max_size=most).map(tuple)
+            return st.lists(value_strategy(element), max_size=most).map(tuple)
         case MapType(key, value):
-            return st.dictionaries(values(key), values(value), max_size=3).map(
+            return st.dictionaries(value_strategy(key), value_strategy(value), max_size=3).map(
                 lambda found: MapValue(found.items())
             )
         case BagType(element, most):
-            return st.dictionaries(values(element), st.integers(1, most), max_size=3).map(
+            return st.dictionaries(value_strategy(element), st.integers(1, most), max_size=3).map(
                 lambda found: BagValue(found.items())
             )
         case _:
             return st.sampled_from(enumerate_type(type_))
 
 
-typed = types.flatmap(lambda type_: st.tuples(st.just(type_), values(type_)))
+typed = types.flatmap(lambda type_: st.tuples(st.just(type_), value_strategy(type_)))
 
 
-def has(type_: Type, value: Value) -> bool:
+def type_contains(type_: Type, value: Value) -> bool:
     return bounds_violation(value, type_, "it") is None
 
 
 @given(typed, types)
 def test_a_hull_has_the_values_of_both(one, other):
     type_, value = one
-    assert has(interval_join(type_, other), value)
-    assert has(interval_join(other, type_), value)
-    assert has(widen(other, interval_join(other, type_)), value)
+    assert type_contains(interval_join(type_, other), value)
+    assert type_contains(interval_join(other, type_), value)
+    assert type_contains(widen(other, interval_join(other, type_)), value)
 
 
 @given(typed, types)
 def test_an_unbounded_join_has_the_values_of_both(one, other):
     type_, value = one
-    assert has(unbounded_join(type_, other), value)
-    assert has(unbounded_join(other, type_), value)
+    assert type_contains(unbounded_join(type_, other), value)
+    assert type_contains(unbounded_join(other, type_), value)
 
 
 @given(types, types)
@@ -118,8 +118,8 @@ def test_both_types_are_assignable_to_their_assignable_join(one, other):
 @given(typed, types)
 def test_a_value_belongs_to_every_assignable_type_apart_from_bounds(one, other):
     type_, value = one
-    assert has(erase_bounds(type_), value)
-    assert not is_assignable(type_, other) or has(erase_bounds(other), value)
+    assert type_contains(erase_bounds(type_), value)
+    assert not is_assignable(type_, other) or type_contains(erase_bounds(other), value)
 
 
 @given(types, types)
@@ -132,13 +132,13 @@ def test_assignable_implies_comparable_and_comparable_implies_consistent(one, ot
 def test_types_that_share_a_value_may_compare_equal(one, other):
     type_, value = one
     assume(not isinstance(value, BagValue))  # `Counter()` belongs to every bag type
-    assert not has(other, value) or may_compare_equal(type_, other)
+    assert not type_contains(other, value) or may_compare_equal(type_, other)
 
 
 @given(typed)
 def test_a_value_belongs_to_its_narrowest_type(one):
     type_, value = one
-    assert has(type_of_value(value, type_), value)
+    assert type_contains(type_of_value(value, type_), value)
 
 
 @given(types)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.common.loader import load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
 from modelcheck.commands.proofs.recheck import build_certificate
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.semantics.results.certificate import Certificate, InductionProof, Obligation
-from modelcheck.symbolic.induction.k_induction import goals, lemmas, no_error_goal
+from modelcheck.symbolic.induction.k_induction import candidate_lemmas, claim_goals, no_error_goal
 from modelcheck.symbolic.smt.cancellation import never_cancel
 from modelcheck.symbolic.smt.solver import Deadline
 
@@ -18,28 +18,28 @@ if TYPE_CHECKING:
     from modelcheck.symbolic.smt.cancellation import CancellationCheck
 
 
-def certificate_of(
+def build_test_certificate(
     spec: str,
     *for_all: str,
-    made: Iterable[InductionProof] | None = None,
+    inductions: Iterable[InductionProof] | None = None,
     tick: CancellationCheck = never_cancel,
 ) -> Certificate:
     """Build a certificate for the given inductions, which need not be valid.
 
     The default is 1-induction on all lemmas together, then on each claim alone.
     """
-    target = one_target(spec)
+    target = resolve_single_target(spec)
     file, (spec_class,) = load_target(target, ())
     prepared = prepare_spec(target, (), file, spec_class)
     theory = encode_spec(prepared, file, for_all, Deadline(None))
-    if made is None:
-        together = InductionProof(tuple(each.name for each in lemmas(theory.system)), 1)
-        alone = (*goals(theory.system), no_error_goal(theory.system))
-        made = [together, *(InductionProof((each.name,), 1) for each in alone)]
-    return build_certificate(prepared, theory, made, tick)
+    if inductions is None:
+        together = InductionProof(tuple(each.name for each in candidate_lemmas(theory.system)), 1)
+        alone = (*claim_goals(theory.system), no_error_goal(theory.system))
+        inductions = [together, *(InductionProof((each.name,), 1) for each in alone)]
+    return build_certificate(prepared, theory, inductions, tick)
 
 
-def obligations_of(certificate: Certificate) -> list[Obligation]:
+def all_obligations(certificate: Certificate) -> list[Obligation]:
     """Return all obligations, in the order in which a recheck solves them."""
     inner = (each for induction in certificate.inductions for each in induction.obligations)
     return [*certificate.sizes, *inner]

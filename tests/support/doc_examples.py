@@ -21,8 +21,8 @@ from modelcheck.commands.init import starter_files
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-TAUGHT = ("tutorial.md", "language.md", "cookbook.md", "manifests.md", "byzantine.md")
-PAGES = [ROOT / "README.md", *(DOCS / name for name in TAUGHT)]
+GUIDES = ("tutorial.md", "language.md", "cookbook.md", "manifests.md", "byzantine.md")
+PAGES = [ROOT / "README.md", *(DOCS / name for name in GUIDES)]
 
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _NAME = re.compile(r"# (\S+\.py)(, changed)?\n")
@@ -39,24 +39,24 @@ class Session:
     files: dict[str, str]
 
 
-def blocks(page: Path, language: str) -> list[str]:
-    return [text for block_language, text in _blocks(page) if block_language == language]
+def code_blocks(page: Path, language: str) -> list[str]:
+    return [text for block_language, text in _fenced_blocks(page) if block_language == language]
 
 
-def files(page: Path) -> dict[str, str]:
+def example_files(page: Path) -> dict[str, str]:
     """Return the final contents of a page's example files, by name."""
     contents: dict[str, str] = {}
-    for block in blocks(page, "python"):
-        contents |= _shown(contents, block)
+    for block in code_blocks(page, "python"):
+        contents |= _file_from_block(contents, block)
     return contents
 
 
-def sessions(page: Path) -> Iterator[Session]:
+def console_sessions(page: Path) -> Iterator[Session]:
     """Yield a page's `mc` sessions in order."""
     contents: dict[str, str] = {}
-    for language, text in _blocks(page):
+    for language, text in _fenced_blocks(page):
         if language == "python":
-            contents |= _shown(contents, text)
+            contents |= _file_from_block(contents, text)
         elif language == "console":
             for part in f"\n{text}".split("\n$ ")[1:]:
                 command, _, printed = part.partition("\n")
@@ -67,30 +67,30 @@ def sessions(page: Path) -> Iterator[Session]:
                     contents |= {str(path): starter[path] for path in starter}
 
 
-def _blocks(page: Path) -> list[tuple[str, str]]:
+def _fenced_blocks(page: Path) -> list[tuple[str, str]]:
     text = page.read_text(encoding="utf-8")
     return [(block[1], block[2]) for block in _BLOCK.finditer(text)]
 
 
-def _shown(contents: dict[str, str], block: str) -> dict[str, str]:
+def _file_from_block(contents: dict[str, str], block: str) -> dict[str, str]:
     """Return the file that `block` creates or patches, if any."""
     match = _NAME.match(block)
     if match is None:
         return {}
-    return {match[1]: _changed(contents[match[1]], block) if match[2] else block}
+    return {match[1]: _apply_patch(contents[match[1]], block) if match[2] else block}
 
 
-def _changed(text: str, patch: str) -> str:
+def _apply_patch(text: str, patch: str) -> str:
     """Return `text` patched with the classes and methods of `patch`."""
     lines = text.splitlines()
-    edits = _edits(ast.parse(text).body, ast.parse(patch).body, patch, gap="\n\n")
+    edits = _patch_edits(ast.parse(text).body, ast.parse(patch).body, patch, gap="\n\n")
     downwards = sorted(edits, key=itemgetter(0))
     for start, end, source in reversed(downwards):  # bottom up, so that line numbers stay valid
         lines[start:end] = source.splitlines()
     return "\n".join(lines) + "\n"
 
 
-def _edits(
+def _patch_edits(
     old: list[ast.stmt], new: list[ast.stmt], patch: str, gap: str
 ) -> Iterator[tuple[int, int, str]]:
     """Yield a (start line, end line, replacement) edit for each definition in `new`."""
@@ -99,21 +99,21 @@ def _edits(
     added = ""
     for node in new:
         assert isinstance(node, _Definition)
-        source = "\n".join(patch.splitlines()[_first(node) - 1 : node.end_lineno])
+        source = "\n".join(patch.splitlines()[_first_line(node) - 1 : node.end_lineno])
         same = existing.get(node.name)
         if same is None:
             added += f"{gap}{source}\n"
         elif isinstance(same, ast.ClassDef):
-            yield from _edits(same.body, node.body, patch, gap="\n")
+            yield from _patch_edits(same.body, node.body, patch, gap="\n")
         elif ast.unparse(node.body[0]) == "...":
-            decorators = "\n".join(patch.splitlines()[_first(node) - 1 : node.lineno - 1])
-            yield _first(same) - 1, same.lineno - 1, decorators
+            decorators = "\n".join(patch.splitlines()[_first_line(node) - 1 : node.lineno - 1])
+            yield _first_line(same) - 1, same.lineno - 1, decorators
         else:
-            yield _first(same) - 1, same.end_lineno or 0, source
+            yield _first_line(same) - 1, same.end_lineno or 0, source
     if added:
         yield end, end, added
 
 
-def _first(node: _Definition) -> int:
+def _first_line(node: _Definition) -> int:
     """Return the first line of a definition, including its decorators."""
     return min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)])

@@ -15,51 +15,51 @@ from modelcheck.explicit.jit.cache import default_cache
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
-from modelcheck.ir.digest import digest_of
+from modelcheck.ir.digest import module_digest
 from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
-from support.spec_library import spec_of
+from support.spec_library import lower_cached_spec
 from support.thoroughness import IS_FULL
 
 _PROJECT: Final = Path(__file__).parents[2]
 
 
-def program_of(path: Path, name: str, **parameters: str) -> Program:
+def load_program(path: Path, name: str, **parameters: str) -> Program:
     """Load a spec as a `Program`. Files inside the project are cached."""
     if path.is_relative_to(_PROJECT):
-        return loader.program_of(spec_of(path, name, *parameters.items()))
-    return loader.program_of(lower(load_spec_file(path, parameters), name))
+        return loader.build_program(lower_cached_spec(path, name, *parameters.items()))
+    return loader.build_program(lower(load_spec_file(path, parameters), name))
 
 
-def means(
-    workers: int = 1, *, is_symmetric: bool = True, care: OptLevel | None = None
+def native_options(
+    workers: int = 1, *, is_symmetric: bool = True, opt_level: OptLevel | None = None
 ) -> NativeOptions:
     """Return native engine options that use the compiled-code cache, as `mc check` does."""
-    return NativeOptions(workers, is_symmetric, default_cache(), care)
+    return NativeOptions(workers, is_symmetric, default_cache(), opt_level)
 
 
-def one_of(program: Program) -> tuple[OptLevel, ...]:
+def sample_opt_levels(program: Program) -> tuple[OptLevel, ...]:
     """Return the optimisation levels to test: both in a thorough run, otherwise one.
 
     The spec's digest selects the slower, full optimisation for one spec in three.
     """
     if IS_FULL:
-        return OptLevel.QUICK, OptLevel.FULL
-    return (OptLevel.QUICK if int(digest_of(program.module), 16) % 3 else OptLevel.FULL,)
+        return OptLevel.NONE, OptLevel.FULL
+    return (OptLevel.NONE if int(module_digest(program.module), 16) % 3 else OptLevel.FULL,)
 
 
-def natively(
+def explore_native(
     program: Program,
     options: Options,
     workers: int,
-    cares: Sequence[OptLevel] = (OptLevel.QUICK, OptLevel.FULL),
+    opt_levels: Sequence[OptLevel] = (OptLevel.NONE, OptLevel.FULL),
 ) -> Result:
     """Run the native engine without symmetry, and relabel the result as the Python engine's.
 
     Asserts that all the optimisation levels give the same result.
     """
     result, *others = (
-        explore(program, options, means(workers, is_symmetric=False, care=opt_level))
-        for opt_level in cares
+        explore(program, options, native_options(workers, is_symmetric=False, opt_level=opt_level))
+        for opt_level in opt_levels
     )
     assert all(other == result for other in others)
     assert result.engine == "native"

@@ -15,14 +15,14 @@ from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_
 from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 
-Places: TypeAlias = list[tuple[int, str]]
+LineCodes: TypeAlias = list[tuple[int, str]]
 """Sorted (line, code) pairs."""
 
 _COMMENT = re.compile(r"# error: (MC\d{3}(?:, MC\d{3})*)")
 _FOR_ALL = re.compile(r"^# for all: (.+)$", re.MULTILINE)
 
 
-def expected_in(text: str) -> Places:
+def expected_line_codes(text: str) -> LineCodes:
     return sorted(
         (number, code)
         for number, line in enumerate(text.splitlines(), 1)
@@ -31,15 +31,15 @@ def expected_in(text: str) -> Places:
     )
 
 
-def places_of(diagnostics: Iterable[Diagnostic]) -> Places:
+def line_codes(diagnostics: Iterable[Diagnostic]) -> LineCodes:
     return sorted((each.span.line, each.code) for each in diagnostics)
 
 
-def diagnostics_of(path: Path) -> tuple[Diagnostic, ...]:
+def collect_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
     """Return the diagnostics for a file's main spec and its variants."""
     try:
         loaded = load_spec_file(path, {}, shown=path.name)
-        specs = [loaded.main(), *(each for each in loaded.specs if each.variant is not None)]
+        specs = [loaded.main_spec(), *(each for each in loaded.specs if each.variant is not None)]
     except ModelcheckError as error:
         return error.diagnostics
     diagnostics: dict[Diagnostic, None] = {}
@@ -53,13 +53,13 @@ def diagnostics_of(path: Path) -> tuple[Diagnostic, ...]:
     return tuple(diagnostics)
 
 
-def compare(text: str, folder: Path) -> tuple[Places, Places]:
+def actual_and_expected_diagnostics(text: str, folder: Path) -> tuple[LineCodes, LineCodes]:
     """Write a spec into `folder`, and return its actual and expected diagnostics.
 
     MC280 is ignored, because each body of a template uses only some of its helpers.
     """
     path = folder / "spec.py"
     path.write_text(text, encoding="utf-8")
-    return [each for each in places_of(diagnostics_of(path)) if each[1] != "MC280"], expected_in(
-        text
-    )
+    return [
+        each for each in line_codes(collect_diagnostics(path)) if each[1] != "MC280"
+    ], expected_line_codes(text)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from fuzz.ltl_graphs import Question
+from fuzz.ltl_graphs import LtlProblem
 
 from modelcheck.semantics.ltl.formula import (
     Always,
@@ -17,14 +17,14 @@ from modelcheck.semantics.ltl.formula import (
     Proposition,
 )
 
-_WORDS: Final = {
+_OPERATOR_NAMES: Final = {
     Always: "always",
     Eventually: "eventually",
     Conjunction: "all_of",
     Disjunction: "any_of",
 }
 
-_HEAD: Final = """\
+_SPEC_TEMPLATE: Final = """\
 from __future__ import annotations
 
 from typing import Annotated
@@ -60,14 +60,14 @@ class Graph(Spec):
     def claimed(self) -> Formula:
         return {formula}
 """
-_SET: Final = """
+_FAIRNESS_TEMPLATE: Final = """
     @fair("{kind}")
     def fair_{number}(self) -> bool:
         return self.came() in {steps}
 """
 
 
-def spec_of(problem: Question) -> str:
+def render_graph_spec(problem: LtlProblem) -> str:
     """Return the source of a spec with the graph's transitions, fairness and formula.
 
     A fair action that is enabled but has no edge in the graph leads to an extra state, which a
@@ -77,31 +77,31 @@ def spec_of(problem: Question) -> str:
     state_count = outside + 1
     steps = [(a, b) for a, successors in enumerate(graph.steps) for b in successors]
     excluded_edges = dict[tuple[int, int], int]()
-    for state, enabled in enumerate(graph.can):
+    for state, enabled in enumerate(graph.enabled_masks):
         taken = 0
         for after in graph.steps[state]:
             taken |= graph.taken(state, after)
         if enabled & ~taken:
             excluded_edges[state, outside] = enabled & ~taken
     conditions = [
-        _numbers(
+        _int_set_literal(
             (a * state_count + b for (a, b), (truths, _) in graph.labels.items() if truths >> n & 1)
         )
         for n in range(3)
     ]
-    head = _HEAD.format(
+    head = _SPEC_TEMPLATE.format(
         outside=outside,
         many=state_count,
         code=f"self.at * {state_count} + to",
-        starts=_numbers(graph.starts),
-        steps=_numbers(a * state_count + b for a, b in (*steps, *excluded_edges)),
-        formula=_text(problem.formula, conditions),
+        starts=_int_set_literal(graph.starts),
+        steps=_int_set_literal(a * state_count + b for a, b in (*steps, *excluded_edges)),
+        formula=_format_formula(problem.formula, conditions),
     )
     sets = [
-        _SET.format(
+        _FAIRNESS_TEMPLATE.format(
             kind=kind,
             number=number,
-            steps=_numbers(
+            steps=_int_set_literal(
                 [a * state_count + b for a, b in steps if graph.taken(a, b) >> number & 1]
                 + [
                     a * state_count + b
@@ -115,19 +115,22 @@ def spec_of(problem: Question) -> str:
     return "".join([head, *sets])
 
 
-def _numbers(numbers: Iterable[int]) -> str:
+def _int_set_literal(numbers: Iterable[int]) -> str:
     # Never empty, so that the element type can be inferred.
     return f"{{{', '.join(map(str, sorted({-1, *numbers} - {-1}))) or '99'}}}"
 
 
-def _text(formula: Formula, conditions: list[str]) -> str:
+def _format_formula(formula: Formula, conditions: list[str]) -> str:
     match formula:
         case Proposition(number=number):
             return f"lambda: self.came() in {conditions[number]}"
         case Always(of=operand) | Eventually(of=operand):
-            return f"{_WORDS[type(formula)]}({_text(operand, conditions)})"
+            return f"{_OPERATOR_NAMES[type(formula)]}({_format_formula(operand, conditions)})"
         case Implies(first=first, then=then):
-            return f"implies({_text(first, conditions)}, {_text(then, conditions)})"
+            return (
+                f"implies({_format_formula(first, conditions)}, "
+                f"{_format_formula(then, conditions)})"
+            )
         case Conjunction(of=parts) | Disjunction(of=parts):
-            listed = ", ".join(_text(each, conditions) for each in parts)
-            return f"{_WORDS[type(formula)]}({listed})"
+            listed = ", ".join(_format_formula(each, conditions) for each in parts)
+            return f"{_OPERATOR_NAMES[type(formula)]}({listed})"

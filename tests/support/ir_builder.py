@@ -64,19 +64,19 @@ FIELDS: dict[str, Type] = {
 """The state fields of the sample module."""
 
 
-def num(value: int) -> Expr:
+def int_literal(value: int) -> Expr:
     return Literal(value, INT)
 
 
-def flag(*, value: bool) -> Expr:
+def bool_literal(*, value: bool) -> Expr:
     return Literal(value, BOOL)
 
 
-def element(index: int) -> Expr:
+def sort_literal(index: int) -> Expr:
     return Literal(Atom("P", f"P{index + 1}", index), P)
 
 
-def read(name: str, *, old: bool = False) -> FieldRead:
+def read_field(name: str, *, old: bool = False) -> FieldRead:
     return FieldRead(name, old, FIELDS[name])
 
 
@@ -84,7 +84,7 @@ def local(name: str, type_: Type = INT) -> Local:
     return Local(name, type_)
 
 
-def every() -> Domain:
+def sort_domain() -> Domain:
     return Domain(P, IterableType(P, ordered=True))
 
 
@@ -104,11 +104,11 @@ def equals(left: Expr, right: Expr) -> Expr:
     return Compare(Relation.EQ, left, right)
 
 
-def within(element_: Expr, container: Expr) -> Expr:
+def membership(element_: Expr, container: Expr) -> Expr:
     return Membership(element_, container)
 
 
-def at(container: Expr, key: Expr) -> Expr:
+def map_lookup(container: Expr, key: Expr) -> Expr:
     assert isinstance(container.type, MapType)
     return Lookup(container, key, container.type.value)
 
@@ -121,23 +121,23 @@ def union(left: Expr, right: Expr) -> Expr:
     return SetBinary(SetOp.UNION, left, right, SetType(P))
 
 
-def without(left: Expr, right: Expr) -> Expr:
+def set_difference(left: Expr, right: Expr) -> Expr:
     return SetBinary(SetOp.DIFFERENCE, left, right, SetType(P))
 
 
-def over(target: str, iterable: Expr, *conditions: Expr) -> Generator:
+def for_clause(target: str, iterable: Expr, *conditions: Expr) -> Generator:
     return Generator((target,), False, iterable, conditions)  # `unpack`
 
 
-def every_one(body: Expr, *generators: Generator) -> Expr:
+def forall(body: Expr, *generators: Generator) -> Expr:
     return Quantified(Quantifier.ALL, body, generators)
 
 
-def some(body: Expr, *generators: Generator) -> Expr:
+def exists(body: Expr, *generators: Generator) -> Expr:
     return Quantified(Quantifier.ANY, body, generators)
 
 
-def stream(element_: Expr, *generators: Generator) -> Expr:
+def generator_expr(element_: Expr, *generators: Generator) -> Expr:
     return ListComprehension(element_, generators, IterableType(element_.type, ordered=True))
 
 
@@ -146,15 +146,15 @@ def call(function: Function, *arguments: Expr, old: bool = False) -> Call:
     return Call(function, arguments, old, function.result)
 
 
-def to_field(name: str, value: Expr) -> Assign:
+def assign_field(name: str, value: Expr) -> Assign:
     return Assign(FieldPlace(name, FIELDS[name]), value)
 
 
-def to_local(name: str, value: Expr) -> Assign:
+def assign_local(name: str, value: Expr) -> Assign:
     return Assign(LocalPlace(name, value.type), value)
 
 
-def to_key(name: str, *keys_and_value: Expr) -> Assign:
+def assign_item(name: str, *keys_and_value: Expr) -> Assign:
     *keys, value = keys_and_value
     place: Place = FieldPlace(name, FIELDS[name])
     for key in keys:

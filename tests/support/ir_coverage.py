@@ -31,12 +31,12 @@ from modelcheck.ir.stmt import Place, Stmt
 from modelcheck.ir.types import Type
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 
-MADE_BY_PASSES: Final = frozenset(
+PASS_GENERATED_NODES: Final = frozenset(
     each.__name__ for each in (Let, Fold, MakeTuple, TupleItem, *get_args(Clause))
 )
 """Nodes that appear only in normal forms."""
 
-ABOUT_RUNS: Final = frozenset(each.__name__ for each in (Happened, Possible))
+TEMPORAL_NODES: Final = frozenset(each.__name__ for each in (Happened, Possible))
 """Nodes of temporal claims, which only `fuzz.source.temporal` generates."""
 
 _OPERATORS: Final = (ArithOp, BagOp, Extremum, Quantifier, Relation, SetOp)
@@ -50,8 +50,8 @@ _KINDS: Final = frozenset(
         Generator,
     )
 )
-EVERYTHING: Final = (
-    (frozenset(kind.__name__ for kind in _KINDS) - ABOUT_RUNS)
+ALL_FEATURES: Final = (
+    (frozenset(kind.__name__ for kind in _KINDS) - TEMPORAL_NODES)
     | frozenset(
         f"{operators.__name__}.{each.name}" for operators in _OPERATORS for each in operators
     )
@@ -60,20 +60,20 @@ EVERYTHING: Final = (
 """The names of all node kinds, types, operators and claim kinds."""
 
 
-def seen_in_module(module: Module) -> set[str]:
+def module_features(module: Module) -> set[str]:
     """Return the IR features that a module uses, including coverage probes in its claims."""
-    return set(_names(module)) | (
-        set(_names(instrument_claims(module).claims)) & {CoverageProbe.__name__}
+    return set(_feature_names(module)) | (
+        set(_feature_names(instrument_claims(module).claims)) & {CoverageProbe.__name__}
     )
 
 
-def seen_in_normal(normal: NormalModule) -> set[str]:
+def normal_form_features(normal: NormalModule) -> set[str]:
     """Return the pass-generated node kinds in a normal form."""
-    features = set(_names((normal.init, normal.actions, normal.claims)))
-    return features & MADE_BY_PASSES
+    features = set(_feature_names((normal.init, normal.actions, normal.claims)))
+    return features & PASS_GENERATED_NODES
 
 
-def _names(root: object) -> Iterator[str]:
+def _feature_names(root: object) -> Iterator[str]:
     pending, done = [root], set[int]()
     while pending:
         node = pending.pop()
@@ -81,12 +81,14 @@ def _names(root: object) -> Iterator[str]:
             pending.extend(cast("tuple[object, ...]", node))
         elif isinstance(node, Enum):
             yield f"{type(node).__name__}.{node.name}"
-        elif (field_names := _parts(type(node))) is not None and id(node) not in done:
+        elif (field_names := _dataclass_field_names(type(node))) is not None and id(
+            node
+        ) not in done:
             done.add(id(node))
             yield type(node).__name__
             pending.extend(getattr(node, each) for each in field_names)
 
 
 @cache
-def _parts(kind: type) -> tuple[str, ...] | None:
+def _dataclass_field_names(kind: type) -> tuple[str, ...] | None:
     return tuple(each.name for each in fields(kind)) if is_dataclass(kind) else None

@@ -12,9 +12,9 @@ from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
 from modelcheck.explicit.abi.state_ids import IDS_32, StateIdFormat
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
-from modelcheck.explicit.kernel.entry_points import add_kernel
+from modelcheck.explicit.kernel.entry_points import define_kernel
 from modelcheck.explicit.search.interface import SearchConfig, SearchResult, Successors
 from modelcheck.semantics.results.verdict import Reason
 
@@ -22,8 +22,8 @@ from modelcheck.semantics.results.verdict import Reason
 OUTSIDE, FINAL, CLAIM, COVER = 1, 2, 4, 8
 STEP_CLAIM = 1
 ACTIONS = 3
-MEANING = ClaimMasks(
-    violations=CLAIM | 1 << DEADLOCK | 1 << RAISED, outside=OUTSIDE, final=FINAL, steps=STEP_CLAIM
+CLAIM_MASKS = ClaimMasks(
+    violations=CLAIM | 1 << DEADLOCK | 1 << RAISED, excluded=OUTSIDE, final=FINAL, steps=STEP_CLAIM
 )
 _NODES, _EDGES = 32, 8
 _ROW = 3 + 2 * _EDGES + _NODES
@@ -41,10 +41,10 @@ class Node:
     bits: int = 0
     steps: tuple[tuple[int, int], ...] = ()
     raises: int | None = None
-    is_slow: bool = False
-    is_hard: bool = False
-    marked: frozenset[int] = frozenset()
-    hard_steps: frozenset[int] = frozenset()
+    has_slow_expansion: bool = False
+    has_slow_claims: bool = False
+    violating_targets: frozenset[int] = frozenset()
+    slow_claim_targets: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -55,13 +55,13 @@ class Graph:
     initial: tuple[int, ...]
     words: int = 1
 
-    def packed(self, node: int) -> int:
+    def pack_node(self, node: int) -> int:
         """Pack a node id, splitting it between the first and the last word."""
         if self.words == 1:
             return node
         return node >> 2 | (node & 3) << 64 * (self.words - 1)
 
-    def node(self, packed: int) -> int:
+    def unpack_node(self, packed: int) -> int:
         if self.words == 1:
             return packed
         return (packed & 0xFF) << 2 | packed >> 64 * (self.words - 1)
@@ -69,28 +69,32 @@ class Graph:
     # The slow-path interface
 
     def expand(self, state: int) -> Successors:
-        node = self.nodes[self.node(state)]
-        steps = [(action, self.packed(after)) for action, after in node.steps]
+        node = self.nodes[self.unpack_node(state)]
+        steps = [(action, self.pack_node(after)) for action, after in node.steps]
         return Successors(steps, node.raises)
 
-    def judge(self, state: int, seen: int) -> int:  # no covers here
-        return self.nodes[self.node(state)].bits
+    def check_state(self, state: int, seen: int) -> int:  # no covers here
+        return self.nodes[self.unpack_node(state)].bits
 
-    def keep(self) -> None:
+    def commit_errors(self) -> None:
         """Do nothing: there is no coverage to record."""
 
-    def judge_step(self, before: int, after: int, seen: int) -> int:  # nor here
-        return STEP_CLAIM if self.node(after) in self.nodes[self.node(before)].marked else 0
+    def check_step(self, before: int, after: int, seen: int) -> int:  # nor here
+        return (
+            STEP_CLAIM
+            if self.unpack_node(after) in self.nodes[self.unpack_node(before)].violating_targets
+            else 0
+        )
 
-    def judge_mapped(self, before: int, after: int) -> int:  # nothing is refined
+    def check_refinements(self, before: int, after: int) -> int:  # nothing is refined
         raise AssertionError(before, after)
 
-    def stuck(self, state: int) -> int:
-        return 0 if self.judge(state, 0) & FINAL else 1 << DEADLOCK
+    def check_deadlock(self, state: int) -> int:
+        return 0 if self.check_state(state, 0) & FINAL else 1 << DEADLOCK
 
 
 @cache
-def _graph_kernel(
+def _compile_graph_kernel(
     words: int, indexes: StateIdFormat
 ) -> tuple[Kernel, ctypes.Array[ctypes.c_int64]]:
     """Return a kernel that reads its graph from a buffer, and that buffer."""
@@ -99,19 +103,19 @@ def _graph_kernel(
 
     def row(code: FunctionBuilder, state: Array) -> Array:
         number = state[0] if words == 1 else state[0] << 2 | state[words - 1]
-        places = code.scratch(1)
+        places = code.alloca_array(1)
         places[0] = address
-        return places.array(0).from_(number * _ROW)
+        return places.load_array(0).offset(number * _ROW)
 
     def expand(
         code: FunctionBuilder, state: Array, out: Array, actions: Array, capacity: U64
     ) -> None:
         node = row(code, state)
         with code.when(node[1].equals(-2)):
-            code.give(-2)
+            code.ret(-2)
         with code.when(node[1] > capacity):
-            code.give(-1)
-        with code.span(0, node[1]) as index:
+            code.ret(-1)
+        with code.for_range(0, node[1]) as index:
             actions[index] = node[index * 2 + 3]
             after = node[index * 2 + 4]
             for word in range(words):
@@ -119,49 +123,51 @@ def _graph_kernel(
             out[index * words] = after if words == 1 else after >> 2
             if words > 1:
                 out[index * words + (words - 1)] = after & 3
-        code.give(node[1])
+        code.ret(node[1])
 
     def judge(code: FunctionBuilder, state: Array) -> None:
-        code.give(row(code, state)[0])
+        code.ret(row(code, state)[0])
 
     def judge_step(code: FunctionBuilder, before: Array, after: Array) -> None:
         number = after[0] if words == 1 else after[0] << 2 | after[words - 1]
-        code.give(row(code, before)[number + (3 + 2 * _EDGES)])
+        code.ret(row(code, before)[number + (3 + 2 * _EDGES)])
 
     module = llvm.Module("graph")
-    define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
-    define(module, "judge", (64,), judge, is_public=True)
-    define(module, "judge_step", (64, 64), judge_step, is_public=True)
-    add_kernel(module, words, indexes)
-    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], words, indexes), memory
+    define_function(module, "expand", (64, 64, 16, 0), expand, is_public=True)
+    define_function(module, "judge", (64,), judge, is_public=True)
+    define_function(module, "judge_step", (64, 64), judge_step, is_public=True)
+    define_kernel(module, words, indexes)
+    return load_kernel([compile_module(str(module), OptLevel.LIGHT)], words, indexes), memory
 
 
-def words_of(state: int, words: int) -> bytes:
+def state_bytes(state: int, words: int) -> bytes:
     return state.to_bytes(8 * words, "little")
 
 
 def graph_kernel(graph: Graph, indexes: StateIdFormat = IDS_32) -> Kernel:
     """Load `graph` into the shared kernel's buffer, replacing the previous graph."""
-    kernel, memory = _graph_kernel(graph.words, indexes)
+    kernel, memory = _compile_graph_kernel(graph.words, indexes)
     for index, node in enumerate(graph.nodes):
         row = index * _ROW
-        memory[row] = _signed(_SLOW if node.is_hard else node.bits)
-        memory[row + 1] = -2 if node.is_slow or node.raises is not None else len(node.steps)
+        memory[row] = _to_signed64(_SLOW if node.has_slow_claims else node.bits)
+        memory[row + 1] = (
+            -2 if node.has_slow_expansion or node.raises is not None else len(node.steps)
+        )
         for place, (action, after) in enumerate(node.steps):
             memory[row + 3 + 2 * place], memory[row + 4 + 2 * place] = action, after
         for after in range(len(graph.nodes)):
-            claim_bits = STEP_CLAIM if after in node.marked else 0
-            claim_bits = _SLOW if after in node.hard_steps else claim_bits
-            memory[row + 3 + 2 * _EDGES + after] = _signed(claim_bits)
+            claim_bits = STEP_CLAIM if after in node.violating_targets else 0
+            claim_bits = _SLOW if after in node.slow_claim_targets else claim_bits
+            memory[row + 3 + 2 * _EDGES + after] = _to_signed64(claim_bits)
     return kernel
 
 
-def _signed(number: int) -> int:
+def _to_signed64(number: int) -> int:
     return number - (1 << 64) if number >> 63 else number
 
 
 @dataclass(frozen=True)
-class Facts:
+class SearchSummary:
     """The comparable outcome of a search, with node ids in place of states."""
 
     distinct: int
@@ -177,27 +183,31 @@ class Facts:
     """The trace length for each entry of `first`."""
 
 
-def facts(result: SearchResult, graph: Graph) -> Facts:
+def summarise_search(result: SearchResult, graph: Graph) -> SearchSummary:
     """Summarise a search result, asserting that its traces are paths of the graph."""
     number = {
-        index: graph.node(result.arrays.state(index)) for index in range(result.arrays.stored)
+        index: graph.unpack_node(result.arrays.state(index))
+        for index in range(result.arrays.stored_count)
     }
-    for index in result.first.values():
-        path = [graph.node(packed) for packed in result.path(index)]
+    for index in result.first_states.values():
+        path = [graph.unpack_node(packed) for packed in result.path(index)]
         assert path[0] in graph.initial
         for before, after in pairwise(path):
             assert after in [to for _, to in graph.nodes[before].steps]
-    return Facts(
+    return SearchSummary(
         result.distinct,
         result.generated,
         result.depth,
-        result.taken,
+        result.action_counts,
         result.stopped,
-        {bit: number[index] for bit, index in result.first.items()},
-        {bit: (number[index], graph.node(after)) for bit, (index, after) in result.steps.items()},
-        None if result.raising is None else number[result.raising],
-        [graph.node(packed) for packed in result.states()],
-        {bit: len(result.path(index)) for bit, index in result.first.items()},
+        {bit: number[index] for bit, index in result.first_states.items()},
+        {
+            bit: (number[index], graph.unpack_node(after))
+            for bit, (index, after) in result.first_steps.items()
+        },
+        None if result.first_step_error is None else number[result.first_step_error],
+        [graph.unpack_node(packed) for packed in result.states()],
+        {bit: len(result.path(index)) for bit, index in result.first_states.items()},
     )
 
 
@@ -206,11 +216,11 @@ class _LimitError(Exception):
 
 
 @dataclass
-class Search:
+class ReferenceSearch:
     """A plain breadth-first search, as the reference."""
 
     graph: Graph
-    effort: SearchConfig
+    config: SearchConfig
     depths: dict[int, int] = field(default_factory=dict[int, int])
     inside: list[int] = field(default_factory=list[int])
     first: dict[int, int] = field(default_factory=dict[int, int])
@@ -219,12 +229,12 @@ class Search:
     generated: int = 0
     raising: int | None = None
 
-    def facts(self) -> Facts:
+    def run(self) -> SearchSummary:
         try:
-            stopped = self._levels()
+            stopped = self._search_levels()
         except _LimitError:
             stopped = Reason.STATES
-        return Facts(
+        return SearchSummary(
             len(self.inside),
             self.generated,
             max((self.depths[node] for node in self.inside), default=0),
@@ -237,15 +247,15 @@ class Search:
             {bit: self.depths[node] + 1 for bit, node in self.first.items()},
         )
 
-    def _levels(self) -> Reason | None:
+    def _search_levels(self) -> Reason | None:
         for node in self.graph.initial:
-            self._follow(None, None, node)
+            self._visit(None, None, node)
         depth, level = 0, list(self.inside)
         while level:
-            violated = any(MEANING.violations >> bit & 1 for bit in self.first) or self.steps
-            if (violated or self.raising is not None) and not self.effort.keep_going:
+            violated = any(CLAIM_MASKS.violations >> bit & 1 for bit in self.first) or self.steps
+            if (violated or self.raising is not None) and not self.config.keep_going:
                 return Reason.STOPPED
-            if depth == self.effort.limits.depth:
+            if depth == self.config.limits.depth:
                 return Reason.DEPTH
             depth, before = depth + 1, len(self.inside)
             for node in level:
@@ -257,27 +267,27 @@ class Search:
         node = self.graph.nodes[index]
         for number, (action, after) in enumerate(node.steps):
             if number == node.raises:
-                self._raise(index)
-            if after in node.marked:
+                self._record_exception(index)
+            if after in node.violating_targets:
                 self.steps.setdefault(0, (index, after))
-            self._follow(index, action, after)
+            self._visit(index, action, after)
         if len(node.steps) == node.raises:
-            self._raise(index)
+            self._record_exception(index)
         if not node.steps and node.raises is None and not node.bits & FINAL:
             self.first.setdefault(DEADLOCK, index)
 
-    def _raise(self, index: int) -> None:
+    def _record_exception(self, index: int) -> None:
         if self.raising is None:
             self.raising = index
 
-    def _follow(self, parent: int | None, action: int | None, node: int) -> None:
+    def _visit(self, parent: int | None, action: int | None, node: int) -> None:
         self.generated += 1
         if action is not None:
             self.taken[action] += 1
         if node in self.depths:
             return
         is_outside = bool(self.graph.nodes[node].bits & OUTSIDE)
-        if not is_outside and len(self.inside) == self.effort.limits.states:
+        if not is_outside and len(self.inside) == self.config.limits.states:
             raise _LimitError
         self.depths[node] = 0 if parent is None else self.depths[parent] + 1
         if not is_outside:
@@ -293,19 +303,19 @@ class NoFallback:
     def expand(self, state: int) -> Successors:
         raise AssertionError(state)
 
-    def judge(self, state: int, seen: int) -> int:  # no covers here
+    def check_state(self, state: int, seen: int) -> int:  # no covers here
         raise AssertionError(state)
 
-    def keep(self) -> None:
+    def commit_errors(self) -> None:
         """Do nothing: there is no coverage to record."""
 
-    def judge_step(self, before: int, after: int, seen: int) -> int:  # nor here
+    def check_step(self, before: int, after: int, seen: int) -> int:  # nor here
         raise AssertionError(before, after)
 
-    def judge_mapped(self, before: int, after: int) -> int:  # nothing is refined
+    def check_refinements(self, before: int, after: int) -> int:  # nothing is refined
         raise AssertionError(before, after)
 
-    def stuck(self, state: int) -> int:
+    def check_deadlock(self, state: int) -> int:
         raise AssertionError(state)
 
 
@@ -318,7 +328,7 @@ def grid_kernel(counters: int, words: int, indexes: StateIdFormat = IDS_32) -> K
         code: FunctionBuilder, state: Array, out: Array, actions: Array, capacity: U64
     ) -> None:
         with code.when(capacity < counters):
-            code.give(-1)
+            code.ret(-1)
         count = code.variable(0)
         for action, (place, shift) in enumerate(places):
             with code.when((state[place] >> shift & 7) < 7):
@@ -328,28 +338,30 @@ def grid_kernel(counters: int, words: int, indexes: StateIdFormat = IDS_32) -> K
                     out[now * words + word] = state[word] + add
                 actions[now] = action
                 count.set(now + 1)
-        code.give(count.get())
+        code.ret(count.get())
 
     def judge(code: FunctionBuilder, state: Array) -> None:
-        ends = _ends(places, words)
+        ends = _final_state_words(places, words)
         missing = state[0] ^ ends[0]
         for word in range(1, words):
             missing = missing | (state[word] ^ ends[word])
-        code.give(missing.equals(0).number())
+        code.ret(missing.equals(0).as_u64())
 
     module = llvm.Module("grid")
-    define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
-    define(module, "judge", (64,), judge, is_public=True)
-    add_kernel(module, words, indexes)
-    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], words, indexes)
+    define_function(module, "expand", (64, 64, 16, 0), expand, is_public=True)
+    define_function(module, "judge", (64,), judge, is_public=True)
+    define_kernel(module, words, indexes)
+    return load_kernel([compile_module(str(module), OptLevel.LIGHT)], words, indexes)
 
 
-def _ends(places: Sequence[tuple[int, int]], words: int) -> list[int]:
+def _final_state_words(places: Sequence[tuple[int, int]], words: int) -> list[int]:
     return [sum(7 << shift for place, shift in places if place == word) for word in range(words)]
 
 
 @cache
-def bottomless_kernel(indexes: StateIdFormat) -> tuple[Kernel, ctypes.Array[ctypes.c_uint64]]:
+def always_overflowing_kernel(
+    indexes: StateIdFormat,
+) -> tuple[Kernel, ctypes.Array[ctypes.c_uint64]]:
     """Return a kernel whose output never fits, and a cell that records the last capacity."""
     last_capacity = (ctypes.c_uint64 * 1)()
     address = ctypes.addressof(last_capacity)
@@ -357,16 +369,16 @@ def bottomless_kernel(indexes: StateIdFormat) -> tuple[Kernel, ctypes.Array[ctyp
     def expand(
         code: FunctionBuilder, _state: Array, _out: Array, _actions: Array, capacity: U64
     ) -> None:
-        places = code.scratch(1)
+        places = code.alloca_array(1)
         places[0] = address
-        places.array(0)[0] = capacity
-        code.give(-1)
+        places.load_array(0)[0] = capacity
+        code.ret(-1)
 
     def judge(code: FunctionBuilder, _state: Array) -> None:
-        code.give(0)
+        code.ret(0)
 
     module = llvm.Module("bottomless")
-    define(module, "expand", (64, 64, 16, 0), expand, is_public=True)
-    define(module, "judge", (64,), judge, is_public=True)
-    add_kernel(module, 1, indexes)
-    return load_kernel([compile_module(str(module), OptLevel.PLAIN)], 1, indexes), last_capacity
+    define_function(module, "expand", (64, 64, 16, 0), expand, is_public=True)
+    define_function(module, "judge", (64,), judge, is_public=True)
+    define_kernel(module, 1, indexes)
+    return load_kernel([compile_module(str(module), OptLevel.LIGHT)], 1, indexes), last_capacity

@@ -36,7 +36,7 @@ from modelcheck.lang.sorts import Sort
 Hint: TypeAlias = Any  # Any: annotations and methods of classes that the tests define
 
 
-def program_of(
+def program_from_class(
     spec: type[Spec], domains: Mapping[tuple[str, str], Domain] | None = None
 ) -> Program:
     """Build the program for `spec`, with actions and claims in definition order."""
@@ -47,7 +47,7 @@ def program_of(
         for name, method in vars(kind).items()
         if hasattr(method, MARK)
     }
-    functions = {name: _function(method, classes) for name, (method, _) in marked.items()}
+    functions = {name: _function_stub(method, classes) for name, (method, _) in marked.items()}
     marks: dict[str, Mark] = {name: mark for name, (_, mark) in marked.items()}
     hints = get_type_hints(spec, include_extras=True)
     module = Module(
@@ -57,19 +57,19 @@ def program_of(
         named=(),
         constants=(),
         parameters=(),
-        fields=tuple(Field(name, type_of(hint, classes)) for name, hint in hints.items()),
+        fields=tuple(Field(name, type_from_hint(hint, classes)) for name, hint in hints.items()),
         init=next(functions[name] for name, mark in marks.items() if mark.role is Role.INIT),
         actions=tuple(
             Action(functions[name], mark.fair, mark.by, mark.fault)
             for name, mark in marks.items()
             if mark.role is Role.ACTION
         ),
-        claims=tuple(_claims(functions, marks, marked)),
+        claims=tuple(_collect_claims(functions, marks, marked)),
     )
     return Program(Typed(module), spec, classes, domains or {})
 
 
-def _claims(
+def _collect_claims(
     functions: Mapping[str, Function], marks: Mapping[str, Mark], marked: Mapping[str, Hint]
 ) -> Iterator[Claim]:
     kinds = {each.value: each for each in ClaimKind}
@@ -79,24 +79,24 @@ def _claims(
             yield Claim(kinds[mark.role.value], functions[name], over_steps)
 
 
-def _function(method: Hint, classes: dict[str, type]) -> Function:
+def _function_stub(method: Hint, classes: dict[str, type]) -> Function:
     hints = get_type_hints(method, include_extras=True)
     names = list(signature(method).parameters)[1:]
-    parameters = tuple(Parameter(name, type_of(hints[name], classes)) for name in names)
+    parameters = tuple(Parameter(name, type_from_hint(hints[name], classes)) for name in names)
     result = BOOL if hints.get("return") is bool else None
     return Function(method.__name__, parameters, (), result)
 
 
-def type_of(hint: Hint, classes: dict[str, type]) -> Type:
+def type_from_hint(hint: Hint, classes: dict[str, type]) -> Type:
     """Convert an evaluated annotation to an IR type, recording its classes in `classes`."""
     origin: Hint = get_origin(hint)
     if origin in (Union, PythonUnion):
-        return UnionType(tuple(type_of(each, classes) for each in get_args(hint)))
+        return UnionType(tuple(type_from_hint(each, classes) for each in get_args(hint)))
     bound: Hint = None
     if origin is Annotated:
         hint, bound = get_args(hint)
         origin = get_origin(hint)
-    inner = [type_of(each, classes) for each in get_args(hint)]
+    inner = [type_from_hint(each, classes) for each in get_args(hint)]
     match origin:
         case kind if kind in (set, frozenset):
             return SetType(inner[0], frozen=kind is frozenset)
@@ -107,10 +107,10 @@ def type_of(hint: Hint, classes: dict[str, type]) -> Type:
         case kind if kind is Counter:
             return BagType(inner[0], bound.le if bound else None)
         case _:
-            return _named(hint, bound, classes)
+            return _non_generic_type(hint, bound, classes)
 
 
-def _named(hint: Hint, bound: Hint, classes: dict[str, type]) -> Type:
+def _non_generic_type(hint: Hint, bound: Hint, classes: dict[str, type]) -> Type:
     if hint is bool:
         return BOOL
     if hint is NoneType:
@@ -123,4 +123,6 @@ def _named(hint: Hint, bound: Hint, classes: dict[str, type]) -> Type:
     if issubclass(hint, Enum):
         return EnumType(hint.__name__, tuple(each.name for each in hint))
     parts = get_type_hints(hint, include_extras=True)
-    return RecordType(hint.__name__, tuple((k, type_of(v, classes)) for k, v in parts.items()))
+    return RecordType(
+        hint.__name__, tuple((k, type_from_hint(v, classes)) for k, v in parts.items())
+    )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.execution import InternedState, use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
@@ -15,7 +15,7 @@ from modelcheck.semantics.trace import State, Step
 
 
 @dataclass(frozen=True)
-class Reached:
+class ExpandedState:
     """A state, its outgoing steps, and the interned form of each successor."""
 
     state: State
@@ -24,65 +24,73 @@ class Reached:
     after: dict[State, InternedState]
 
 
-class Reachable:
+class LazyStateSpace:
     """A lazy, memoised breadth-first enumeration of the reachable states."""
 
     def __init__(self, spec: LoadedSpec) -> None:
         self.module = spec.module
-        self.program = program_of(spec)
+        self.program = build_program(spec)
         self.machine = TransitionSystem(self.program)
-        with use_context(self.machine.run):
-            self.initial = [self.machine.step(each) for each in self.machine.initial()]
-        self._states = states_after(self.initial)
+        with use_context(self.machine.context):
+            self.initial = [
+                self.machine.to_step(each) for each in self.machine.initial_transitions()
+            ]
+        self._states = distinct_successors(self.initial)
         self._seen = set(self._states)
-        self._found: list[Reached] = []
+        self._expanded: list[ExpandedState] = []
 
-    def nearest(self, limit: int | None = None) -> Sequence[Reached]:
+    def first_states(self, limit: int | None = None) -> Sequence[ExpandedState]:
         """Return the first `limit` states in BFS order, or all of them."""
-        while len(self._found) < len(self._states) and (limit is None or len(self._found) < limit):
-            self._found.append(self._at(self._states[len(self._found)]))
-            new = [each for each in states_after(self._found[-1].steps) if each not in self._seen]
+        while len(self._expanded) < len(self._states) and (
+            limit is None or len(self._expanded) < limit
+        ):
+            self._expanded.append(self._expand(self._states[len(self._expanded)]))
+            new = [
+                each
+                for each in distinct_successors(self._expanded[-1].steps)
+                if each not in self._seen
+            ]
             self._seen.update(new)
             self._states += new
-        return self._found[:limit]
+        return self._expanded[:limit]
 
-    def are_all(self, states: Sequence[Reached]) -> bool:
+    def is_exhaustive(self, states: Sequence[ExpandedState]) -> bool:
         """Return whether `states` is the whole state space."""
         return len(states) == len(self._states)
 
-    def _at(self, state: State) -> Reached:
+    def _expand(self, state: State) -> ExpandedState:
         machine = self.machine
-        packed = machine.instances.packed(state)
+        packed = machine.instances.intern_values(state)
         steps: list[Step] = []
         after: dict[State, InternedState] = {}
-        with use_context(machine.run):
-            machine.run.previous = None
-            for taken in machine.steps(packed):
-                step, outcome = machine.step(taken), taken[3]
+        with use_context(machine.context):
+            machine.context.previous = None
+            for taken in machine.successors(packed):
+                step, outcome = machine.to_step(taken), taken[3]
                 steps.append(step)
                 if step.state is not None and not isinstance(outcome, StepError):
                     after.setdefault(step.state, outcome)
-        return Reached(state, packed, steps, after)
+        return ExpandedState(state, packed, steps, after)
 
 
-def states_after(steps: Iterable[Step]) -> list[State]:
+def distinct_successors(steps: Iterable[Step]) -> list[State]:
     states = [each.state for each in steps if each.error is None]
     return list(dict.fromkeys(each for each in states if each is not None))
 
 
-def otherwise(variant: Module, base: Module) -> Typed:
+def variant_diff(variant: Module, base: Module) -> Typed:
     """Return `variant` with only the actions and claims that differ from `base`."""
     actions = tuple(each for each in variant.actions if each not in base.actions)
     claims = tuple(each for each in variant.claims if each not in base.claims)
     return Typed(replace(variant, actions=actions, claims=claims))
 
 
-def has_otherwise(variant: Module, base: Module) -> bool:
-    diff = otherwise(variant, base)
+def differs_from_base(variant: Module, base: Module) -> bool:
+    diff = variant_diff(variant, base)
     return bool(diff.actions or diff.claims)
 
 
-def of_actions(module: Module, states: Iterable[Reached]) -> list[Reached]:
+def restrict_to_actions(module: Module, states: Iterable[ExpandedState]) -> list[ExpandedState]:
     """Keep only the steps of actions that `module` has."""
     names = {each.name for each in module.actions}
     return [
@@ -91,7 +99,7 @@ def of_actions(module: Module, states: Iterable[Reached]) -> list[Reached]:
     ]
 
 
-def different(states: Sequence[Reached], count: int) -> list[Reached]:
+def diverse_sample(states: Sequence[ExpandedState], count: int) -> list[ExpandedState]:
     """Return up to `count` dissimilar states.
 
     One is taken per set of enabled actions, largest sets first. The rest are evenly spaced among

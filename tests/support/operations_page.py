@@ -30,73 +30,73 @@ ENGINES: Final = {
 
 _WRAPPING: Final = {"TypedValue": -1, "Truth": -1, "_unwrap_partial": 0}
 """Wrapper calls, and the index of the argument that each wraps."""
-_SMALL: Final = ("Generator", "Literal", "Local", "TupleOf")
+_TRIVIAL_NODES: Final = ("Generator", "Literal", "Local", "TupleOf")
 """Nodes too common to be worth listing."""
 
 
-def forms(path: str, function: str) -> dict[str, str]:
+def expression_handlers(path: str, function: str) -> dict[str, str]:
     """Map each expression node to the handler that the `match` in `function` calls."""
     tree = ast.parse((SOURCE / path).read_text("utf-8"))
     (body,) = (each for each in tree.body if getattr(each, "name", None) == function)
     (match,) = (each for each in ast.walk(body) if isinstance(each, ast.Match))
     handlers: dict[str, str] = {}
     for case in match.cases:
-        for name in _kinds(case.pattern):
-            handlers.setdefault(name, _form(case.body[-1]))
+        for name in _matched_classes(case.pattern):
+            handlers.setdefault(name, _handler_name(case.body[-1]))
     return handlers
 
 
-def _kinds(pattern: ast.pattern) -> Iterator[str]:
+def _matched_classes(pattern: ast.pattern) -> Iterator[str]:
     match pattern:
         case ast.MatchOr(patterns):
             for each in patterns:
-                yield from _kinds(each)
+                yield from _matched_classes(each)
         case ast.MatchClass(ast.Name(name)):
             yield name
         case _:
             pass
 
 
-def _form(statement: ast.stmt) -> str:
+def _handler_name(statement: ast.stmt) -> str:
     match statement:
         case ast.Return(value) if value is not None:
-            return _called(value) or "in place"
+            return _callee_name(value) or "in place"
         case _:
             return "none"
 
 
-def _called(value: ast.expr) -> str:
+def _callee_name(value: ast.expr) -> str:
     """Return the name of the function that computes `value`, looking through wrappers."""
     match value:
         case ast.Call(ast.Name(name), [_, *_] as arguments) if name in _WRAPPING:
             inner = arguments[_WRAPPING[name]]
-            return _called(inner.elts[-1] if isinstance(inner, ast.Tuple) else inner)
+            return _callee_name(inner.elts[-1] if isinstance(inner, ast.Tuple) else inner)
         case ast.Call(function):
             return f"`{ast.unparse(function)}`"
         case _:
             return ""
 
 
-def declared() -> Iterator[tuple[str, str, tuple[str, ...]]]:
+def declared_primitives() -> Iterator[tuple[str, str, tuple[str, ...]]]:
     """Yield (file, name, IR nodes) for each declared function and method."""
     files = {
         path.relative_to(SOURCE / LOWERING).as_posix(): ast.parse(path.read_text("utf-8"))
         for path in (SOURCE / LOWERING).rglob("*.py")
     }
-    built_nodes = {path: _made(tree) for path, tree in files.items()}
+    built_nodes = {path: _nodes_by_function(tree) for path, tree in files.items()}
     others = {name: nodes for each in built_nodes.values() for name, nodes in each.items()}
     for path, prefix in TABLES.items():
-        for name, value in _named(files[path]):
-            if nodes := _stands_for(value, {**others, **built_nodes[path]}):
+        for name, value in _table_entries(files[path]):
+            if nodes := _lowered_nodes(value, {**others, **built_nodes[path]}):
                 yield path, f"{prefix}{name}", nodes
 
 
-def _made(tree: ast.Module) -> dict[str, tuple[str, ...]]:
+def _nodes_by_function(tree: ast.Module) -> dict[str, tuple[str, ...]]:
     functions = {each.name: each for each in tree.body if isinstance(each, ast.FunctionDef)}
 
     def nodes(function: ast.FunctionDef) -> Iterator[str]:
         """Yield the nodes that a function builds, following tail calls within its file."""
-        yield from _nodes(function)
+        yield from _constructed_nodes(function)
         match function.body[-1]:
             case ast.Return(ast.Call(ast.Name(name))) if name in functions:
                 yield from nodes(functions[name])
@@ -106,7 +106,7 @@ def _made(tree: ast.Module) -> dict[str, tuple[str, ...]]:
     return {name: tuple(dict.fromkeys(nodes(each))) for name, each in functions.items()}
 
 
-def _named(tree: ast.Module) -> Iterator[tuple[str, ast.expr]]:
+def _table_entries(tree: ast.Module) -> Iterator[tuple[str, ast.expr]]:
     for statement in tree.body:
         match statement:
             case ast.AnnAssign(value=ast.Dict(keys, values)):
@@ -119,16 +119,16 @@ def _named(tree: ast.Module) -> Iterator[tuple[str, ast.expr]]:
                 pass
 
 
-def _stands_for(value: ast.expr, built_nodes: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
+def _lowered_nodes(value: ast.expr, built_nodes: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
     names = [each.id for each in ast.walk(value) if isinstance(each, ast.Name)]
     nodes = (node for name in names for node in built_nodes.get(name, ()))
-    return tuple(dict.fromkeys((*nodes, *_nodes(value))))
+    return tuple(dict.fromkeys((*nodes, *_constructed_nodes(value))))
 
 
-def _nodes(tree: ast.AST) -> tuple[str, ...]:
+def _constructed_nodes(tree: ast.AST) -> tuple[str, ...]:
     called = [each.func for each in ast.walk(tree) if isinstance(each, ast.Call)]
     names = dict.fromkeys(each.id for each in called if isinstance(each, ast.Name))
-    return tuple(name for name in names if name in NODES and name not in _SMALL)
+    return tuple(name for name in names if name in NODES and name not in _TRIVIAL_NODES)
 
 
 _TOP: Final = """\
@@ -160,19 +160,21 @@ Every engine must give the same result as CPython.
 """
 
 
-def page() -> str:
+def render_operations_page() -> str:
     functions = [
-        f"| `{name}` | {', '.join(nodes)} | `{path}` |\n" for path, name, nodes in declared()
+        f"| `{name}` | {', '.join(nodes)} | `{path}` |\n"
+        for path, name, nodes in declared_primitives()
     ]
-    engines = [forms(*where) for where in ENGINES.values()]
+    engines = [expression_handlers(*where) for where in ENGINES.values()]
     expressions = [
-        f"| {' | '.join((name, *_described(node), *(engine[name] for engine in engines)))} |\n"
+        "| "
+        f"{' | '.join((name, *_summary_and_type(node), *(engine[name] for engine in engines)))} |\n"
         for name, node in NODES.items()
     ]
     return "".join((_TOP, *functions, _MIDDLE, *expressions))
 
 
-def _described(node: type) -> tuple[str, str]:
+def _summary_and_type(node: type) -> tuple[str, str]:
     """Return a node's summary line and result type."""
     summary = (node.__doc__ or "").partition("\n")[0]
     type_ = str(node.__annotations__["type"])

@@ -84,10 +84,10 @@ holds = ["one_lamp"]
 covers = { light = 1 }
 """
 
-CLAIMED = 'claims = "369aef44"\n\n' + MANIFEST.replace("covers =", "untested = []\ncovers =")
+FULL_MANIFEST = 'claims = "369aef44"\n\n' + MANIFEST.replace("covers =", "untested = []\ncovers =")
 """The manifest with every key, including the claims digest and `untested`."""
 
-FEW = """\
+COUNTER_SPEC = """\
 from typing import Annotated, Final
 
 from annotated_types import Interval
@@ -129,13 +129,13 @@ class Few(Spec):
 """A spec with a constant: `few` holds for every N, and `small` up to N = 4."""
 
 
-def changed(text: str, before: str, after: str) -> str:
+def replace_once(text: str, before: str, after: str) -> str:
     """Replace the first occurrence of `before`, asserting that there is one."""
     assert before in text
     return text.replace(before, after, 1)
 
 
-def write_room(folder: Path, spec: str = SPEC, manifest: str | None = MANIFEST) -> Path:
+def write_room_spec(folder: Path, spec: str = SPEC, manifest: str | None = MANIFEST) -> Path:
     """Write the spec and its manifest into `folder`, and return the spec's path."""
     path = folder / "room.py"
     path.write_text(spec, encoding="utf-8")

@@ -11,7 +11,7 @@ import pytest
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.manifests.discovery import find_specs
-from support.nearby_states import Reachable
+from support.nearby_states import LazyStateSpace
 
 SPECS: Final = find_specs(Path(__file__).parents[2] / "specs")
 
@@ -23,35 +23,35 @@ BY_SPEC: Final = pytest.mark.parametrize(
 
 
 @cache
-def opened(path: Path, *parameters: tuple[str, str]) -> LoadedFile:
+def load_cached_file(path: Path, *parameters: tuple[str, str]) -> LoadedFile:
     """Load a spec file with these parameters. Cached, so tests must not modify the file."""
     return load_spec_file(path, dict(parameters))
 
 
 @cache
-def spec_of(path: Path, name: str, *parameters: tuple[str, str]) -> LoadedSpec:
-    return lower(opened(path, *parameters), name)
+def lower_cached_spec(path: Path, name: str, *parameters: tuple[str, str]) -> LoadedSpec:
+    return lower(load_cached_file(path, *parameters), name)
 
 
 @cache
-def reachable(path: Path, name: str) -> Reachable:
+def cached_state_space(path: Path, name: str) -> LazyStateSpace:
     """Return the shared, lazily explored state space of a spec."""
-    return Reachable(spec_of(path, name))
+    return LazyStateSpace(lower_cached_spec(path, name))
 
 
-def main(path: Path) -> str:
-    return opened(path).main().name
+def main_spec_name(path: Path) -> str:
+    return load_cached_file(path).main_spec().name
 
 
-def names(path: Path) -> tuple[str, ...]:
+def spec_names(path: Path) -> tuple[str, ...]:
     """Return the names of a file's spec and variants, in definition order."""
-    return tuple(each.name for each in opened(path).specs)
+    return tuple(each.name for each in load_cached_file(path).specs)
 
 
-def twins(path: Path) -> tuple[str, ...]:
-    return tuple(name for name in names(path) if name != main(path))
+def variant_names(path: Path) -> tuple[str, ...]:
+    return tuple(name for name in spec_names(path) if name != main_spec_name(path))
 
 
-def classes() -> list[tuple[Path, str]]:
+def all_spec_classes() -> list[tuple[Path, str]]:
     """Return (file, name) for every spec and variant."""
-    return [(path, name) for path in SPECS for name in names(path)]
+    return [(path, name) for path in SPECS for name in spec_names(path)]

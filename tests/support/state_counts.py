@@ -22,14 +22,14 @@ from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Violated
-from support.spec_library import SPECS, main, opened
+from support.spec_library import SPECS, load_cached_file, main_spec_name
 from support.thoroughness import IS_FULL
 
 ROOT = Path(__file__).parents[2]
 
 
 @dataclass(frozen=True)
-class Numbers:
+class StateCounts:
     """State-space counts, and the trace length of each violation and cover.
 
     Lemmas and lassos are omitted.
@@ -42,57 +42,62 @@ class Numbers:
     covers: dict[str, int | None] = field(default_factory=dict[str, int | None])
 
 
-EVERY_STATE = EngineOptions(Engine.NATIVE, is_symmetric=False)
-ORBITS = EngineOptions(Engine.NATIVE)
-BY_CLASS = EngineOptions(Engine.PYTHON)
-MANY = 2_600 if IS_FULL else 600
+NATIVE_NO_SYMMETRY = EngineOptions(Engine.NATIVE, uses_symmetry=False)
+NATIVE_WITH_SYMMETRY = EngineOptions(Engine.NATIVE)
+PYTHON_ENGINE = EngineOptions(Engine.PYTHON)
+MAX_PYTHON_STATES = 2_600 if IS_FULL else 600
 """The Python engine is skipped above this many states."""
-NUMBERED = {Role.INVARIANT, Role.STEP_INVARIANT, Role.COVER, Role.REFINES}
+FINITE_TRACE_ROLES = {Role.INVARIANT, Role.STEP_INVARIANT, Role.COVER, Role.REFINES}
 
 
-def outcomes(
-    spec: str, parameters: str = "", variant: str | None = None, asked: tuple[str, ...] = ()
+def check_outcomes(
+    spec: str, parameters: str = "", variant: str | None = None, selected: tuple[str, ...] = ()
 ) -> list[Outcome]:
     """Check a spec, or its `variant`, with `keep_going`.
 
     `parameters` has the form `N=3 F=1`. `selected` names claims and covers; empty means all.
     """
-    pairs = _pairs(parameters)
+    pairs = _parse_parameters(parameters)
     request = CheckRequest(
-        str(ROOT / spec), pairs, keep_going=True, properties=asked, variant=variant
+        str(ROOT / spec), pairs, keep_going=True, properties=selected, variant=variant
     )
     return [each for each in check(request) if isinstance(each, Outcome)]
 
 
-def numbers(spec: str, parameters: str) -> Numbers:
+def agreed_counts(spec: str, parameters: str) -> StateCounts:
     """Return the native engine's counts, asserting that the Python engine agrees if small.
 
     Use `engine_counts` for specs that `test_native_agrees` already compares.
     """
-    native = numbers_by(spec, parameters, EVERY_STATE)
-    assert native.distinct > MANY or numbers_by(spec, parameters, BY_CLASS) == native
+    native = engine_counts(spec, parameters, NATIVE_NO_SYMMETRY)
+    assert (
+        native.distinct > MAX_PYTHON_STATES
+        or engine_counts(spec, parameters, PYTHON_ENGINE) == native
+    )
     return native
 
 
-def declared(spec: str, parameters: str) -> Expectation | None:
+def manifest_expectation(spec: str, parameters: str) -> Expectation | None:
     """Return the manifest's expectation for these parameters, if the gate checks it."""
     file, _, name = spec.partition("::")
     path = ROOT / file
     if IS_FULL or path not in SPECS:
         return None
-    defaults = {(each.name, str(each.default)) for each in opened(path).parameters}
-    wanted = {(each, value.lower()) for each, value in {*_pairs(parameters)} - defaults}
+    defaults = {(each.name, str(each.default)) for each in load_cached_file(path).parameters}
+    wanted = {(each, value.lower()) for each, value in {*_parse_parameters(parameters)} - defaults}
     for model in read_manifest(path).models:
         if model.time is TimeClass.FAST and {*model.parameters} == wanted:
-            return {main(path): model.expected, **dict(model.twins)}.get(name or main(path))
+            return {main_spec_name(path): model.expected, **dict(model.variants)}.get(
+                name or main_spec_name(path)
+            )
     return None
 
 
-def _numbers_of(spec: str, expected: Expectation, distinct: int) -> Numbers:
-    marks = _marks(spec)
+def _counts_from_manifest(spec: str, expected: Expectation, distinct: int) -> StateCounts:
+    marks = _marks_by_method(spec)
     lemmas = {name for name, mark in marks.items() if mark.lemma}
     covers = {name for name, mark in marks.items() if mark.role is Role.COVER}
-    return Numbers(
+    return StateCounts(
         distinct,
         expected.generated,
         expected.depth,
@@ -105,22 +110,24 @@ def _numbers_of(spec: str, expected: Expectation, distinct: int) -> Numbers:
     )
 
 
-def numbers_by(spec: str, parameters: str, engine: EngineOptions) -> Numbers:
-    expected = declared(spec, parameters) if engine.engine is Engine.NATIVE else None
+def engine_counts(spec: str, parameters: str, engine: EngineOptions) -> StateCounts:
+    expected = manifest_expectation(spec, parameters) if engine.engine is Engine.NATIVE else None
     if expected is not None:
         orbits = expected.orbits or expected.distinct
-        return _numbers_of(spec, expected, orbits if engine.is_symmetric else expected.distinct)
+        return _counts_from_manifest(
+            spec, expected, orbits if engine.uses_symmetry else expected.distinct
+        )
     # Skip temporal claims: they have no trace length and would take most of the time.
-    selected = frozenset(_with_numbers(spec))
-    options = Options(keep_going=True, properties=selected, is_read=False)
-    result = explore(_ready(spec, parameters), options, engine)
+    selected = frozenset(_finite_trace_claims(spec))
+    options = Options(keep_going=True, properties=selected, picks_best_traces=False)
+    result = explore(_prepare_cached(spec, parameters), options, engine)
     assert result.complete
     assert result.engine == engine.engine.value
-    lemmas = {name for name, mark in _marks(spec).items() if mark.lemma}
-    return Numbers(
-        result.figures.distinct,
-        result.figures.generated,
-        result.figures.depth,
+    lemmas = {name for name, mark in _marks_by_method(spec).items() if mark.lemma}
+    return StateCounts(
+        result.statistics.distinct,
+        result.statistics.generated,
+        result.statistics.depth,
         {
             each.name: each.verdict.trace.depth
             for each in result.properties
@@ -131,19 +138,21 @@ def numbers_by(spec: str, parameters: str, engine: EngineOptions) -> Numbers:
 
 
 @lru_cache(maxsize=1)
-def _ready(spec: str, parameters: str) -> PreparedSpec:
+def _prepare_cached(spec: str, parameters: str) -> PreparedSpec:
     """Prepare a spec, cached so that both engines share it."""
-    return prepare_single_spec(str(ROOT / spec), _pairs(parameters))
+    return prepare_single_spec(str(ROOT / spec), _parse_parameters(parameters))
 
 
-def whole_runs(spec: str, parameters: str) -> tuple[set[str], set[str]]:
+def temporal_verdicts(spec: str, parameters: str) -> tuple[set[str], set[str]]:
     """Return the names of the temporal claims that hold, and of those that are violated."""
-    expected = declared(spec, parameters)
+    expected = manifest_expectation(spec, parameters)
     if expected is not None:
-        selected = {name for name, mark in _marks(spec).items() if mark.role is Role.TEMPORAL}
+        selected = {
+            name for name, mark in _marks_by_method(spec).items() if mark.role is Role.TEMPORAL
+        }
         violated = selected & {*dict(expected.violated)}
         return selected - violated, violated
-    (outcome,) = outcomes(spec, parameters)
+    (outcome,) = check_outcomes(spec, parameters)
     temporal = [each for each in outcome.result.properties if each.kind is ClaimKind.TEMPORAL]
     return (
         {each.name for each in temporal if isinstance(each.verdict, Holds)},
@@ -151,21 +160,21 @@ def whole_runs(spec: str, parameters: str) -> tuple[set[str], set[str]]:
     )
 
 
-def _with_numbers(spec: str) -> tuple[str, ...]:
+def _finite_trace_claims(spec: str) -> tuple[str, ...]:
     """Return the names of the claims and covers whose traces are finite."""
     return (
         *IMPLICIT_CLAIMS,
-        *(name for name, mark in _marks(spec).items() if mark.role in NUMBERED),
+        *(name for name, mark in _marks_by_method(spec).items() if mark.role in FINITE_TRACE_ROLES),
     )
 
 
-def _marks(spec: str) -> dict[str, Mark]:
+def _marks_by_method(spec: str) -> dict[str, Mark]:
     file, _, name = spec.partition("::")
-    wanted = name or main(ROOT / file)
-    (cls,) = (each.cls for each in opened(ROOT / file).specs if each.name == wanted)
+    wanted = name or main_spec_name(ROOT / file)
+    (cls,) = (each.cls for each in load_cached_file(ROOT / file).specs if each.name == wanted)
     marks = {each: getattr(getattr(cls, each), MARK, None) for each in dir(cls)}
     return {each: mark for each, mark in marks.items() if isinstance(mark, Mark)}
 
 
-def _pairs(parameters: str) -> tuple[tuple[str, str], ...]:
+def _parse_parameters(parameters: str) -> tuple[tuple[str, str], ...]:
     return tuple((name, value) for name, _, value in (p.partition("=") for p in parameters.split()))

@@ -9,15 +9,15 @@ from __future__ import annotations
 import os
 from typing import Final
 
-GIVEN: Final = os.environ.get("FUZZ_SPECS")
-IS_FULL: Final = GIVEN is not None
+FUZZ_SPECS: Final = os.environ.get("FUZZ_SPECS")
+IS_FULL: Final = FUZZ_SPECS is not None
 
 
-def made_up(default: int) -> int:
+def fuzz_spec_count(default: int) -> int:
     """Return how many specs to generate: `FUZZ_SPECS`, or else `default`."""
-    return int(GIVEN or default)
+    return int(FUZZ_SPECS or default)
 
 
-def examples(default: int, thorough: int) -> int:
+def example_count(default: int, thorough: int) -> int:
     """Return how many examples a property test should try."""
     return thorough if IS_FULL else default

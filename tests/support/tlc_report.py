@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from support.oracles.tlc_comparison import Row
+from support.oracles.tlc_comparison import ComparisonRow
 
 _HEAD: Final = """\
 # Comparison with TLC
@@ -41,7 +41,7 @@ states but counts steps differently:
 _MARKS: Final = {"": "", "more": " ¹", "fewer": " ²"}
 
 
-def line_of(row: Row) -> str:
+def format_row(row: ComparisonRow) -> str:
     own = ", ".join(f"`{each}`" for each in row.violated)
     cells = [
         f"`{row.spec}`",
@@ -57,28 +57,28 @@ def line_of(row: Row) -> str:
     return f"| {' | '.join(cells)} |"
 
 
-def page(lines: Iterable[str]) -> str:
-    rows = sorted(set(lines), key=_order)
-    states = sum(int(_cells(each)[2].replace(",", "")) for each in rows)
-    claims = sum(int(_cells(each)[5]) for each in rows)
+def render_tlc_page(lines: Iterable[str]) -> str:
+    rows = sorted(set(lines), key=_row_sort_key)
+    states = sum(int(_split_cells(each)[2].replace(",", "")) for each in rows)
+    claims = sum(int(_split_cells(each)[5]) for each in rows)
     all_ = f"{len(rows)} specs and variants with {states:,} states and {claims:,} claims"
     total = f"**{all_}: TLC agrees.**"
     return _HEAD.format(total=total) + "\n".join(rows) + "\n" + _FOOT
 
 
-def lines_in(text: str) -> list[str]:
+def extract_rows(text: str) -> list[str]:
     return [each for each in text.splitlines() if each.startswith("| `") and "::" in each]
 
 
-def spec_in(line: str) -> str:
-    return _cells(line)[0].strip("`")
+def row_spec_name(line: str) -> str:
+    return _split_cells(line)[0].strip("`")
 
 
-def _cells(line: str) -> list[str]:
+def _split_cells(line: str) -> list[str]:
     return [each.strip() for each in line.strip("|").split(" | ")]
 
 
-def _order(line: str) -> tuple[str, bool, str]:
+def _row_sort_key(line: str) -> tuple[str, bool, str]:
     """Sort key that puts each spec before its variants."""
-    path, _, name = spec_in(line).partition("::")
+    path, _, name = row_spec_name(line).partition("::")
     return path, name.lower() != path.replace("_", ""), name

@@ -5,8 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import program_of
-from support.oracles.tlc import Answer, ask_tlc, needs_tlc
+from support.engines import load_program
+from support.oracles.tlc import TlcResult, needs_tlc
+from support.oracles.tlc import run_tlc as ask_tlc
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.reference import explore
@@ -15,7 +16,7 @@ from modelcheck.semantics.results.verdict import Holds, Violated
 SPECS = Path(__file__).with_name("export_specs")
 
 
-def run_tlc(spec: str, module: str, folder: Path) -> Answer:
+def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
     assert run(["export", spec, "-o", str(folder), "--symmetry", "off"]) == 0
     return ask_tlc(folder, f"{module}.tla", f"{module}.cfg")
 
@@ -24,11 +25,11 @@ def run_tlc(spec: str, module: str, folder: Path) -> Answer:
 @pytest.mark.parametrize(("file", "name"), [("verdicts", "Blink"), ("constructs", "Constructs")])
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
     path = SPECS / f"{file}.py"
-    result = explore(program_of(path, name))
+    result = explore(load_program(path, name))
     assert all(isinstance(each.verdict, Holds) for each in result.properties)
-    answer = run_tlc(f"{path}::{name}", name, tmp_path)
+    answer = export_and_run_tlc(f"{path}::{name}", name, tmp_path)
     assert answer.verdict is Holds
-    assert (answer.distinct, answer.depth) == (result.figures.distinct, result.figures.depth)
+    assert (answer.distinct, answer.depth) == (result.statistics.distinct, result.statistics.depth)
 
 
 @needs_tlc
@@ -45,9 +46,9 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
     file: str, name: str, module: str, message: str, tmp_path: Path, capsys
 ) -> None:
     path = SPECS / f"{file}.py"
-    result = explore(program_of(path, name))
+    result = explore(load_program(path, name))
     assert sum(isinstance(each.verdict, Violated) for each in result.properties) == 1
-    assert run_tlc(f"{path}::{name}", module, tmp_path).verdict is Violated
+    assert export_and_run_tlc(f"{path}::{name}", module, tmp_path).verdict is Violated
     output = tmp_path / f"{module}.cfg.out"
     assert message in output.read_text(encoding="utf-8")
     code = run(["replay", f"{path}::{name}", str(output)])

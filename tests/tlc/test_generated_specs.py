@@ -7,16 +7,16 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from fuzz.source.draw import Pen, roll_of
-from fuzz.source.specs import written
-from support.oracles.tlc import UnansweredError, needs_tlc
+from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.source.specs import random_spec
+from support.oracles.tlc import NoVerdictError, needs_tlc
 from support.oracles.tlc_comparison import compare_verdicts
-from support.thoroughness import IS_FULL, made_up
+from support.thoroughness import IS_FULL, fuzz_spec_count
 
-from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.export.tla.module import export
+from modelcheck.export.tla.module import export_module
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
@@ -26,7 +26,7 @@ from modelcheck.source.diagnostic import SpecError
 
 SEED = 27
 MAX_STATES = 400
-NUMBERS = range(made_up(0)) if IS_FULL else (2, 8)
+NUMBERS = range(fuzz_spec_count(0)) if IS_FULL else (2, 8)
 
 
 def with_exportable_claims(module: Typed) -> Typed:
@@ -34,7 +34,7 @@ def with_exportable_claims(module: Typed) -> Typed:
     kept = []
     for claim in module.temporal:
         try:
-            export(replace(module, temporal=(claim,)))
+            export_module(replace(module, temporal=(claim,)))
         except SpecError:
             continue
         kept.append(claim)
@@ -44,21 +44,23 @@ def with_exportable_claims(module: Typed) -> Typed:
 @needs_tlc
 @pytest.mark.parametrize("number", NUMBERS)
 def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
-    spec = written(Pen(roll_of(SEED, number), is_brief=True), of_runs=True)
+    spec = random_spec(
+        RandomSource(seeded_randint(SEED, number), is_brief=True), with_temporal=True
+    )
     path = tmp_path / "generated.py"
     path.write_text(spec.text, encoding="utf-8")
     try:
-        program = program_of(lower(load_spec_file(path, {}), spec.name))
+        program = build_program(lower(load_spec_file(path, {}), spec.name))
     except SpecError:
         pytest.skip("the front end rejects it")
     if not all(each.holds for each in check_assumptions(program)):
         pytest.skip("an assumption is false")
     result = explore(program, Options(Limits(states=MAX_STATES), keep_going=True))
     violated = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
-    if result.figures.distinct >= MAX_STATES or "evaluation" in violated:
+    if result.statistics.distinct >= MAX_STATES or "evaluation" in violated:
         pytest.skip("too many states, or an evaluation error, at which TLC stops")
     module = with_exportable_claims(program.module)
-    is_constrained = bool(module.of_kind(ClaimKind.CONSTRAINT))
+    is_constrained = bool(module.claims_of_kind(ClaimKind.CONSTRAINT))
     # Under a constraint, the checker also refutes a temporal claim by a bad prefix.
     temporal = {each.name for each in module.temporal} - (violated if is_constrained else set())
     claims = [
@@ -66,16 +68,19 @@ def test_tlc_agrees_on_a_generated_spec(number: int, tmp_path: Path) -> None:
         for each in result.properties
         if each.kind is not ClaimKind.TEMPORAL or each.name in temporal
     ]
-    exported = export(module, with_symmetry=False)
+    exported = export_module(module, with_symmetry=False)
     if re.search(r"\d{10}", exported.text):
         pytest.skip("TLC's integers have 32 bits")
     try:
         answer, differences, _ = compare_verdicts(exported, claims, tmp_path)
-    except UnansweredError as error:
+    except NoVerdictError as error:
         if re.search(r"The constraint of \w+ is equal to FALSE|ran out of memory", str(error)):
             pytest.skip("TLC rejects a constant constraint, or cannot expand so much fairness")
         raise
     assert answer.verdict is Holds
     assert differences == []
     if not is_constrained:  # TLC does not count excluded states
-        assert (answer.distinct, answer.depth) == (result.figures.distinct, result.figures.depth)
+        assert (answer.distinct, answer.depth) == (
+            result.statistics.distinct,
+            result.statistics.depth,
+        )

@@ -11,8 +11,8 @@ from typing import Final
 
 import pytest
 from support.oracles.tlc import needs_tlc
-from support.oracles.tlc_comparison import differences
-from support.spec_library import SPECS, names
+from support.oracles.tlc_comparison import tlc_disagreements
+from support.spec_library import SPECS, spec_names
 
 FAIR: Final = sorted(Path(__file__).with_name("specs").glob("*.py"))
 LIBRARY: Final = {
@@ -24,7 +24,7 @@ LIBRARY: Final = {
     "two_phase_commit": "TwoPhaseCommit",
 }
 CASES: Final = [
-    *((path, name) for path in FAIR for name in names(path)),
+    *((path, name) for path in FAIR for name in spec_names(path)),
     *((path, LIBRARY[path.stem]) for path in SPECS if path.stem in LIBRARY),
 ]
 
@@ -32,4 +32,4 @@ CASES: Final = [
 @needs_tlc
 @pytest.mark.parametrize(("path", "name"), CASES, ids=[name for _, name in CASES])
 def test_tlc_agrees(path: Path, name: str, tmp_path: Path) -> None:
-    assert differences(path, name, tmp_path) == []
+    assert tlc_disagreements(path, name, tmp_path) == []

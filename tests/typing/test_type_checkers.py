@@ -15,14 +15,14 @@ from pathlib import Path
 from typing import TypeAlias, TypedDict
 
 import pytest
-from support.doc_examples import PAGES, files, sessions
+from support.doc_examples import PAGES, console_sessions, example_files
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
 CASES = sorted((HERE / "cases").glob("*.py"))
 SPECS_DIR = ROOT / "specs"
 SPECS = sorted(SPECS_DIR.rglob("*.py"))
-REFUSED = "[exit 150]"
+REJECTED = "[exit 150]"
 
 pytestmark = pytest.mark.xdist_group("typing")  # each tool runs once, not once per worker
 
@@ -51,22 +51,22 @@ class _Report(TypedDict):
     generalDiagnostics: list[_Diagnostic]
 
 
-def samples() -> dict[str, str]:
+def manual_specs() -> dict[str, str]:
     """Return the manual's specs by file name, except those that it shows being rejected."""
-    shown = [session for page in PAGES for session in sessions(page)]
-    rejected = " ".join(each.command for each in shown if REFUSED in each.printed)
-    actual = {name: text for page in PAGES for name, text in files(page).items()}
+    shown = [session for page in PAGES for session in console_sessions(page)]
+    rejected = " ".join(each.command for each in shown if REJECTED in each.printed)
+    actual = {name: text for page in PAGES for name, text in example_files(page).items()}
     return {name: text for name, text in actual.items() if name not in rejected}
 
 
-SAMPLES = [Path(name) for name in samples()]
+SAMPLES = [Path(name) for name in manual_specs()]
 
 
 @pytest.fixture(scope="session")
 def samples_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder that holds the manual's specs."""
     folder = tmp_path_factory.mktemp("manual")
-    for name, text in samples().items():
+    for name, text in manual_specs().items():
         (folder / name).write_text(text, encoding="utf-8")
     return folder
 
@@ -109,7 +109,7 @@ def pyright(samples_dir: Path) -> ErrorsByFile:
     return actual
 
 
-def expected(path: Path, tool: str) -> dict[int, str]:
+def expected_errors(path: Path, tool: str) -> dict[int, str]:
     """Return, by line, the rule that the line's `error` comment expects from `tool`."""
     lines = enumerate(path.read_text(encoding="utf-8").splitlines(), start=1)
     matches = ((number, _EXPECTED.search(line)) for number, line in lines)
@@ -117,7 +117,7 @@ def expected(path: Path, tool: str) -> dict[int, str]:
 
 
 def test_the_cases_include_valid_files_and_mistakes() -> None:
-    assert [len(expected(path, "mypy")) > 20 for path in CASES] == [True, False, False]
+    assert [len(expected_errors(path, "mypy")) > 20 for path in CASES] == [True, False, False]
     assert len(SPECS) >= 3
     assert len(SAMPLES) >= 3
 
@@ -128,7 +128,7 @@ def test_exactly_the_lines_with_a_mistake_are_rejected(
     tool: str, path: Path, request: pytest.FixtureRequest
 ) -> None:
     actual: ErrorsByFile = request.getfixturevalue(tool)
-    wanted = expected(path, tool) if path in CASES else {}
+    wanted = expected_errors(path, tool) if path in CASES else {}
     assert sorted(actual[path.name]) == sorted(wanted)
     unnamed = {line: rule for line, rule in wanted.items() if rule not in actual[path.name][line]}
     assert unnamed == {}

@@ -16,7 +16,7 @@ from modelcheck.cli.options import (
     require_z3,
     spec_argument,
 )
-from modelcheck.cli.output import note
+from modelcheck.cli.output import print_note
 from modelcheck.cli.param_types import DurationType, SizeType
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.commands.common.request import CheckRequest
@@ -128,7 +128,7 @@ def command(
         variant,
         model=model,
         regardless=regardless,
-        tell=note,
+        on_note=print_note,
         within=within,
         lists_lemmas=writer.has_json,
     )
@@ -137,4 +137,4 @@ def command(
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,
     )
-    return reporter.show_all(check_bounded(request, reporter.observe_length))
+    return reporter.report_results(check_bounded(request, reporter.show_bmc_progress))

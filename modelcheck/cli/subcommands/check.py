@@ -18,7 +18,7 @@ from modelcheck.cli.options import (
     report_options,
     spec_argument,
 )
-from modelcheck.cli.output import note
+from modelcheck.cli.output import print_note
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.semantics.results.verdict import Limits
@@ -122,10 +122,10 @@ def command(
         options,
         model,
         regardless,
-        note,
+        print_note,
         needs_fairness,
         within,
-        writer.has_pictures,
+        writer.has_diagrams,
         lists_lemmas=writer.has_json,
     )
     reporter = Reporter(
@@ -133,4 +133,4 @@ def command(
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,
     )
-    return reporter.show_all(check(request, reporter.observe))
+    return reporter.report_results(check(request, reporter.show_search_progress))

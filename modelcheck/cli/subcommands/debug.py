@@ -77,8 +77,8 @@ def command(
     When the step ends, print what it changed and the value of the claim. The trace is the one that
     `mc check` prints with the same options.
     """
-    from modelcheck.commands.replay import find_trace, saved_run, stop_at
-    from modelcheck.explicit.traces.replay import Refused
+    from modelcheck.commands.replay import find_trace, load_saved_trace, prepare_breakpoint
+    from modelcheck.explicit.traces.replay import RejectedStep
     from modelcheck.report.text.replay import (
         debug_claim_banner,
         debug_step_banner,
@@ -89,17 +89,17 @@ def command(
         if model is not None:
             reason = "a saved trace uses the parameters it was saved with"
             raise ConfigError(ExclusiveOptions("--trace", "--model", reason))
-        loaded = saved_run(spec, parameters, trace, name)
+        loaded = load_saved_trace(spec, parameters, trace, name)
     else:
         options = parse_engine_options(engine, symmetry, workers)
         limits = Limits(max_states, max_depth, seconds, memory)
         loaded = find_trace(spec, parameters, name, options, limits, model)
     for note in loaded.notes:
         print_error(f"note: {note}")
-    stop = stop_at(loaded, step)
-    module, entry = loaded.ready.loaded.module, stop.entry
-    if isinstance(entry, Refused):
-        print_error(f"step {entry.step} of the trace is not allowed: {entry.why.message}")
+    stop = prepare_breakpoint(loaded, step)
+    module, entry = loaded.spec.loaded.module, stop.entry
+    if isinstance(entry, RejectedStep):
+        print_error(f"step {entry.step} of the trace is not allowed: {entry.reason.message}")
         return ExitCode.SAFETY
     if stop.claim is not None:
         emit(debug_claim_banner(module, loaded.trace, stop.claim, loaded.binding))
@@ -122,7 +122,7 @@ _SKIPPED_MODULES = (
 """Glob patterns of the modules that `s` does not step into and `w` does not show."""
 
 
-class _Debugger(pdb.Pdb):
+class _SpecDebugger(pdb.Pdb):
     """A pdb that shows only the user's frames and records whether the user quit."""
 
     has_quit = False
@@ -149,7 +149,7 @@ class _Debugger(pdb.Pdb):
 
 def _run_in_debugger(entry: DebugCall, label: str, format_result: Callable[[object], str]) -> None:
     """Run `entry` under pdb, then print `format_result` of its return value."""
-    debugger = _Debugger()
+    debugger = _SpecDebugger()
     try:
         returned: object = entry.context.run(debugger.runcall, entry.method, *entry.arguments)
     except Exception as error:  # noqa: BLE001  # the exception is what the user is debugging

@@ -8,17 +8,21 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.file_names import alternatives, folded
+from modelcheck.cli.file_names import case_folded_key, numbered_names
 from modelcheck.cli.options import (
     parameter_option,
     parse_output_path,
     spec_argument,
 )
-from modelcheck.cli.output import check_writable, emit, note, print_diagnostics, write_file
-from modelcheck.cli.overwrite_guard import Generated, check_generated, check_safe_to_overwrite
+from modelcheck.cli.output import check_writable, emit, print_diagnostics, print_note, write_file
+from modelcheck.cli.overwrite_guard import (
+    GeneratedFileKind,
+    check_generated,
+    check_safe_to_overwrite,
+)
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -53,50 +57,54 @@ def command(*, spec: str, parameters: RawParameters, path: Path | None) -> int:
     if Path(spec).is_dir() and path is None:
         message = "an output folder is required: mc doc SPECS -o FOLDER"
         raise click.UsageError(message)
-    files = {} if path is None else _files(spec, path)
-    for page in generate_pages(spec, parameters, note):
+    files = {} if path is None else _output_paths(spec, path)
+    for page in generate_pages(spec, parameters, print_note):
         if isinstance(page, RejectedSpec):
             diagnostics = page.error.diagnostics
             print_diagnostics(diagnostics, page.sources)
             codes.append(page.exit_code)
             if path is not None:
-                text = error_page(page.spec, render(diagnostics, page.sources))
-                write_file(files[page.spec], text, Generated.SPEC_PAGE)
+                text = error_page(page.spec, render_diagnostics(diagnostics, page.sources))
+                write_file(files[page.spec], text, GeneratedFileKind.SPEC_PAGE)
         elif path is None:
             emit(page.text.rstrip("\n"))
         else:
-            write_file(files[page.spec], page.text, Generated.SPEC_PAGE)
+            write_file(files[page.spec], page.text, GeneratedFileKind.SPEC_PAGE)
             emit(f"page in {files[page.spec]}")
     return worst_exit_code(codes)
 
 
-def _files(spec: str, path: Path) -> dict[str, Path]:
+def _output_paths(spec: str, path: Path) -> dict[str, Path]:
     """Map each spec's path to its output file.
 
     Raises: `ConfigError` if a file is not writable (MC306) or is not a generated page (MC373).
     """
-    from modelcheck.commands.common.loader import targets
+    from modelcheck.commands.common.loader import resolve_targets
 
-    specs = [each.path for each in targets(spec)]
+    specs = [each.path for each in resolve_targets(spec)]
     files = {str(each): path for each in specs}
     if Path(spec).is_dir():
-        files = {each: path / name for each, name in _names(Path(spec), specs).items()}
+        files = {each: path / name for each, name in _unique_page_names(Path(spec), specs).items()}
     for each in files.values():
         check_safe_to_overwrite(each, [spec])
         check_writable(each)
-        check_generated(each, Generated.SPEC_PAGE)
+        check_generated(each, GeneratedFileKind.SPEC_PAGE)
     return files
 
 
-def _names(folder: Path, specs: Sequence[Path]) -> dict[str, str]:
+def _unique_page_names(folder: Path, specs: Sequence[Path]) -> dict[str, str]:
     """Map each spec to a unique page name, prefixed with its folders if the stem is ambiguous."""
-    stem_counts = Counter(folded(each.stem) for each in specs)
+    stem_counts = Counter(case_folded_key(each.stem) for each in specs)
     names: dict[str, str] = {}
     taken: set[str] = set()
     for each in specs:
-        folders = each.relative_to(folder).parts[:-1] if stem_counts[folded(each.stem)] > 1 else ()
-        stems = alternatives(".".join([*folders, each.stem]))
-        stem = next(stem for stem in stems if folded(stem) not in taken)
-        taken.add(folded(stem))
+        folders = (
+            each.relative_to(folder).parts[:-1]
+            if stem_counts[case_folded_key(each.stem)] > 1
+            else ()
+        )
+        stems = numbered_names(".".join([*folders, each.stem]))
+        stem = next(stem for stem in stems if case_folded_key(stem) not in taken)
+        taken.add(case_folded_key(stem))
         names[str(each)] = f"{stem}.md"
     return names

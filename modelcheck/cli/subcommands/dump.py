@@ -43,11 +43,11 @@ def command(*, spec: str, stage: str, parameters: RawParameters) -> int:
     """Print an intermediate representation of SPEC."""
     from modelcheck.commands.common.loader import prepare_single_spec
 
-    emit(_stage(prepare_single_spec(spec, parameters), stage).rstrip("\n"))
+    emit(_render_stage(prepare_single_spec(spec, parameters), stage).rstrip("\n"))
     return ExitCode.HOLDS
 
 
-def _stage(spec: PreparedSpec, stage: str) -> str:
+def _render_stage(spec: PreparedSpec, stage: str) -> str:
     """Render `spec` at a compiler stage, importing only what that stage needs."""
     from modelcheck.ir.printer.modules import show_normal, show_typed
 
@@ -56,9 +56,9 @@ def _stage(spec: PreparedSpec, stage: str) -> str:
         case "typed":
             return show_typed(module)
         case "layout":
-            from modelcheck.explicit.abi.layout import format_layout, layout_of
+            from modelcheck.explicit.abi.layout import format_layout, state_layout
 
-            return format_layout(layout_of(module))
+            return format_layout(state_layout(module))
         case "llvm":
             return llvm_text(spec)
         case "smt":
@@ -67,9 +67,9 @@ def _stage(spec: PreparedSpec, stage: str) -> str:
 
             return smt_text(spec)
         case "tla":
-            from modelcheck.export.tla.module import export
+            from modelcheck.export.tla.module import export_module
 
-            return export(module).text
+            return export_module(module).text
         case _:
             from modelcheck.passes.normal_form import normalise
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.file_names import alternatives, folded
+from modelcheck.cli.file_names import case_folded_key, numbered_names
 from modelcheck.cli.options import parameter_option, spec_argument
-from modelcheck.cli.output import emit, make_folder, note, print_diagnostics, write_file
-from modelcheck.cli.overwrite_guard import Generated, check_generated
+from modelcheck.cli.output import emit, make_folder, print_diagnostics, print_note, write_file
+from modelcheck.cli.overwrite_guard import GeneratedFileKind, check_generated
 from modelcheck.commands.common.errors import OverwrittenFile
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.rejected_spec import RejectedSpec
@@ -74,7 +74,7 @@ def command(
     request = ExportRequest(spec, parameters, model, variant, with_symmetry=symmetry == "on")
     codes: list[int] = []
     written: dict[str, str] = {}
-    for result in export_specs(request, note):
+    for result in export_specs(request, print_note):
         if isinstance(result, RejectedSpec):
             print_diagnostics(result.error.diagnostics, result.sources)
             codes.append(result.exit_code)
@@ -83,11 +83,16 @@ def command(
         if folder is None:
             emit(module.text.rstrip("\n"))
         else:
-            emit(f"module in {_write(module, folder, source.stem, written) / module.name}.tla")
+            emit(
+                "module in "
+                f"{_write_tla_module(module, folder, source.stem, written) / module.name}.tla"
+            )
     return worst_exit_code(codes)
 
 
-def _write(module: TlaModule, folder: Path, subfolder: str, written: dict[str, str]) -> Path:
+def _write_tla_module(
+    module: TlaModule, folder: Path, subfolder: str, written: dict[str, str]
+) -> Path:
     """Write a module and its dependencies, and return their folder.
 
     TLC requires a file to be named after its module, so a name clash is resolved by a `subfolder`.
@@ -99,25 +104,25 @@ def _write(module: TlaModule, folder: Path, subfolder: str, written: dict[str, s
     required.append((f"{module.name}.cfg", module.config.text))
     texts: dict[str, str] = {}
     for name, text in required:
-        if texts.setdefault(folded(name), text) != text:
+        if texts.setdefault(case_folded_key(name), text) != text:
             reason = f"as `{module.name}` needs two modules of that name"
             hint = "rename one of the two classes"
             raise ConfigError(OverwrittenFile(str(folder / name), reason, hint))
     destination = next(
         each
-        for each in chain([folder], (folder / name for name in alternatives(subfolder)))
-        if all(written.get(folded(each / name), text) == text for name, text in required)
+        for each in chain([folder], (folder / name for name in numbered_names(subfolder)))
+        if all(written.get(case_folded_key(each / name), text) == text for name, text in required)
     )
     # TLC does not read the configuration of a dependency, so any earlier one will do.
     optional = [(f"{each.name}.cfg", each.config.text) for each in modules]
     files = {destination / name: text for name, text in (*optional, *required)}
-    files = {path: text for path, text in files.items() if folded(path) not in written}
+    files = {path: text for path, text in files.items() if case_folded_key(path) not in written}
     for path in files:
-        check_generated(path, Generated.EXPORT)
+        check_generated(path, GeneratedFileKind.EXPORT)
     make_folder(destination)
     for path, text in files.items():
-        write_file(path, text, Generated.EXPORT)
-        written[folded(path)] = text
+        write_file(path, text, GeneratedFileKind.EXPORT)
+        written[case_folded_key(path)] = text
     return destination
 
 

@@ -15,7 +15,7 @@ from modelcheck.cli.options import (
     limit_options,
     report_options,
 )
-from modelcheck.cli.output import add_to_summary, note, print_diagnostics
+from modelcheck.cli.output import append_github_summary, print_diagnostics, print_note
 from modelcheck.cli.param_types import NonEmptyStringType
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
@@ -65,7 +65,7 @@ def _format_no_verdict(no_verdict: NoVerdict, form: str, done: Iterable[GateRow]
     return f"{reason}\n\n{gate_text(partial_result, RenderOptions())}" if rows else reason
 
 
-def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa: ARG001  # a `ReportJoiner`
+def _join_gate_reports(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa: ARG001  # a `ReportJoiner`
     """Concatenate `parts`; a gate report is already a complete document."""
     return "\n".join(parts)
 
@@ -74,7 +74,7 @@ def _join(parts: Sequence[str], form: str, subject: str | None) -> str:  # noqa:
     "gate",
     cls=ReportCommand,
     format_no_verdict=_format_no_verdict,
-    join=_join,
+    join=_join_gate_reports,
     stdout_format="text",
     epilog=_EPILOG,
 )
@@ -118,7 +118,7 @@ def command(
     not match.
     """
     from modelcheck.gate.request import GateRequest
-    from modelcheck.gate.runner import gate
+    from modelcheck.gate.runner import run_gate
 
     limits = Limits(max_states, max_depth, seconds, memory)
     progress = ProgressLine(sys.stderr)
@@ -128,9 +128,9 @@ def command(
 
     def observe(done: Collection[GateRow], total: int) -> None:
         nonlocal last_saved
-        progress.tell(f"{len(done)} of {total} runs")
+        progress.show_text(f"{len(done)} of {total} runs")
         if monotonic() > last_saved + _SAVE_INTERVAL_S:
-            writer.keep_so_far(partial(_format_no_verdict, done=done))
+            writer.save_partial_report(partial(_format_no_verdict, done=done))
             last_saved = monotonic()
 
     if writes:
@@ -141,30 +141,30 @@ def command(
         message = "`--yes` requires `--write`"
         raise click.UsageError(message)
     with sigterm_as_interrupt():  # CI runners cancel jobs with SIGTERM
-        result = gate(request, observe)
+        result = run_gate(request, observe)
     progress.clear()
-    writer.keep(_text(result, writer.saved, RenderOptions()))
+    writer.append_to_file(_render_gate_result(result, writer.file_format, RenderOptions()))
     writer.finish()
-    if writer.saved == "github":
+    if writer.file_format == "github":
         from modelcheck.cli.subcommands.gate_annotations import (
             pull_request_comment,  # only GitHub shows it
         )
 
-        add_to_summary(f"{pull_request_comment(result)}\n")
+        append_github_summary(f"{pull_request_comment(result)}\n")
     for each in result.notes:
-        note(each)
+        print_note(each)
     # A variant repeats the errors of its spec; print each only once.
-    diagnostics = tuple(dict.fromkeys(each for row in result.red for each in row.findings))
-    if writer.shown in {"text", "summary", "junit"} and diagnostics:
+    diagnostics = tuple(dict.fromkeys(each for row in result.failed_rows for each in row.findings))
+    if writer.stdout_format in {"text", "summary", "junit"} and diagnostics:
         print_diagnostics(diagnostics)
-    text = _text(result, writer.shown, writer.page)
+    text = _render_gate_result(result, writer.stdout_format, writer.render_options)
     if text:
-        writer.show(text)
+        writer.write_stdout(text)
     return result.exit_code
 
 
-def _text(result: GateResult, form: str, options: RenderOptions) -> str:
-    from modelcheck.report.ci.gate import gate_github, gate_json, gate_sarif
+def _render_gate_result(result: GateResult, form: str, options: RenderOptions) -> str:
+    from modelcheck.report.ci.gate import gate_github_annotations, gate_json, gate_sarif
     from modelcheck.report.ci.junit import gate_junit
     from modelcheck.report.text.gate import gate_summary, gate_text
 
@@ -176,7 +176,7 @@ def _text(result: GateResult, form: str, options: RenderOptions) -> str:
                 relocate_to_specs,  # other forms show the manifest
             )
 
-            write = gate_github if form == "github" else gate_sarif
+            write = gate_github_annotations if form == "github" else gate_sarif
             return write(relocate_to_specs(result))
         case "markdown":
             from modelcheck.cli.subcommands.gate_annotations import pull_request_comment  # as above

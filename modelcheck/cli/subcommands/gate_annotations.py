@@ -16,12 +16,12 @@ from modelcheck.commands.common.request import CheckRequest
 from modelcheck.frontend.syntax.outline import spec_locations
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.errors import (
+    IncompleteCheck,
     UnexpectedResult,
-    Unfinished,
     UnmetExpectation,
     ValueMismatch,
 )
-from modelcheck.report.ci.markdown import markdown
+from modelcheck.report.ci.markdown import join_markdown_sections
 from modelcheck.report.formats import render_outcome
 from modelcheck.report.markdown.escaping import COMMENT_LIMIT
 from modelcheck.report.results.gate import GateResult, GateRow
@@ -40,7 +40,9 @@ _DETAILS_LIMIT: Final = 45_000
 def pull_request_comment(result: GateResult) -> str:
     """Render the gate's table as Markdown, followed by diagrams of the counterexamples."""
     violating = [
-        each for each in result.red if each.model is not None and _has_unexpected_violation(each)
+        each
+        for each in result.failed_rows
+        if each.model is not None and _has_unexpected_violation(each)
     ]
     requests = [
         CheckRequest(each.spec, model=each.model) for each in violating[:_MAX_COUNTEREXAMPLES]
@@ -51,7 +53,7 @@ def pull_request_comment(result: GateResult) -> str:
         for each in outcomes
         if isinstance(each, Outcome)
     ]
-    details = markdown(parts, _DETAILS_LIMIT)
+    details = join_markdown_sections(parts, _DETAILS_LIMIT)
     table = gate_markdown(result, COMMENT_LIMIT - len(details))
     return f"{table}\n{details}" if details else table
 
@@ -61,9 +63,9 @@ def _has_unexpected_violation(row: GateRow) -> bool:
     return any(isinstance(each, UnmetExpectation) and each.key == "holds" for each in row.findings)
 
 
-_MISMATCH_DIAGNOSTICS: Final = (UnmetExpectation, ValueMismatch, UnexpectedResult, Unfinished)
+_MISMATCH_DIAGNOSTICS: Final = (UnmetExpectation, ValueMismatch, UnexpectedResult, IncompleteCheck)
 """Diagnostics about a result, as opposed to errors in the manifest itself."""
-_NAME: Final = re.compile(r"`(?:\w+\.)*(\w+)`")
+_QUOTED_NAME: Final = re.compile(r"`(?:\w+\.)*(\w+)`")
 
 
 def relocate_to_specs(result: GateResult) -> GateResult:
@@ -79,13 +81,15 @@ def relocate_to_specs(result: GateResult) -> GateResult:
     def relocate_row(row: GateRow) -> GateRow:
         path, _, spec = row.spec.partition("::")
         names = locations(path).get(spec, {}) if row.findings else {}
-        return replace(row, findings=tuple(_relocate(each, names, spec) for each in row.findings))
+        return replace(
+            row, findings=tuple(_relocate_diagnostic(each, names, spec) for each in row.findings)
+        )
 
     return replace(result, rows=tuple(map(relocate_row, result.rows)))
 
 
-def _relocate(diagnostic: Diagnostic, spans: dict[str, Span], spec: str) -> Diagnostic:
+def _relocate_diagnostic(diagnostic: Diagnostic, spans: dict[str, Span], spec: str) -> Diagnostic:
     if not isinstance(diagnostic, _MISMATCH_DIAGNOSTICS) or spec not in spans:
         return diagnostic
-    named = (each for each in _NAME.findall(diagnostic.message) if each in spans)
+    named = (each for each in _QUOTED_NAME.findall(diagnostic.message) if each in spans)
     return replace(diagnostic, span=spans[next(named, spec)])

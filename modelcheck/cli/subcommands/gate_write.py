@@ -9,8 +9,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from modelcheck.cli.output import make_folder, note, print_diagnostics, print_error, write_file
-from modelcheck.cli.overwrite_guard import Generated, check_generated, check_unchanged
+from modelcheck.cli.output import (
+    make_folder,
+    print_diagnostics,
+    print_error,
+    print_note,
+    write_file,
+)
+from modelcheck.cli.overwrite_guard import GeneratedFileKind, check_generated, check_unchanged
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.gate.manifest_update import plan_updates
 from modelcheck.source.exit_codes import ExitCode
@@ -21,13 +27,13 @@ if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.gate.manifest_update import ManifestUpdate
     from modelcheck.gate.request import GateRequest
-    from modelcheck.gate.runner import Observer
+    from modelcheck.gate.runner import GateObserver
     from modelcheck.report.terminal.progress import ProgressLine
 
 
 def update_manifests(
     request: GateRequest,
-    observe: Observer,
+    observe: GateObserver,
     progress: ProgressLine,
     writer: ReportWriter,
     *,
@@ -38,7 +44,7 @@ def update_manifests(
     The user is prompted only on a terminal. Return the worst exit code of the failed checks,
     counting an unwritten change as 14.
     """
-    if writer.path is not None or writer.shown not in {"text", "summary"}:
+    if writer.path is not None or writer.stdout_format not in {"text", "summary"}:
         message = "`--write` prints a diff and cannot produce a report"
         raise click.UsageError(message)
     plan = plan_updates(request, observe)
@@ -49,34 +55,34 @@ def update_manifests(
     codes = [row.exit_code for row in plan.failed]
     if not plan.manifests:
         if not diagnostics:
-            writer.show("all manifests are up to date")
+            writer.write_stdout("all manifests are up to date")
         return worst_exit_code(codes)
     for each in plan.manifests:
         if each.is_page:
-            check_generated(each.path, Generated.GATE_PAGE)
-    writer.show("\n".join(map(_unified_diff, plan.manifests)))
+            check_generated(each.path, GeneratedFileKind.GATE_PAGE)
+    writer.write_stdout("\n".join(map(_unified_diff, plan.manifests)))
     for each in plan.manifests:
         for warning in each.warnings:
             print_error(f"warning: {warning}")
-    files = _counted(plan.manifests)
+    files = _format_file_counts(plan.manifests)
     if not is_confirmed and sys.stdin.isatty() and sys.stdout.isatty():
         is_confirmed = click.confirm(f"\nWrite {files}?", default=False)
     if not is_confirmed:
-        note(f"nothing was written; pass `--yes` to write {files}")
+        print_note(f"nothing was written; pass `--yes` to write {files}")
         return worst_exit_code([*codes, ExitCode.UNREACHED])
     for each in plan.manifests:
         check_unchanged(each.path, each.before)
     for each in plan.manifests:
         if each.is_page:
             make_folder(each.path.parent)
-            write_file(each.path, each.after, Generated.GATE_PAGE)
+            write_file(each.path, each.after, GeneratedFileKind.GATE_PAGE)
         else:
             write_file(each.path, each.after, keeps_encoding=True)
-    writer.show(f"\n{files} written")
+    writer.write_stdout(f"\n{files} written")
     return worst_exit_code(codes)
 
 
-def _counted(updates: Sequence[ManifestUpdate]) -> str:
+def _format_file_counts(updates: Sequence[ManifestUpdate]) -> str:
     """Return, for example, `1 manifest and 2 pages`."""
     counts = Counter("page" if each.is_page else "manifest" for each in updates)
     return " and ".join(f"{count} {noun}{'s' * (count > 1)}" for noun, count in counts.items())

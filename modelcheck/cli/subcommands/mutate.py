@@ -14,7 +14,7 @@ from modelcheck.cli.options import (
     report_options,
     spec_argument,
 )
-from modelcheck.cli.output import note, print_diagnostics
+from modelcheck.cli.output import print_diagnostics, print_note
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.report.terminal.progress import ProgressLine
@@ -91,26 +91,34 @@ def command(
     from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    request = MutateRequest(spec, parameters, limits, model, floor, processes, note)
+    request = MutateRequest(spec, parameters, limits, model, floor, processes, print_note)
     progress = ProgressLine(sys.stderr)
     codes: list[int] = []
-    for result in mutate(request, lambda done, total: progress.tell(f"{done} of {total} mutants")):
+    for result in mutate(
+        request, lambda done, total: progress.show_text(f"{done} of {total} mutants")
+    ):
         progress.clear()
         codes.append(result.exit_code)
         if isinstance(result, RejectedSpec):
             diagnostics = result.error.diagnostics
             print_diagnostics(diagnostics, result.sources)
-            writer.refuse(
+            writer.report_no_verdict(
                 NoVerdict(result.spec, NoVerdictReason.REFUSED, result.exit_code, diagnostics)
             )
             continue
         if writer.path is not None:
-            writer.keep(_text(result, writer.saved, writer.page.in_file()))
-        writer.show(_text(result, writer.shown, writer.page))
+            writer.append_to_file(
+                _render_mutation_result(
+                    result, writer.file_format, writer.render_options.for_file()
+                )
+            )
+        writer.write_stdout(
+            _render_mutation_result(result, writer.stdout_format, writer.render_options)
+        )
     return worst_exit_code(codes)
 
 
-def _text(result: MutationResult, form: str, options: RenderOptions) -> str:
+def _render_mutation_result(result: MutationResult, form: str, options: RenderOptions) -> str:
     from modelcheck.report.json_mutate import mutants_json
     from modelcheck.report.text.mutate import mutants_text, mutation_summary
 

@@ -18,7 +18,7 @@ from modelcheck.cli.options import (
     require_z3,
     resource_limit_options,
 )
-from modelcheck.cli.output import check_writable, emit, note, write_report
+from modelcheck.cli.output import check_writable, emit, print_note, write_report
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
 from modelcheck.cli.param_types import NameListType, NonEmptyStringType
 from modelcheck.cli.report_command import ReportCommand
@@ -59,7 +59,7 @@ class RecheckArgs:
     path: Path
     spec: str | None
     seconds: float | None
-    page: RenderOptions
+    render_options: RenderOptions
     is_brief: bool
 
 
@@ -74,11 +74,11 @@ def run_recheck(args: RecheckArgs, context: click.Context) -> int:
         if is_set and name not in _RECHECK_OPTIONS:
             reason = "the certificate determines the claims and the parameters"
             raise ConfigError(ExclusiveOptions(max(each.opts, key=len), "--recheck", reason))
-    from modelcheck.commands.proofs.recheck import recheck  # loads z3
+    from modelcheck.commands.proofs.recheck import recheck_certificate  # loads z3
 
-    result = recheck(args.path, args.spec, args.seconds)
-    emit(recheck_report(result, args.page, brief=args.is_brief))
-    return ExitCode.HOLDS if result.open is None else ExitCode.INCONCLUSIVE
+    result = recheck_certificate(args.path, args.spec, args.seconds)
+    emit(recheck_report(result, args.render_options, brief=args.is_brief))
+    return ExitCode.HOLDS if result.undecided is None else ExitCode.INCONCLUSIVE
 
 
 _EPILOG = """\b
@@ -173,13 +173,15 @@ def command(
     """Prove the claims of SPEC by induction, with its lemmas."""
     require_z3()
     from modelcheck.cli.reporter import Reporter
-    from modelcheck.commands.common.loader import one_target
+    from modelcheck.commands.common.loader import resolve_single_target
     from modelcheck.commands.proofs.prove import prove_all
     from modelcheck.commands.proofs.request import ProveRequest
 
     if recheck is not None:
-        brief = writer.shown == "summary"
-        return run_recheck(RecheckArgs(recheck, spec, seconds, writer.page, brief), context)
+        brief = writer.stdout_format == "summary"
+        return run_recheck(
+            RecheckArgs(recheck, spec, seconds, writer.render_options, brief), context
+        )
     if spec is None:
         raise click.MissingParameter(ctx=context, param_hint="'SPEC'", param_type="argument")
     if find and certificate is not None:
@@ -193,10 +195,10 @@ def command(
         for_all,
         seconds,
         model,
-        certified=certificate is not None,
+        wants_certificate=certificate is not None,
         find=find,
         memory_bytes=memory,
-        tell=note,
+        tell=print_note,
     )
     reporter = Reporter(
         writer,
@@ -205,8 +207,8 @@ def command(
     )
     checked = prove_all(request)
     if certificate is not None:
-        one_target(spec)
+        resolve_single_target(spec)
         check_safe_to_overwrite(certificate, [spec])
         check_writable(certificate)
-        checked = write_certificates(checked, certificate, silent=writer.shown == "json")
-    return reporter.show_all(checked)
+        checked = write_certificates(checked, certificate, silent=writer.stdout_format == "json")
+    return reporter.report_results(checked)

@@ -65,18 +65,18 @@ def command(
         LoadedTrace,
         explain_disabled_step,
         load_or_cross_replay,
+        read_trace_file,
         replay_trace,
-        text_of,
     )
-    from modelcheck.explicit.traces.replay import Refused, StateMismatch
-    from modelcheck.report.text.replay import accepted_text, rejected_step_text
+    from modelcheck.explicit.traces.replay import RejectedStep, StateMismatch
+    from modelcheck.report.text.replay import accepted_trace_text, rejected_step_text
 
     path = file or trace
     if path is None or (file is not None and trace is not None):
         message = "expected exactly one trace: mc replay SPEC TRACE"
         raise click.UsageError(message)
     options = terminal_options(color, is_full=full)
-    text = text_of(path)
+    text = read_trace_file(path)
     if '"schema": "modelcheck/' not in text:
         from modelcheck.commands.external_replay import replay_external_trace  # seldom needed
 
@@ -88,28 +88,36 @@ def command(
         print_error(f"note: {note}")
     if not isinstance(loaded, LoadedTrace):
         return _print_cross_replay(loaded, options)
-    module = loaded.ready.loaded.module
+    module = loaded.spec.loaded.module
     result = replay_trace(loaded)
-    if isinstance(result, Refused):
-        reason = result.why.fields if isinstance(result.why, StateMismatch) else result.why.message
+    if isinstance(result, RejectedStep):
+        reason = (
+            result.reason.fields
+            if isinstance(result.reason, StateMismatch)
+            else result.reason.message
+        )
         guard = explain_disabled_step(loaded, result, options.width)
         emit(rejected_step_text(module, loaded.trace, result.step, reason, options, guard))
         return ExitCode.SAFETY
-    emit(accepted_text(module, result.trace, options, loaded.loop))
+    emit(accepted_trace_text(module, result.trace, options, loaded.loop))
     return ExitCode.HOLDS
 
 
 def _print_external_replay(replay: ExternalReplay, options: RenderOptions) -> int:
     """Print the result of replaying another checker's trace, and return the exit code."""
     from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided
-    from modelcheck.report.text.replay import accepted_text, diverged_text, undecided_text
+    from modelcheck.report.text.replay import (
+        accepted_trace_text,
+        undecided_lasso_text,
+        unreachable_state_text,
+    )
 
-    module, result, trace = replay.ready.loaded.module, replay.found, replay.told
+    module, result, trace = replay.spec.loaded.module, replay.result, replay.trace
     if replay.omitted:
         names = ", ".join(f"`{name}`" for name in replay.omitted)
         print_error(f"note: the trace omits {names}; every possible value is tried")
     if isinstance(result, Undecided):
-        emit(undecided_text(result.rounds))
+        emit(undecided_lasso_text(result.rounds))
         return ExitCode.INCONCLUSIVE
     if isinstance(result, NoMatchingStep):
         closes_loop = result.rounds > 0 and result.number == trace.loop
@@ -118,12 +126,12 @@ def _print_external_replay(replay: ExternalReplay, options: RenderOptions) -> in
         if repetition := result.rounds - closes_loop:
             target += f", in iteration {repetition + 1} of the loop"
         emit(
-            diverged_text(
+            unreachable_state_text(
                 module, result.before, action, result.nearest, result.differing, options, target
             )
         )
         return ExitCode.SAFETY
-    emit(accepted_text(module, result.trace, options, result.loop))
+    emit(accepted_trace_text(module, result.trace, options, result.loop))
     return ExitCode.HOLDS
 
 
@@ -134,7 +142,7 @@ def _print_cross_replay(replay: CrossReplay, options: RenderOptions) -> int:
 
     emit(
         cross_replay_text(
-            replay.ready.loaded.module, summarize_cross_replay(replay, options.width), options
+            replay.spec.loaded.module, summarize_cross_replay(replay, options.width), options
         )
     )
-    return ExitCode.HOLDS if replay.attempted.refused is None else ExitCode.SAFETY
+    return ExitCode.HOLDS if replay.result.refused is None else ExitCode.SAFETY

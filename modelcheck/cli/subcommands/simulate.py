@@ -15,7 +15,7 @@ from modelcheck.cli.options import (
     report_options,
     spec_argument,
 )
-from modelcheck.cli.output import note
+from modelcheck.cli.output import print_note
 from modelcheck.cli.param_types import DurationType
 from modelcheck.cli.report_command import ReportCommand
 from modelcheck.semantics.results.verdict import Limits
@@ -69,11 +69,11 @@ def command(
 
     limits = Limits(seconds=seconds)
     request = SimulateRequest(
-        spec, runs, length, seed, parameters, limits, properties, note, writer.has_json
+        spec, runs, length, seed, parameters, limits, properties, print_note, writer.has_json
     )
     reporter = Reporter(
         writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir(),
     )
-    return reporter.show_all(simulate(request, reporter.observe))
+    return reporter.report_results(simulate(request, reporter.show_search_progress))

@@ -88,7 +88,7 @@ def command(
     progress = ProgressLine(sys.stderr)
 
     def observe(status: Progress) -> None:
-        progress.draw(
+        progress.show_statistics(
             distinct=status.distinct,
             generated=status.generated,
             frontier=status.frontier,
@@ -103,16 +103,20 @@ def command(
     )
     progress.clear()
     _print_rejected_cells(result)
-    writer.keep(_text(result, writer.saved, RenderOptions()))
+    writer.append_to_file(_render_sweep(result, writer.file_format, RenderOptions()))
     writer.finish()
-    is_brief = writer.shown == "summary"
-    text = "\n".join(legend_lines(result)) if is_brief else _text(result, writer.shown, writer.page)
+    is_brief = writer.stdout_format == "summary"
+    text = (
+        "\n".join(legend_lines(result))
+        if is_brief
+        else _render_sweep(result, writer.stdout_format, writer.render_options)
+    )
     if text:
-        writer.show(text)
+        writer.write_stdout(text)
     return result.exit_code
 
 
-def _text(result: Sweep, form: str, options: RenderOptions) -> str:
+def _render_sweep(result: Sweep, form: str, options: RenderOptions) -> str:
     from modelcheck.report.json_sweep import sweep_json
     from modelcheck.report.text.sweep import sweep_text
 

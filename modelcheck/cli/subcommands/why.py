@@ -60,7 +60,7 @@ def command(
     and what could have averted it just before.
     """
     from modelcheck.commands.why import explain_counterexample, load_counterexample
-    from modelcheck.explicit.traces.replay import Refused
+    from modelcheck.explicit.traces.replay import RejectedStep
     from modelcheck.report.text.why import why_text
 
     limits = Limits(max_states, None, seconds, memory)
@@ -70,17 +70,17 @@ def command(
     for note in counterexample.notes:
         print_error(f"note: {note}")
     explanation = explain_counterexample(counterexample, limits)
-    if isinstance(explanation, Refused):
+    if isinstance(explanation, RejectedStep):
         print_error(
-            f"step {explanation.step} of the trace is not allowed: {explanation.why.message}"
+            f"step {explanation.step} of the trace is not allowed: {explanation.reason.message}"
         )
         return ExitCode.SAFETY
     exit_code = ExitCode.HOLDS if explanation.is_complete else ExitCode.INCONCLUSIVE
     if as_json:
         from modelcheck.report.json_why import why_json
 
-        emit_utf8(why_json(counterexample.ready.spec, explanation, exit_code))
+        emit_utf8(why_json(counterexample.spec.spec, explanation, exit_code))
         return exit_code
-    loaded = counterexample.ready.loaded
+    loaded = counterexample.spec.loaded
     emit(why_text(loaded.module, loaded.sources, explanation, terminal_options(color)))
     return exit_code

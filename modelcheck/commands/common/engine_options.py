@@ -26,7 +26,7 @@ class EngineOptions:
     """
 
     engine: Engine = Engine.AUTO
-    is_symmetric: bool = True
+    uses_symmetry: bool = True
     workers: int | None = None
     liveness_memo: LivenessMemo | None = None
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, Observer, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import Result
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 MAX_WORKERS: Final = 8
 """Beyond this, contention outweighs the extra threads."""
 
-_FEW_STEPS: Final = 2000
+_MIN_NATIVE_SIMULATION_STEPS: Final = 2000
 """Below this many steps, simulating in Python is faster than compiling."""
 
-_FOR_LLVM: Final = 128 << 20
+_LLVM_RESERVE_BYTES: Final = 128 << 20
 """Address space that compiling a spec may need."""
 
 
@@ -38,7 +38,7 @@ def explore(
     spec: PreparedSpec,
     options: Options,
     engine_options: EngineOptions,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
 ) -> Result:
     """Run an exhaustive search of `spec` with the selected engine.
 
@@ -47,22 +47,26 @@ def explore(
     Raises: `ConfigError` (MC303) if the native engine is required but cannot be used.
     """
     try:
-        return _explored(spec, options, engine_options, observer)
+        return _explore_with_fallback(spec, options, engine_options, observer)
     except STOP_EXCEPTIONS as error:
         from modelcheck.explicit.engines.reference import empty_result  # slow to load
 
-        return empty_result(spec.program, options, reason_of(error))
+        return empty_result(spec.program, options, stop_reason(error))
 
 
 def run_simulation(
-    spec: PreparedSpec, options: SimulationOptions, observer: Observer | None = None
+    spec: PreparedSpec, options: SimulationOptions, observer: ProgressObserver | None = None
 ) -> Result:
     """Run a random simulation, natively if that is possible and worth the compile time."""
     from modelcheck.explicit.engines.simulation import simulate  # slow to load
 
     program, names = spec.program, options.properties
     is_refined = any(names is None or each.name in names for each in program.module.refinements)
-    if options.runs * options.max_length < _FEW_STEPS or is_refined or native_unavailable_reason():
+    if (
+        options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS
+        or is_refined
+        or native_unavailable_reason()
+    ):
         return simulate(program, options, observer)
     from modelcheck.explicit.abi.errors import Unsupported
     from modelcheck.explicit.engines.native_simulation import NativeStepper
@@ -72,7 +76,7 @@ def run_simulation(
         make_stepper = partial(NativeStepper, names=names, native=native)
         return simulate(program, options, observer, make_stepper)
     except Unsupported:
-        remaining = options.limits.after(time.monotonic() - start)
+        remaining = options.limits.remaining_after(time.monotonic() - start)
         return simulate(program, replace(options, limits=remaining), observer)
 
 
@@ -90,7 +94,7 @@ def llvm_text(spec: PreparedSpec) -> str:
             module = spec.loaded.module
             return "\n".join(map(str, (compile_actions(module), compile_claims(module))))
         except Unsupported as unsupported:
-            reason = unsupported.told
+            reason = unsupported.message
 
     raise ConfigError(
         NoNativeEngine(spec.spec, reason, "choose another stage, such as `--stage normal`")
@@ -112,7 +116,7 @@ def native_unavailable_reason() -> str | None:
         import_module("array")  # load it for the Python engine before LLVM takes the memory
         binding = import_module("llvmlite.binding")
         binding.initialize_native_target()  # loads the library
-        Region(_FOR_LLVM)  # probe: LLVM aborts the process if it runs out of memory
+        Region(_LLVM_RESERVE_BYTES)  # probe: LLVM aborts the process if it runs out of memory
     except ModuleNotFoundError as error:
         if str(error.name).partition(".")[0] == "llvmlite":
             return "llvmlite is not installed"
@@ -124,8 +128,11 @@ def native_unavailable_reason() -> str | None:
     return None
 
 
-def _explored(
-    spec: PreparedSpec, options: Options, engine_options: EngineOptions, observer: Observer | None
+def _explore_with_fallback(
+    spec: PreparedSpec,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None,
 ) -> Result:
     start = time.monotonic()
     if engine_options.engine is Engine.PYTHON:
@@ -136,30 +143,38 @@ def _explored(
         return outcome
     if engine_options.engine is Engine.NATIVE:
         reason, hint = (
-            (outcome, None) if isinstance(outcome, str) else (outcome.told, outcome.instead)
+            (outcome, None) if isinstance(outcome, str) else (outcome.message, outcome.hint)
         )
         raise ConfigError(NoNativeEngine(spec.spec, reason, *([] if hint is None else [hint])))
     # Omit the spec's name if the machine is the cause, so that the note is printed only once.
     action = "explores" if unavailable else f"explores {spec.spec}"
-    note = f"the python engine {action}: {outcome if isinstance(outcome, str) else outcome.advised}"
-    remaining = replace(options, limits=options.limits.after(time.monotonic() - start))
+    note = (
+        f"the python engine {action}: "
+        f"{outcome if isinstance(outcome, str) else outcome.message_with_hint}"
+    )
+    remaining = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
     return replace(_explore_in_python(spec, remaining, observer), note=note)
 
 
-def _explore_in_python(spec: PreparedSpec, options: Options, observer: Observer | None) -> Result:
+def _explore_in_python(
+    spec: PreparedSpec, options: Options, observer: ProgressObserver | None
+) -> Result:
     from modelcheck.explicit.engines.reference import explore  # slow to load
 
     return explore(spec.program, options, observer)
 
 
 def _explore_natively(
-    spec: PreparedSpec, options: Options, engine_options: EngineOptions, observer: Observer | None
+    spec: PreparedSpec,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None,
 ) -> Result | Unsupported:
     """Return the result, or the reason why the native engine cannot run the spec."""
     # Imported here so that the Python engine does not pay for loading LLVM.
     from modelcheck.explicit.abi.errors import Unsupported
     from modelcheck.explicit.engines import native
-    from modelcheck.explicit.search.initial_states import BAD_START
+    from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE
 
     start = time.monotonic()
     try:
@@ -171,9 +186,11 @@ def _explore_natively(
             engine_options.liveness_memo,
         )
     except Unsupported as unsupported:
-        if unsupported.why == BAD_START:
+        if unsupported.reason == INVALID_INITIAL_STATE:
             # Both engines compute initial states in Python; let the Python engine report the error.
-            remaining = replace(options, limits=options.limits.after(time.monotonic() - start))
+            remaining = replace(
+                options, limits=options.limits.remaining_after(time.monotonic() - start)
+            )
             return _explore_in_python(spec, remaining, observer)
         return unsupported
 
@@ -184,7 +201,7 @@ def native_options(engine_options: EngineOptions) -> NativeOptions:
     from modelcheck.explicit.jit.options import NativeOptions
 
     workers = engine_options.workers or default_workers()
-    return NativeOptions(workers, engine_options.is_symmetric, default_cache())
+    return NativeOptions(workers, engine_options.uses_symmetry, default_cache())
 
 
 def default_workers() -> int:

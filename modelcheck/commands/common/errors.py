@@ -11,8 +11,8 @@ class UnknownProperty(Diagnostic):
     """`--property` names no claim of the spec."""
 
     code: ClassVar[str] = "MC301"
-    says: ClassVar[str] = "`{spec}` has no property `{name}`; it has {present}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{spec}` has no property `{name}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
 
     spec: str
     name: str
@@ -24,8 +24,8 @@ class UnknownConstraint(Diagnostic):
     """`--within` names no constraint of the spec."""
 
     code: ClassVar[str] = "MC386"
-    says: ClassVar[str] = "`{spec}` has no constraint `{name}`; it has {present}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{spec}` has no constraint `{name}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
 
     spec: str
     name: str
@@ -37,8 +37,8 @@ class UnknownVariant(Diagnostic):
     """`--variant` names no variant of the spec."""
 
     code: ClassVar[str] = "MC302"
-    says: ClassVar[str] = "`{spec}` has no variant `{name}`; it has {present}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{spec}` has no variant `{name}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
 
     spec: str
     name: str
@@ -50,28 +50,30 @@ class NoNativeEngine(Diagnostic):
     """`--engine native` is set, but that engine cannot run this spec or on this machine."""
 
     code: ClassVar[str] = "MC303"
-    says: ClassVar[str] = "the native engine cannot run `{spec}`: {why}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "the native engine cannot run `{spec}`: {why}"
+    help_template: ClassVar[str] = "{advice}"
 
     spec: str
     why: str
     advice: str = "omit `--engine`, or use `--engine python`"
 
 
-class NoSymmetry(Diagnostic):
+class SymmetryUnsupported(Diagnostic):
     """Symmetry reduction is requested of the Python engine."""
 
     code: ClassVar[str] = "MC304"
-    says: ClassVar[str] = "the python engine does not use symmetry: it visits every state"
-    advises: ClassVar[str] = "omit `--engine python`, or use `--symmetry off`"
+    message_template: ClassVar[str] = (
+        "the python engine does not use symmetry: it visits every state"
+    )
+    help_template: ClassVar[str] = "omit `--engine python`, or use `--symmetry off`"
 
 
 class UnwritableReport(Diagnostic):
     """The output path is not writable."""
 
     code: ClassVar[str] = "MC306"
-    says: ClassVar[str] = "the output cannot be written to `{path}`: {why}"
-    advises: ClassVar[str] = "choose a path in an existing, writable folder"
+    message_template: ClassVar[str] = "the output cannot be written to `{path}`: {why}"
+    help_template: ClassVar[str] = "choose a path in an existing, writable folder"
 
     path: str
     why: str
@@ -81,8 +83,8 @@ class UnreadableTrace(Diagnostic):
     """A saved report cannot be read."""
 
     code: ClassVar[str] = "MC307"
-    says: ClassVar[str] = "`{path}` cannot be read: {why}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{path}` cannot be read: {why}"
+    help_template: ClassVar[str] = (
         "pass a complete file that `mc check SPEC --report json -o FILE` wrote; "
         "`mc replay` also reads TLC and ITF traces"
     )
@@ -95,8 +97,10 @@ class UnknownCode(Diagnostic):
     """`mc explain` is called with an unknown code."""
 
     code: ClassVar[str] = "MC308"
-    says: ClassVar[str] = "there is no error code `{requested}`"
-    advises: ClassVar[str] = "codes go from {first} to {last}; an error shows its own in brackets"
+    message_template: ClassVar[str] = "there is no error code `{requested}`"
+    help_template: ClassVar[str] = (
+        "codes go from {first} to {last}; an error shows its own in brackets"
+    )
 
     requested: str
     first: str
@@ -107,8 +111,8 @@ class NothingToDebug(Diagnostic):
     """The claim or cover to debug has no trace."""
 
     code: ClassVar[str] = "MC309"
-    says: ClassVar[str] = "no trace of `{spec}` shows {what}: {why}"
-    advises: ClassVar[str] = "name a property that is violated or a cover that is reached"
+    message_template: ClassVar[str] = "no trace of `{spec}` shows {what}: {why}"
+    help_template: ClassVar[str] = "name a property that is violated or a cover that is reached"
 
     spec: str
     what: str
@@ -119,8 +123,8 @@ class NoSuchStep(Diagnostic):
     """`--step` is beyond the end of the trace."""
 
     code: ClassVar[str] = "MC310"
-    says: ClassVar[str] = "the trace has no step {step}: it ends with step {last}"
-    advises: ClassVar[str] = "choose a step from 0, the initial state, to {last}"
+    message_template: ClassVar[str] = "the trace has no step {step}: it ends with step {last}"
+    help_template: ClassVar[str] = "choose a step from 0, the initial state, to {last}"
 
     step: int
     last: int
@@ -130,8 +134,8 @@ class ExpectedSingleSpec(Diagnostic):
     """A folder is given where one spec is needed."""
 
     code: ClassVar[str] = "MC311"
-    says: ClassVar[str] = "`{path}` is a folder, and this command takes one spec"
-    advises: ClassVar[str] = "name one of its files, as in `{path}/spec.py`"
+    message_template: ClassVar[str] = "`{path}` is a folder, and this command takes one spec"
+    help_template: ClassVar[str] = "name one of its files, as in `{path}/spec.py`"
 
     path: str
 
@@ -140,22 +144,22 @@ class ExclusiveOptions(Diagnostic):
     """Two options are mutually exclusive."""
 
     code: ClassVar[str] = "MC312"
-    says: ClassVar[str] = "`{first}` and `{second}` cannot be combined: {why}"
-    advises: ClassVar[str] = "remove one of them"
+    message_template: ClassVar[str] = "`{first}` and `{second}` cannot be combined: {why}"
+    help_template: ClassVar[str] = "remove one of them"
 
     first: str
     second: str
     why: str
 
 
-class ParameterMismatch(Diagnostic):
+class TraceParameterMismatch(Diagnostic):
     """A saved trace does not fit the spec with the overridden parameters."""
 
     code: ClassVar[str] = "MC337"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "the trace in `{path}` was saved with {then}, and does not fit {now}: {problem}"
     )
-    advises: ClassVar[str] = "omit `-p` to use the parameters in the report"
+    help_template: ClassVar[str] = "omit `-p` to use the parameters in the report"
 
     path: str
     then: str
@@ -167,8 +171,10 @@ class VariantOfVariant(Diagnostic):
     """`--variant` is used on a class that is itself a variant."""
 
     code: ClassVar[str] = "MC338"
-    says: ClassVar[str] = "`{spec}` is a variant itself; `--variant` selects the variants of a spec"
-    advises: ClassVar[str] = "omit `--variant`, or run `mc check {path!t} --variant {spec}`"
+    message_template: ClassVar[str] = (
+        "`{spec}` is a variant itself; `--variant` selects the variants of a spec"
+    )
+    help_template: ClassVar[str] = "omit `--variant`, or run `mc check {path!t} --variant {spec}`"
 
     path: str
     spec: str
@@ -178,8 +184,10 @@ class ParameterFixedByVariant(Diagnostic):
     """`-p` sets a parameter that the variant overrides."""
 
     code: ClassVar[str] = "MC339"
-    says: ClassVar[str] = "`{spec}` sets `{name}` to {own} itself, so that {text} has no effect"
-    advises: ClassVar[str] = "omit `-p {name}`, or change `parameters` in its @variant"
+    message_template: ClassVar[str] = (
+        "`{spec}` sets `{name}` to {own} itself, so that {text} has no effect"
+    )
+    help_template: ClassVar[str] = "omit `-p {name}`, or change `parameters` in its @variant"
 
     spec: str
     name: str
@@ -191,8 +199,8 @@ class OverwrittenFile(Diagnostic):
     """The output would overwrite an input or a hand-written file."""
 
     code: ClassVar[str] = "MC373"
-    says: ClassVar[str] = "the output would replace `{path}`, {what}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "the output would replace `{path}`, {what}"
+    help_template: ClassVar[str] = "{advice}"
 
     path: str
     what: str
@@ -203,8 +211,8 @@ class TraceNoLongerReproduces(Diagnostic):
     """A saved trace no longer violates its claim or reaches its cover."""
 
     code: ClassVar[str] = "MC375"
-    says: ClassVar[str] = "the trace does not {verb} `{name}` of `{spec}` any more"
-    advises: ClassVar[str] = "the spec has changed: check it again, and save the new trace"
+    message_template: ClassVar[str] = "the trace does not {verb} `{name}` of `{spec}` any more"
+    help_template: ClassVar[str] = "the spec has changed: check it again, and save the new trace"
 
     spec: str
     verb: str
@@ -215,8 +223,8 @@ class TimeoutBeforeLoad(Diagnostic):
     """The time limit expired before the spec was loaded."""
 
     code: ClassVar[str] = "MC385"
-    says: ClassVar[str] = "the time limit was reached before `{spec}` was loaded"
-    advises: ClassVar[str] = "raise `--time`, or find out why the file is slow to import"
+    message_template: ClassVar[str] = "the time limit was reached before `{spec}` was loaded"
+    help_template: ClassVar[str] = "raise `--time`, or find out why the file is slow to import"
 
     spec: str
 
@@ -226,7 +234,7 @@ USAGE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnknownConstraint,
     UnknownVariant,
     NoNativeEngine,
-    NoSymmetry,
+    SymmetryUnsupported,
     UnwritableReport,
     UnreadableTrace,
     UnknownCode,
@@ -234,7 +242,7 @@ USAGE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     NoSuchStep,
     ExpectedSingleSpec,
     ExclusiveOptions,
-    ParameterMismatch,
+    TraceParameterMismatch,
     VariantOfVariant,
     ParameterFixedByVariant,
     OverwrittenFile,
@@ -243,12 +251,12 @@ USAGE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 )
 
 
-class BadRange(Diagnostic):
+class InvalidSweepRange(Diagnostic):
     """A sweep range is empty or malformed."""
 
     code: ClassVar[str] = "MC327"
-    says: ClassVar[str] = "`{name}={text}` {why}"
-    advises: ClassVar[str] = "write the lower bound first, as in `-p {name}={example}`"
+    message_template: ClassVar[str] = "`{name}={text}` {why}"
+    help_template: ClassVar[str] = "write the lower bound first, as in `-p {name}={example}`"
 
     name: str
     text: str
@@ -260,8 +268,8 @@ class TooManyCells(Diagnostic):
     """A sweep has more than `MAX_CELLS` cells."""
 
     code: ClassVar[str] = "MC328"
-    says: ClassVar[str] = "these ranges make {count} cells, but the limit is {limit}"
-    advises: ClassVar[str] = "shorten the ranges, or split them into several sweeps"
+    message_template: ClassVar[str] = "these ranges make {count} cells, but the limit is {limit}"
+    help_template: ClassVar[str] = "shorten the ranges, or split them into several sweeps"
 
     count: str
     limit: str
@@ -271,8 +279,8 @@ class NothingToSweep(Diagnostic):
     """A sweep has no parameter with a range."""
 
     code: ClassVar[str] = "MC329"
-    says: ClassVar[str] = "no parameter has a range, so there is nothing to sweep"
-    advises: ClassVar[str] = "give one a range, as in `-p Process=3..7`, or use `mc check`"
+    message_template: ClassVar[str] = "no parameter has a range, so there is nothing to sweep"
+    help_template: ClassVar[str] = "give one a range, as in `-p Process=3..7`, or use `mc check`"
 
 
-SWEEP_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (BadRange, TooManyCells, NothingToSweep)
+SWEEP_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (InvalidSweepRange, TooManyCells, NothingToSweep)

@@ -32,7 +32,7 @@ class BaselineError(ConfigError):
         return type(self), (self.diagnostics[0], self.exit_code)
 
 
-def exit_of(error: SpecError | ConfigError) -> ExitCode:
+def exit_code_for_error(error: SpecError | ConfigError) -> ExitCode:
     """Return the exit code for a spec that could not be checked."""
     match error:
         case SpecError():
@@ -63,19 +63,19 @@ def spec_status(result: Result) -> Status:
     """Derive a spec's status from its claims, then its covers and abstract actions."""
     violated = [each for each in result.properties if isinstance(each.verdict, Violated)]
     if violated:
-        codes = [_exit_of_broken(each) for each in violated]
+        codes = [_violation_exit_code(each) for each in violated]
         return Status(OverallVerdict.VIOLATED, None, worst_exit_code(codes))
-    reason = _open_reason(result)
+    reason = _inconclusive_reason(result)
     if reason is not None:
         code = ExitCode.ASSUMPTION if reason is Reason.ASSUMPTION else ExitCode.INCONCLUSIVE
         return Status(OverallVerdict.INCONCLUSIVE, reason.value, code)
-    unreached = _unreached(result)
+    unreached = _describe_unreached(result)
     code = ExitCode.HOLDS if unreached is None else ExitCode.UNREACHED
     verdict = OverallVerdict.WITHIN if result.within else OverallVerdict.HOLDS
     return Status(verdict, unreached, code)
 
 
-def _exit_of_broken(result: PropertyResult) -> int:
+def _violation_exit_code(result: PropertyResult) -> int:
     """Return the exit code of a violated claim. Any lasso is a liveness violation."""
     is_lasso = isinstance(result.verdict, Violated) and result.verdict.loop is not None
     return ExitCode.LIVENESS if is_lasso else result.kind.exit or ExitCode.SAFETY
@@ -88,17 +88,19 @@ def variant_status(result: Result, declared: ExpectedViolations) -> Status:
     violation.
     """
     verdict, reason, _ = spec_status(result)
-    is_complete = result.is_answered and result.cutoff is None
+    is_complete = result.is_exhaustive_within_constraints and result.cutoff is None
     if not declared.found and not is_complete:
         return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not set(declared.found) <= set(declared.breaks):
-        mismatch = _difference(declared.undeclared, declared.missing if is_complete else ())
+        mismatch = _describe_breaks_mismatch(
+            declared.undeclared, declared.missing if is_complete else ()
+        )
         return Status(verdict, mismatch, ExitCode.UNREACHED)
     if not is_complete:
         return Status(verdict, reason, ExitCode.INCONCLUSIVE)
     if not declared.as_declared:
-        return Status(verdict, _difference((), declared.missing), ExitCode.UNREACHED)
-    unreached = None if declared.breaks else _unreached(result)
+        return Status(verdict, _describe_breaks_mismatch((), declared.missing), ExitCode.UNREACHED)
+    unreached = None if declared.breaks else _describe_unreached(result)
     return Status(verdict, unreached, ExitCode.HOLDS if unreached is None else ExitCode.UNREACHED)
 
 
@@ -110,27 +112,27 @@ def compare_violations(
     The `exempt` claims count only if they are declared.
     """
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-    return ExpectedViolations(breaks, to_declare(violated, breaks, exempt))
+    return ExpectedViolations(breaks, required_breaks(violated, breaks, exempt))
 
 
-def to_declare(
+def required_breaks(
     violated: Iterable[str], breaks: tuple[str, ...], exempt: frozenset[str]
 ) -> tuple[str, ...]:
     """Return the `violated` claims, without the `exempt` ones that `breaks` omits."""
     return tuple(each for each in violated if each in breaks or each not in exempt)
 
 
-def _unreached(result: Result) -> str | None:
+def _describe_unreached(result: Result) -> str | None:
     """Describe the unreached covers or else the abstract actions never taken, if any."""
     missed = [each.name for each in result.covers if each.witness is None]
     if missed:
         return f"unreached cover: {', '.join(missed)}"
-    matched = [each for each in result.matched if each.missed]
+    matched = [each for each in result.refinement_coverage if each.missed]
     unmatched = "; in ".join(f"{each.abstract}: {', '.join(each.missed)}" for each in matched)
     return f"never taken in {unmatched}" if matched else None
 
 
-def _open_reason(result: Result) -> Reason | None:
+def _inconclusive_reason(result: Result) -> Reason | None:
     if result.cutoff is not None:
         return result.cutoff
     reasons = (
@@ -139,7 +141,7 @@ def _open_reason(result: Result) -> Reason | None:
     return next(reasons, None)
 
 
-def _difference(undeclared: tuple[str, ...], missing: tuple[str, ...]) -> str:
+def _describe_breaks_mismatch(undeclared: tuple[str, ...], missing: tuple[str, ...]) -> str:
     """Describe how a variant's violations differ from its `breaks`."""
     extra = [f"breaks {', '.join(undeclared)}, undeclared"] if undeclared else []
     absent = [f"does not break {', '.join(missing)}"] if missing else []

@@ -23,7 +23,7 @@ from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.manifests.parser import get_model, manifest_source, read_manifest
+from modelcheck.manifests.parser import get_model, read_manifest, read_manifest_source
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
@@ -35,7 +35,7 @@ class Target:
 
     path: Path
     class_name: str | None
-    of_folder: bool = False
+    is_from_folder: bool = False
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class PreparedSpec:
     @property
     def program(self) -> Program:
         """The program for the Python engine."""
-        return program_of(self.loaded)
+        return build_program(self.loaded)
 
     def with_lemmas(self, names: Collection[str]) -> PreparedSpec:
         """Return the spec without any lemma that is not in `names`."""
@@ -60,7 +60,7 @@ class PreparedSpec:
         return replace(self, loaded=replace(self.loaded, module=module))
 
 
-def program_of(loaded: LoadedSpec) -> Program:
+def build_program(loaded: LoadedSpec) -> Program:
     """Build the Python engine's program for a spec."""
     return Program(
         loaded.module,
@@ -68,17 +68,17 @@ def program_of(loaded: LoadedSpec) -> Program:
         loaded.classes,
         loaded.domains,
         loaded.components,
-        {name: program_of(each) for name, each in loaded.abstract.items()},
+        {name: build_program(each) for name, each in loaded.abstract.items()},
     )
 
 
-def sources_of(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
+def read_diagnostic_sources(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
     """Read the source files that the diagnostics point into, skipping unreadable ones."""
     sources: dict[str, SourceFile] = {}
     for path in sorted({each.span.path for each in diagnostics if each.span.line}):
         try:
             if path.endswith(".toml"):
-                sources[path] = manifest_source(Path(path)) or SourceFile(path, "")
+                sources[path] = read_manifest_source(Path(path)) or SourceFile(path, "")
             else:
                 sources[path] = read_source(Path(path), path)
         except (ConfigError, SpecError):
@@ -86,7 +86,7 @@ def sources_of(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:
     return sources
 
 
-def targets(spec: str, on_note: NoteCallback = ignore_note) -> list[Target]:
+def resolve_targets(spec: str, on_note: NoteCallback = ignore_note) -> list[Target]:
     """Resolve `path.py`, `path.py::Class` or a folder to spec files.
 
     Raises: `ConfigError` if a folder has no spec (MC102) or an invalid manifest.
@@ -98,15 +98,15 @@ def targets(spec: str, on_note: NoteCallback = ignore_note) -> list[Target]:
         folder = discover(Path(spec))
         for note in folder.notes:
             on_note(note)
-        return [Target(each, None, of_folder=True) for each in folder.specs]
+        return [Target(each, None, is_from_folder=True) for each in folder.specs]
     return [Target(Path(spec), None)]
 
 
-def one_target(spec: str) -> Target:
+def resolve_single_target(spec: str) -> Target:
     """Resolve `path.py` or `path.py::Class`.  Raises: `ConfigError` (MC311) for a folder."""
     if Path(spec).is_dir():
         raise ConfigError(ExpectedSingleSpec(spec))
-    return targets(spec)[0]
+    return resolve_targets(spec)[0]
 
 
 def load_target(
@@ -120,18 +120,18 @@ def load_target(
     set under two names.
     """
     file = load_spec_file(target.path, index_overrides(overrides))
-    _check_names(file, overrides if command_line is None else command_line)
+    _check_no_parameter_set_twice(file, overrides if command_line is None else command_line)
     if target.class_name is not None:
-        return file, (file.named(target.class_name),)
+        return file, (file.get_spec(target.class_name),)
     specs = tuple(each for each in file.specs if each.variant is None)
-    return file, specs if target.of_folder and specs else (file.main(),)
+    return file, specs if target.is_from_folder and specs else (file.main_spec(),)
 
 
-def _check_names(file: LoadedFile, overrides: RawParameters) -> None:
+def _check_no_parameter_set_twice(file: LoadedFile, overrides: RawParameters) -> None:
     """Check that no parameter is set twice, as both `N` and `switches.N`."""
     seen: dict[str, str] = {}
     for name, text in overrides:
-        parameter, assignment = file.given.get(name, name), f"{name}={text}"
+        parameter, assignment = file.resolved_names.get(name, name), f"{name}={text}"
         if seen.setdefault(parameter, assignment) != assignment:
             raise ConfigError(RepeatedParameter(parameter, seen[parameter], assignment))
 
@@ -145,7 +145,7 @@ def prepare_spec(
     parameter that the variant sets.
     """
     start = time.perf_counter()
-    own = own_parameters(spec)
+    own = variant_parameters(spec)
     if own:
         diagnostics = [
             ParameterFixedByVariant(spec.name, name, own[name], text)
@@ -162,7 +162,7 @@ def prepare_spec(
     )
 
 
-def lemmas_shown_first(spec: SpecClass) -> tuple[str, ...] | None:
+def relevant_lemmas(spec: SpecClass) -> tuple[str, ...] | None:
     """Return the lemmas to check in a search that stops at the first violation; `None` is all.
 
     A variant usually violates a lemma before the more informative claim that it declares.
@@ -170,7 +170,7 @@ def lemmas_shown_first(spec: SpecClass) -> tuple[str, ...] | None:
     return None if spec.variant is None else spec.breaks
 
 
-def own_parameters(spec: SpecClass) -> dict[str, str]:
+def variant_parameters(spec: SpecClass) -> dict[str, str]:
     """Return the parameters that a variant sets itself, in `-p` syntax."""
     own = () if spec.variant is None else spec.variant.parameters
     return {name: format_override(value) for name, value in own}
@@ -183,11 +183,13 @@ def applicable_parameters(
 
     The parameters of a model or of the base spec thus never undo a variant's own.
     """
-    own, explicit = own_parameters(spec), dict(command_line)
+    own, explicit = variant_parameters(spec), dict(command_line)
     return tuple((name, text) for name, text in overrides if name not in own or name in explicit)
 
 
-def with_model(target: Target, command_line: RawParameters, model: str | None) -> RawParameters:
+def merge_model_parameters(
+    target: Target, command_line: RawParameters, model: str | None
+) -> RawParameters:
     """Return the parameters of a manifest's model, overridden by `command_line`.
 
     Raises: `ConfigError` for an invalid manifest or an unknown model (MC305, MC313 to MC317).
@@ -204,7 +206,7 @@ def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
 
     Raises: `SpecError` and `ConfigError`.
     """
-    target = one_target(spec)
+    target = resolve_single_target(spec)
     start = time.perf_counter()
     file, (spec_class,) = load_target(target, overrides)
     seconds = time.perf_counter() - start
@@ -212,7 +214,7 @@ def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
     return PreparedSpec(prepared.spec, prepared.loaded, prepared.given, prepared.seconds + seconds)
 
 
-def twins(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
+def find_variants(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:
     """Yield the variants of `base` in `file`, in source order."""
     for each in file.specs:
         if each.variant is None:
@@ -233,7 +235,7 @@ def select_variants(
         return []
     if base.variant is not None:
         raise ConfigError(VariantOfVariant(str(path), base.name))
-    variants = {each.name: each for each in twins(file, base)}
+    variants = {each.name: each for each in find_variants(file, base)}
     if wanted == "all":
         return list(variants.values())
     if wanted not in variants:

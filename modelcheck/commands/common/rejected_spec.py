@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.commands.common.exit_status import exit_of
-from modelcheck.commands.common.loader import sources_of
+from modelcheck.commands.common.exit_status import exit_code_for_error
+from modelcheck.commands.common.loader import read_diagnostic_sources
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exit_codes import ExitCode
 
@@ -22,14 +22,14 @@ class RejectedSpec:
 
     spec: str
     error: SpecError | ConfigError
-    twin: bool = False
+    is_variant: bool = False
     """Whether only a variant was rejected, and its spec was checked."""
 
     @property
     def exit_code(self) -> ExitCode:
-        return exit_of(self.error)
+        return exit_code_for_error(self.error)
 
     @property
     def sources(self) -> Mapping[str, SourceFile]:
         """The readable source files that the diagnostics refer to."""
-        return sources_of(self.error.diagnostics)
+        return read_diagnostic_sources(self.error.diagnostics)

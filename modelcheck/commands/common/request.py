@@ -34,17 +34,17 @@ class CheckRequest:
     """
 
     spec: str
-    given: RawParameters = ()
+    parameters: RawParameters = ()
     limits: Limits = NO_LIMITS
     keep_going: bool = False
     properties: tuple[str, ...] = ()
     variant: str | None = None
-    means: EngineOptions = DEFAULT_ENGINE_OPTIONS
+    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS
     model: str | None = None
     regardless: bool = False
-    tell: NoteCallback = ignore_note
+    on_note: NoteCallback = ignore_note
     needs_fairness: bool = False
     within: tuple[str, ...] = ()
-    has_pictures: bool = False
-    is_alone: bool = False
+    has_diagrams: bool = False
+    variants_only: bool = False
     lists_lemmas: bool = True

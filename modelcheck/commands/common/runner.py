@@ -21,9 +21,9 @@ from modelcheck.commands.common.loader import (
     Target,
     applicable_parameters,
     load_target,
+    merge_model_parameters,
     prepare_spec,
-    targets,
-    with_model,
+    resolve_targets,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.request import CheckRequest
@@ -61,7 +61,7 @@ Engine: TypeAlias = Callable[[PreparedSpec], Result]
 """Checks a spec whose assumptions hold, or a variant."""
 
 
-class Request(Protocol):
+class SpecRequest(Protocol):
     """The fields common to all requests that name specs."""
 
     @property
@@ -70,7 +70,7 @@ class Request(Protocol):
         ...
 
     @property
-    def given(self) -> RawParameters:
+    def parameters(self) -> RawParameters:
         """The parameter overrides."""
         ...
 
@@ -80,7 +80,7 @@ class Request(Protocol):
         ...
 
     @property
-    def tell(self) -> NoteCallback:
+    def on_note(self) -> NoteCallback:
         """Receives a note for each skipped file of a folder."""
         ...
 
@@ -99,7 +99,7 @@ class SpecContext:
 
 
 def for_each_spec(
-    request: Request,
+    request: SpecRequest,
     work: Callable[[SpecContext], Iterator[SpecResult]],
     model: str | None = None,
     on_progress: ProgressCallback | None = None,
@@ -109,11 +109,11 @@ def for_each_spec(
     Each file of a folder gets a child process, so `request` and `work` must be picklable.  A single
     file runs in this process, which the caller has set aside for it.
     """
-    for target in targets(request.spec, request.tell):
-        run = partial(_of_target, target, request, work, model)
+    for target in resolve_targets(request.spec, request.on_note):
+        run = partial(_run_on_target, target, request, work, model)
         results = (
-            stream_isolated(_shown(target), run, on_progress)
-            if target.of_folder
+            stream_isolated(_format_target(target), run, on_progress)
+            if target.is_from_folder
             else run(on_progress)
         )
         for result in results:
@@ -139,13 +139,15 @@ def _run_engine_on_spec(
     context: SpecContext,
 ) -> Iterator[SpecResult]:
     regardless = request.regardless or context.spec.variant is not None
-    outcome = outcome_of(context, lambda spec: engine(spec, context.file), regardless=regardless)
+    outcome = compute_outcome(
+        context, lambda spec: engine(spec, context.file), regardless=regardless
+    )
     yield replace(outcome, model=request.model)
 
 
-def _of_target(
+def _run_on_target(
     target: Target,
-    request: Request,
+    request: SpecRequest,
     work: Callable[[SpecContext], Iterator[SpecResult]],
     model: str | None,
     on_progress: ProgressCallback | None,
@@ -153,16 +155,18 @@ def _of_target(
     """Run `work` on each spec class of `target`; an error in one does not stop the others."""
     start = time.perf_counter()
     try:
-        parameters = with_model(target, request.given, model)
-        file, specs = _within(
-            request.limits, _shown(target), lambda: load_target(target, parameters, request.given)
+        parameters = merge_model_parameters(target, request.parameters, model)
+        file, specs = _load_within_time_limit(
+            request.limits,
+            _format_target(target),
+            lambda: load_target(target, parameters, request.parameters),
         )
     except (SpecError, ConfigError) as error:
-        yield RejectedSpec(_shown(target), error)
+        yield RejectedSpec(_format_target(target), error)
         return
     for spec in specs:
         try:
-            applicable = applicable_parameters(parameters, spec, request.given)
+            applicable = applicable_parameters(parameters, spec, request.parameters)
             limits = request.limits
             yield from work(SpecContext(target, applicable, file, spec, limits, start, on_progress))
         except (SpecError, ConfigError) as error:
@@ -170,22 +174,22 @@ def _of_target(
         start = time.perf_counter()
 
 
-def _within(limits: Limits, spec: str, work: Callable[[], _T]) -> _T:
+def _load_within_time_limit(limits: Limits, spec: str, work: Callable[[], _T]) -> _T:
     """Run a loading step under the time limit.
 
     Raises: `InconclusiveError` (MC385) on timeout; whatever `work` raises.
     """
     try:
-        return LimitMonitor(limits, None).in_time(work)
+        return LimitMonitor(limits, None).run_with_time_limit(work)
     except TimeLimitExceeded:
         raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 
 
-def _shown(target: Target) -> str:
+def _format_target(target: Target) -> str:
     return f"{target.path}{'' if target.class_name is None else f'::{target.class_name}'}"
 
 
-def check_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
+def validate_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
     """Check that `names` are claims or covers of `spec`.
 
     Raises: `ConfigError` (MC301) for those that are not.
@@ -206,13 +210,13 @@ def check_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
         raise ConfigError(*diagnostics)
 
 
-def check_constraints(spec: PreparedSpec, names: tuple[str, ...]) -> None:
+def validate_constraint_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
     """Check that `names` are constraints of `spec`.
 
     Raises: `ConfigError` (MC386) for those that are not.
     """
     module = spec.loaded.module
-    known = [each.name for each in module.of_kind(ClaimKind.CONSTRAINT)]
+    known = [each.name for each in module.claims_of_kind(ClaimKind.CONSTRAINT)]
     present = ", ".join(f"`{name}`" for name in known) or "none"
     otherwise = "name one of these" if known else "remove `--within`: the spec has no constraint"
     diagnostics = [
@@ -224,7 +228,7 @@ def check_constraints(spec: PreparedSpec, names: tuple[str, ...]) -> None:
         raise ConfigError(*diagnostics)
 
 
-def outcome_of(
+def compute_outcome(
     context: SpecContext,
     engine: Engine,
     *,
@@ -244,7 +248,9 @@ def outcome_of(
         return spec, check_assumptions(spec.program)
 
     name = f"{context.target.path}::{context.spec.name}"
-    spec, assumptions = _within(context.limits.after(load_s), name, prepare)
+    spec, assumptions = _load_within_time_limit(
+        context.limits.remaining_after(load_s), name, prepare
+    )
     skipped: list[str] = []
     with_all_lemmas = spec
     if lemmas is not None:
@@ -256,8 +262,8 @@ def outcome_of(
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumptions):
         result = engine(spec)
-        result = replace(result, note=result.note or _false_abstract_assumptions(spec, result))
-        if result.unread:
+        result = replace(result, note=result.note or _abstract_assumptions_note(spec, result))
+        if result.unused_ghosts:
             result = replace(
                 result, note=result.note or unused_ghost_warning(spec.spec, module, result)
             )
@@ -287,12 +293,12 @@ def outcome_of(
     )
 
 
-def _false_abstract_assumptions(spec: PreparedSpec, result: Result) -> str | None:
+def _abstract_assumptions_note(spec: PreparedSpec, result: Result) -> str | None:
     """Return a note on the assumptions of abstract specs that are false in this model."""
     if not all(each.holds for each in result.assumptions):
         return None
     notes: list[str] = []
-    for each in result.matched:
+    for each in result.refinement_coverage:
         assumptions = check_assumptions(spec.program.abstract[each.name])
         false = [assumption.name for assumption in assumptions if not assumption.holds]
         if false:
@@ -309,11 +315,13 @@ def _skipped_result(module: Module, assumptions: tuple[AssumptionResult, ...]) -
     claims += [(each.name, ClaimKind.REFINEMENT) for each in module.refinements]
     return Result(
         method=Method.EXHAUSTIVE,
-        figures=Statistics(0, 0, 0),
+        statistics=Statistics(0, 0, 0),
         complete=False,
         stopped=reason,
         properties=tuple(PropertyResult(name, kind, Inconclusive(reason)) for name, kind in claims),
-        covers=tuple(CoverResult(each.name, None, ()) for each in module.of_kind(ClaimKind.COVER)),
+        covers=tuple(
+            CoverResult(each.name, None, ()) for each in module.claims_of_kind(ClaimKind.COVER)
+        ),
         actions=(),
         assumptions=assumptions,
     )

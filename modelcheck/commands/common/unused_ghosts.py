@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 
 def unused_ghost_warning(spec: str, module: Module, result: Result) -> str | None:
     """Return a warning that names the ghost fields that add states but are never read."""
-    if not result.unread:
+    if not result.unused_ghosts:
         return None
     lines = {each.name: each.span.line for each in module.fields}
-    names = " and ".join(f"`{name}` (line {lines[name]})" for name in result.unread)
-    verb, pronoun = ("makes", "it") if len(result.unread) == 1 else ("make", "them")
+    names = " and ".join(f"`{name}` (line {lines[name]})" for name in result.unused_ghosts)
+    verb, pronoun = ("makes", "it") if len(result.unused_ghosts) == 1 else ("make", "them")
     return f"{spec}: {names} {verb} states, and no claim reads {pronoun}"

@@ -11,11 +11,11 @@ class FailingBaseline(Diagnostic):
     """The spec fails before any mutation, so a mutation score would be meaningless."""
 
     code: ClassVar[str] = "MC395"
-    says: ClassVar[str] = "the spec itself {failure}, so its mutants would fail too"
-    advises: ClassVar[str] = "fix the spec first; `mc check {spec}` shows the failure"
+    message_template: ClassVar[str] = "the spec itself {failure}, so its mutants would fail too"
+    help_template: ClassVar[str] = "fix the spec first; `mc check {spec}` shows the failure"
 
     spec: str
     failure: str
 
 
-MUTATION: tuple[type[Diagnostic], ...] = (FailingBaseline,)
+MUTATION_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (FailingBaseline,)

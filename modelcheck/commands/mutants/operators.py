@@ -29,7 +29,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, KeyPlace, Require
 from modelcheck.ir.traversal import children, walk
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, RecordType, SetType, UnionType
-from modelcheck.passes.effects import effects
+from modelcheck.passes.effects import block_effects
 from modelcheck.report.results.mutants import Mutation, MutationKind
 from modelcheck.source.edits import text_at
 
@@ -43,23 +43,23 @@ if TYPE_CHECKING:
     from modelcheck.ir.types import Type
     from modelcheck.source.span import SourceFile, Span
 
-_ORDER: Final = (Relation.LT, Relation.LE, Relation.GT, Relation.GE)
+_ORDER_RELATIONS: Final = (Relation.LT, Relation.LE, Relation.GT, Relation.GE)
 _SWAPPED_QUANTIFIER: Final = {Quantifier.ALL: "any", Quantifier.ANY: "all"}
 
 
 def find_mutations(module: Module, source: SourceFile) -> tuple[Mutation, ...]:
     """Return the distinct mutations of the actions defined in `source`, in source order."""
-    claims = _called_by(module.evaluated_claims().values())
-    claims |= _called_by(body for each in module.temporal for body in each.bodies)
+    claims = _reachable_functions(module.evaluated_claims().values())
+    claims |= _reachable_functions(body for each in module.temporal for body in each.bodies)
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
     finder = _MutationFinder(source, ghosts, claims)
     for action in module.actions:
-        finder.body(action.function, is_step=True)
-    distinct = {(each.span, each.text): each for each in finder.found}
+        finder.visit_function(action.function, is_step=True)
+    distinct = {(each.span, each.text): each for each in finder.mutations}
     return tuple(sorted(distinct.values(), key=lambda each: (each.span, each.kind.value)))
 
 
-def _called_by(functions: Iterable[Function]) -> set[Span]:
+def _reachable_functions(functions: Iterable[Function]) -> set[Span]:
     """Return the spans of `functions` and of everything they call, transitively."""
     spans: set[Span] = set()
     pending = list(functions)
@@ -67,11 +67,11 @@ def _called_by(functions: Iterable[Function]) -> set[Span]:
         function = pending.pop()
         if function.span not in spans:
             spans.add(function.span)
-            pending += [each.function for each in _calls(function)]
+            pending += [each.function for each in _calls_in(function)]
     return spans
 
 
-def _calls(function: Function) -> Iterator[Call]:
+def _calls_in(function: Function) -> Iterator[Call]:
     for statement in function.body:
         for node in walk(statement):
             if isinstance(node, Call):
@@ -82,13 +82,13 @@ class _MutationFinder:
     """Collects the mutations of function bodies, visiting each function once."""
 
     def __init__(self, source: SourceFile, ghosts: frozenset[str], claims: set[Span]) -> None:
-        self.found: list[Mutation] = []
+        self.mutations: list[Mutation] = []
         self._source = source
         self._ghosts = ghosts
         self._seen = set(claims)
         """The spans of the functions that are excluded or already visited."""
 
-    def body(self, function: Function, *, is_step: bool) -> None:
+    def visit_function(self, function: Function, *, is_step: bool) -> None:
         """Visit `function` and its callees. `is_step` means that it is an entry point."""
         if function.span in self._seen:
             return
@@ -96,60 +96,60 @@ class _MutationFinder:
         is_here = function.span.path == self._source.path
         if is_here:
             for statement in function.body:
-                self._look(statement)
+                self._visit_node(statement)
             if is_step:
-                self._crashes(function)
-        for call in _calls(function):
+                self._add_crash_mutations(function)
+        for call in _calls_in(function):
             # To the user, a callback from a component is an entry point, like an action.
-            self.body(call.function, is_step=not is_here)
+            self.visit_function(call.function, is_step=not is_here)
 
-    def _add(self, kind: MutationKind, span: Span, text: str) -> None:
-        self.found.append(Mutation(kind, span, text))
+    def _add_mutation(self, kind: MutationKind, span: Span, text: str) -> None:
+        self.mutations.append(Mutation(kind, span, text))
 
-    def _look(self, node: Node) -> None:
+    def _visit_node(self, node: Node) -> None:
         """Collect the mutations of `node` and its descendants."""
         match node:
             case Assign(place) if _root_field(place) in self._ghosts:
                 return
             case Assign(place):
                 if _root_field(place) is not None:
-                    self._add(MutationKind.ASSIGNMENT, node.span, "pass")
+                    self._add_mutation(MutationKind.ASSIGNMENT, node.span, "pass")
             case Require(test):
                 for each in test.operands if isinstance(test, And) else (test,):
-                    self._add(MutationKind.GUARD, each.span, "True")
+                    self._add_mutation(MutationKind.GUARD, each.span, "True")
             case Compare(op, left, right) if _is_threshold(op, left, right):
-                for text in _off_by_one(right, text_at(self._source, right.span)):
-                    self._add(MutationKind.THRESHOLD, right.span, text)
+                for text in _off_by_one_texts(right, text_at(self._source, right.span)):
+                    self._add_mutation(MutationKind.THRESHOLD, right.span, text)
             case Quantified(quantifier):
                 text, word = text_at(self._source, node.span), quantifier.value
                 if text.startswith(word):
                     swapped = _SWAPPED_QUANTIFIER[quantifier] + text[len(word) :]
-                    self._add(MutationKind.QUANTIFIER, node.span, swapped)
+                    self._add_mutation(MutationKind.QUANTIFIER, node.span, swapped)
             case _:
                 pass
-        if _sends(node, self._source.path):
+        if _sends_message(node, self._source.path):
             text = f"if oneof(bool): {text_at(self._source, node.span)}"
-            self._add(MutationKind.MESSAGE, node.span, text)
+            self._add_mutation(MutationKind.MESSAGE, node.span, text)
         for inner in children(node):
-            self._look(inner)
+            self._visit_node(inner)
 
-    def _crashes(self, function: Function) -> None:
+    def _add_crash_mutations(self, function: Function) -> None:
         """Add a mutation that returns early between each two state changes.
 
         A return before a final send is skipped, since it equals losing that message.
         """
-        changing = [each for each in function.body if self._changes(each)]
+        changing = [each for each in function.body if self._writes_state(each)]
         for each in changing[1:]:
-            if each is changing[-1] and _sends(each, self._source.path):
+            if each is changing[-1] and _sends_message(each, self._source.path):
                 break
             text = text_at(self._source, each.span)
             indent = " " * (each.span.column - 1)
             stop = f"if oneof(bool): return\n{indent}{text}"
-            self._add(MutationKind.CRASH, each.span, stop)
+            self._add_mutation(MutationKind.CRASH, each.span, stop)
 
-    def _changes(self, statement: Stmt) -> bool:
+    def _writes_state(self, statement: Stmt) -> bool:
         """Return whether `statement` may write a non-ghost field."""
-        return any(name not in self._ghosts for name in effects((statement,)).fields)
+        return any(name not in self._ghosts for name in block_effects((statement,)).fields)
 
 
 def _root_field(place: Place) -> str | None:
@@ -163,21 +163,23 @@ def _is_threshold(op: Relation, left: Expr, right: Expr) -> bool:
     """Return whether this is an integer ordering, or a comparison with a count."""
     if not (isinstance(left.type, IntType) and isinstance(right.type, IntType)):
         return False
-    return op in _ORDER or isinstance(left, Size | Sum | Total | CountOf)
+    return op in _ORDER_RELATIONS or isinstance(left, Size | Sum | Total | CountOf)
 
 
-def _off_by_one(limit: Expr, text: str) -> tuple[str, str]:
+def _off_by_one_texts(limit: Expr, text: str) -> tuple[str, str]:
     """Return the source text of `limit` minus one and plus one."""
     if isinstance(limit, Literal) and isinstance(limit.value, int):
         return str(limit.value - 1), str(limit.value + 1)
     return f"{text} - 1", f"{text} + 1"
 
 
-def _sends(node: Node, path: str) -> bool:
+def _sends_message(node: Node, path: str) -> bool:
     """Return whether `node` sends a message: by a component, or by storing a record."""
     match node:
         case CallStmt(call, None):
-            return call.function.span.path != path and bool(effects(call.function.body).fields)
+            return call.function.span.path != path and bool(
+                block_effects(call.function.body).fields
+            )
         case Assign(place, value, in_place=True) if _root_field(place) is not None:
             is_insertion = not isinstance(value, Removed | SetBinary | BagBinary) or (
                 getattr(value, "op", None) in {SetOp.UNION, BagOp.SUM, BagOp.UPDATE}

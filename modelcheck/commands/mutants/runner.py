@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.exit_status import BaselineError, spec_status
-from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.common.loader import build_program
 from modelcheck.commands.mutants.errors import FailingBaseline
 from modelcheck.commands.mutants.state_graph import (
     build_state_graph,
@@ -21,7 +21,7 @@ from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.host.interrupts import current_latch
-from modelcheck.ir.digest import digest_of
+from modelcheck.ir.digest import module_digest
 from modelcheck.report.results.mutants import Mutant, MutantStatus
 from modelcheck.semantics.results.state_constraints import relative_to_constraints
 from modelcheck.semantics.results.verdict import Reason, Violated
@@ -47,7 +47,7 @@ def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
 
     Raises: `BaselineError` (MC395) if the spec fails.
     """
-    result = _checked(spec, limits)
+    result = _check_interruptibly(spec, limits)
     _, reason, exit_code = spec_status(result)
     if exit_code in {ExitCode.HOLDS, ExitCode.INCONCLUSIVE}:
         return None if result.cutoff is Reason.CONSTRAINT else result.cutoff
@@ -58,10 +58,10 @@ def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
     raise BaselineError(diagnostic, exit_code)
 
 
-def _checked(spec: PreparedSpec, limits: Limits) -> Result:
+def _check_interruptibly(spec: PreparedSpec, limits: Limits) -> Result:
     """Check a spec. Ctrl-C aborts the whole command, not only this check."""
-    result = explore(spec, Options(limits, is_read=False), _ENGINE_OPTIONS)
-    current_latch().heed()
+    result = explore(spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS)
+    current_latch().raise_if_interrupted()
     return relative_to_constraints(result, spec.loaded.module, ())
 
 
@@ -74,14 +74,14 @@ class MutantRunner:
     limits: Limits
 
     @cached_property
-    def _graph(self) -> StateGraph:
+    def _original_graph(self) -> StateGraph:
         return build_state_graph(self.spec.program, self.limits)
 
     @cached_property
-    def _digest(self) -> str:
-        return digest_of(self.spec.loaded.module)
+    def _original_digest(self) -> str:
+        return module_digest(self.spec.loaded.module)
 
-    def tried(self, mutation: Mutation) -> Mutant:
+    def check_mutant(self, mutation: Mutation) -> Mutant:
         """Apply `mutation`, check the mutated spec and classify the result."""
         loaded, name = self.spec.loaded, self.spec.loaded.module.name
         text = f"{apply_edit(loaded.file.source, mutation.span, mutation.text)}\n{_EXTRA_IMPORT}\n"
@@ -92,14 +92,14 @@ class MutantRunner:
             mutant = lower(file, name)
         except (SpecError, ConfigError):
             return Mutant(mutation, MutantStatus.REFUSED)
-        if digest_of(mutant.module) == self._digest:
+        if module_digest(mutant.module) == self._original_digest:
             return Mutant(mutation, MutantStatus.SAME)
         prepared = replace(self.spec, loaded=mutant)
-        result = _checked(prepared, self.limits)
+        result = _check_interruptibly(prepared, self.limits)
         match spec_status(result).exit_code:
             case ExitCode.HOLDS:
                 try:
-                    return self._compared(mutation, program_of(mutant))
+                    return self._classify_survivor(mutation, build_program(mutant))
                 except (TimeLimitExceeded, MemoryLimitExceeded, MemoryError):
                     return Mutant(mutation, MutantStatus.UNDECIDED)
             case ExitCode.INCONCLUSIVE:
@@ -107,17 +107,17 @@ class MutantRunner:
             case _:
                 return Mutant(mutation, MutantStatus.NOTICED, _killed_by(result))
 
-    def _compared(self, mutation: Mutation, program: Program) -> Mutant:
+    def _classify_survivor(self, mutation: Mutation, program: Program) -> Mutant:
         """Classify a mutant that passed as surviving or equivalent, by its state graph."""
-        comparison = find_distinguishing_path(self._graph, program, self.limits)
+        comparison = find_distinguishing_path(self._original_graph, program, self.limits)
         if isinstance(comparison, list):
             return Mutant(
-                mutation, MutantStatus.UNNOTICED, run=trace_from_path(program, comparison)
+                mutation, MutantStatus.UNNOTICED, trace=trace_from_path(program, comparison)
             )
-        missing_path = self._graph.beyond(comparison)
+        missing_path = self._original_graph.shortest_path_not_in(comparison)
         if missing_path is not None:
             trace = trace_from_path(self.spec.program, missing_path)
-            return Mutant(mutation, MutantStatus.UNNOTICED, run=trace, lacks=True)
+            return Mutant(mutation, MutantStatus.UNNOTICED, trace=trace, lacks_trace=True)
         return Mutant(mutation, MutantStatus.SAME)
 
 

@@ -36,23 +36,23 @@ class StateGraph:
     Edges are unlabelled, and self-loops are omitted. `predecessors` is the BFS tree.
     """
 
-    steps: dict[State, frozenset[State]] = field(repr=False)
-    before: dict[State, State | None] = field(repr=False)
+    successors: dict[State, frozenset[State]] = field(repr=False)
+    predecessors: dict[State, State | None] = field(repr=False)
 
-    def path(self, state: State) -> list[State]:
+    def shortest_path(self, state: State) -> list[State]:
         """Return a shortest path from an initial state to `state`."""
         path = [state]
-        while (predecessor := self.before[path[-1]]) is not None:
+        while (predecessor := self.predecessors[path[-1]]) is not None:
             path.append(predecessor)
         return path[::-1]
 
-    def beyond(self, other: StateGraph) -> list[State] | None:
+    def shortest_path_not_in(self, other: StateGraph) -> list[State] | None:
         """Return a shortest path in this graph that `other` lacks, if any."""
-        for state, successors in self.steps.items():
+        for state, successors in self.successors.items():
             # All earlier edges are shared, so `other` contains this state.
-            extra = successors - other.steps[state]
+            extra = successors - other.successors[state]
             if extra:
-                return [*self.path(state), min(extra)]
+                return [*self.shortest_path(state), min(extra)]
         return None
 
 
@@ -63,8 +63,8 @@ def build_state_graph(program: Program, limits: Limits) -> StateGraph:
     Raises: as `LimitMonitor` does at a limit.
     """
     machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
-    with use_context(machine.run):
-        return monitor.bounded(lambda: _explore(machine, _walking(machine)))
+    with use_context(machine.context):
+        return monitor.run_with_limits(lambda: _explore_graph(machine, _best_stepper(machine)))
 
 
 def find_distinguishing_path(
@@ -76,12 +76,14 @@ def find_distinguishing_path(
     Raises: as `build_state_graph` does.
     """
     machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
-    with use_context(machine.run):
-        graph = monitor.bounded(lambda: _explore(machine, _walking(machine), original))
-    return graph.beyond(original) or graph
+    with use_context(machine.context):
+        graph = monitor.run_with_limits(
+            lambda: _explore_graph(machine, _best_stepper(machine), original)
+        )
+    return graph.shortest_path_not_in(original) or graph
 
 
-def _walking(machine: TransitionSystem) -> Stepper:
+def _best_stepper(machine: TransitionSystem) -> Stepper:
     if native_unavailable_reason() is None:
         from modelcheck.explicit.engines.native_simulation import NativeStepper  # loads LLVM
 
@@ -90,7 +92,7 @@ def _walking(machine: TransitionSystem) -> Stepper:
     return ReferenceStepper(SpecModel(machine), None)
 
 
-def _explore(
+def _explore_graph(
     machine: TransitionSystem, stepper: Stepper, original: StateGraph | None = None
 ) -> StateGraph:
     """Search breadth-first, stopping at the first edge that is not in `original`."""
@@ -100,18 +102,20 @@ def _explore(
         """Return the packed form of a state from either engine."""
         if isinstance(state, bytes):
             return state
-        packed = pack_state(machine.instances.state(state), layout)
+        packed = pack_state(machine.instances.to_values(state), layout)
         return packed.to_bytes(layout.words * 8, "little")
 
-    level: dict[State, PyObject] = {key(each): each for _, each in stepper.starts()}
+    level: dict[State, PyObject] = {key(each): each for _, each in stepper.initial_states()}
     steps, predecessors = dict[State, frozenset[State]](), dict[State, State | None]()
     predecessors.update(dict.fromkeys(level))
     while level:
         next_level = dict[State, PyObject]()
         for state, live in level.items():
-            successors = {key(each): each for _, each in stepper.steps(live) if each is not None}
+            successors = {
+                key(each): each for _, each in stepper.successors(live) if each is not None
+            }
             steps[state] = frozenset(successors.keys() - {state})
-            if original is not None and not steps[state] <= original.steps[state]:
+            if original is not None and not steps[state] <= original.successors[state]:
                 return StateGraph(steps, predecessors)
             for successor in sorted(steps[state]):
                 if successor not in predecessors:
@@ -127,10 +131,14 @@ def trace_from_path(program: Program, path: list[State]) -> Trace:
     layout = layout_fields(program.module.fields)
     taken: list[Transition] = []
     last: InternedState | None = None
-    with use_context(machine.run):
+    with use_context(machine.context):
         for state in path:
-            target = machine.instances.packed(unpack_state(int.from_bytes(state, "little"), layout))
-            transitions = machine.initial() if last is None else machine.steps(last)
+            target = machine.instances.intern_values(
+                unpack_state(int.from_bytes(state, "little"), layout)
+            )
+            transitions = (
+                machine.initial_transitions() if last is None else machine.successors(last)
+            )
             taken.append(next(each for each in transitions if each[3] == target))
             last = target
-        return Trace(tuple(map(machine.step, taken)))
+        return Trace(tuple(map(machine.to_step, taken)))

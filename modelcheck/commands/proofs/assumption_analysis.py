@@ -21,19 +21,19 @@ from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.induction.assumption_weakening import weakenings
 from modelcheck.symbolic.induction.k_induction import (
     Goal,
-    Proof,
     ProofContext,
+    ProofResult,
     Proved,
     Refuted,
+    find_counterexample,
     houdini,
-    prove,
-    refute,
+    prove_by_induction,
 )
-from modelcheck.symbolic.induction.model_minimisation import SIZES, parameter_range
+from modelcheck.symbolic.induction.model_minimisation import SMALL_PARAMETER_RANGES, parameter_range
 from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, neg
 
-_LONGEST: Final = 8
+_MAX_TRACE_LENGTH: Final = 8
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,7 +51,7 @@ class _DroppedAssumption:
 
     assumption: Assumption
     others: Formula
-    theory: ProofContext
+    context: ProofContext
     unknown: Unknown | None
 
 
@@ -59,36 +59,36 @@ class _DroppedAssumption:
 class AssumptionAnalysis:
     """The state needed to retry proofs without each assumption."""
 
-    theory: ProofContext
+    context: ProofContext
     candidates: tuple[Goal, ...]
-    most_k: int
-    replayed: Callable[[dict[str, int], str, Trace], Trace | None]
+    max_k: int
+    replay: Callable[[dict[str, int], str, Trace], Trace | None]
     """Replays a trace in CPython with these parameters; `None` if that is impossible."""
 
     @cached_property
-    def each(self) -> tuple[_DroppedAssumption, ...]:
+    def dropped_assumptions(self) -> tuple[_DroppedAssumption, ...]:
         """The proof context without each assumption in turn."""
-        return tuple(map(self._without, spec_assumptions(self.theory.system)))
+        return tuple(map(self._drop_assumption, spec_assumptions(self.context.system)))
 
-    def _without(self, assumption: Assumption) -> _DroppedAssumption:
-        others = _others(self.theory.system, assumption)
-        context = replace(self.theory, assumed=others, known=())
+    def _drop_assumption(self, assumption: Assumption) -> _DroppedAssumption:
+        others = _other_assumptions(self.context.system, assumption)
+        context = replace(self.context, assumptions=others, invariants=())
         lemmas, unknown = houdini(context, self.candidates)
-        return _DroppedAssumption(assumption, others, replace(context, known=lemmas), unknown)
+        return _DroppedAssumption(assumption, others, replace(context, invariants=lemmas), unknown)
 
 
 def required_assumptions(
     analysis: AssumptionAnalysis, goal: Goal
 ) -> tuple[AssumptionNecessity, ...]:
     """Report for each assumption whether the proof of `goal` needs it, as time permits."""
-    if analysis.theory.clock.is_over:
-        return unknown_needs(analysis)
-    return tuple(_need(analysis, goal, each) for each in analysis.each)
+    if analysis.context.deadline.has_expired:
+        return undecided_assumptions(analysis)
+    return tuple(_check_necessity(analysis, goal, each) for each in analysis.dropped_assumptions)
 
 
-def unknown_needs(analysis: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
+def undecided_assumptions(analysis: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
     """Return every assumption as undecided: an empty result would say that none is needed."""
-    assumptions = spec_assumptions(analysis.theory.system)
+    assumptions = spec_assumptions(analysis.context.system)
     return tuple(
         AssumptionNecessity(each.name, show_expr(each.condition), is_needed=None)
         for each in assumptions
@@ -101,48 +101,50 @@ def spec_assumptions(system: TransitionSystem) -> tuple[Assumption, ...]:
         each.name: each.condition for each in system.normal.claims if each.kind is ClaimKind.ASSUME
     }
     return tuple(
-        Assumption(each.claim.name, conditions[each.claim.name], each.everywhere)
-        for each in system.of_kind(ClaimKind.ASSUME)
+        Assumption(each.claim.name, conditions[each.claim.name], each.holds_for_all_bindings)
+        for each in system.claims_of_kind(ClaimKind.ASSUME)
     )
 
 
-def _need(
+def _check_necessity(
     analysis: AssumptionAnalysis, goal: Goal, dropped: _DroppedAssumption
 ) -> AssumptionNecessity:
     name, text = dropped.assumption.name, show_expr(dropped.assumption.condition)
-    deadline = dropped.theory.clock
-    if deadline.is_over:
+    deadline = dropped.context.deadline
+    if deadline.has_expired:
         return AssumptionNecessity(name, text, is_needed=None)
-    proof = dropped.unknown or prove(dropped.theory, goal, analysis.most_k)
+    proof = dropped.unknown or prove_by_induction(dropped.context, goal, analysis.max_k)
     if isinstance(proof, Proved):
         return AssumptionNecessity(name, text, is_needed=False)
-    counterexample = _shown(analysis, goal, dropped.assumption, dropped.others)
-    is_decided = counterexample is not None or not (_is_open(proof) or deadline.is_over)
+    counterexample = _find_necessity_counterexample(
+        analysis, goal, dropped.assumption, dropped.others
+    )
+    is_decided = counterexample is not None or not (_is_inconclusive(proof) or deadline.has_expired)
     return AssumptionNecessity(
-        name, text, is_needed=True if is_decided else None, shown_by=counterexample
+        name, text, is_needed=True if is_decided else None, counterexample=counterexample
     )
 
 
-def _is_open(proof: Proof) -> bool:
+def _is_inconclusive(proof: ProofResult) -> bool:
     """Return whether the solver gave up; a violation outside the bounds is conclusive."""
     return isinstance(proof, Unknown) and proof.reason is not Reason.CONSTRAINT
 
 
-def _others(system: TransitionSystem, assumption: Assumption) -> Formula:
+def _other_assumptions(system: TransitionSystem, assumption: Assumption) -> Formula:
     return conj_all(
         each.formula for each in spec_assumptions(system) if each.name != assumption.name
     )
 
 
-def _shown(
+def _find_necessity_counterexample(
     analysis: AssumptionAnalysis, goal: Goal, assumption: Assumption, others: Formula
 ) -> ParameterCounterexample | None:
     """Find a counterexample that violates only `assumption`, and as slightly as possible."""
-    for text, weakened in _weakenings(analysis, assumption):
+    for text, weakened in _weakened_assumptions(analysis, assumption):
         assumed = conj_all((others, neg(assumption.formula), weakened))
-        context = replace(analysis.theory, assumed=assumed, known=())
+        context = replace(analysis.context, assumptions=assumed, invariants=())
         for refuted in small_counterexamples(context, goal):
-            trace = analysis.replayed(dict(refuted.values), goal.name, refuted.trace)
+            trace = analysis.replay(dict(refuted.values), goal.name, refuted.trace)
             if trace is not None:
                 return ParameterCounterexample(text, tuple(refuted.values.items()), trace)
     return None
@@ -150,18 +152,20 @@ def _shown(
 
 def small_counterexamples(context: ProofContext, goal: Goal) -> Iterator[Refuted]:
     """Yield counterexamples to `goal` for increasing parameter ranges."""
-    for low, high in SIZES:
-        if context.clock.is_over:
+    for low, high in SMALL_PARAMETER_RANGES:
+        if context.deadline.has_expired:
             return
         small = parameter_range(context.system, low, high)
-        refuted = refute(replace(context, assumed=conj(context.assumed, small)), goal, _LONGEST)
+        refuted = find_counterexample(
+            replace(context, assumptions=conj(context.assumptions, small)), goal, _MAX_TRACE_LENGTH
+        )
         if refuted is not None:
             yield refuted
 
 
-def _weakenings(
+def _weakened_assumptions(
     analysis: AssumptionAnalysis, assumption: Assumption
 ) -> Iterator[tuple[str | None, Formula]]:
     for condition in weakenings(assumption.condition):
-        yield show_expr(condition), analysis.theory.system.of_constants(condition)
+        yield show_expr(condition), analysis.context.system.encode_constant_condition(condition)
     yield None, True

@@ -34,9 +34,9 @@ _MAX_ELEMENTS: Final = 1000
 
 def serialize_certificate(certificate: Certificate) -> str:
     """Serialise a certificate to deterministic JSON, including its digest."""
-    content = _content(certificate)
-    digest = hashlib.sha256(_rendered(content).encode()).hexdigest()
-    return _rendered({**content, "digest": f"sha256:{digest}"})
+    content = _certificate_to_json(certificate)
+    digest = hashlib.sha256(_dump_json(content).encode()).hexdigest()
+    return _dump_json({**content, "digest": f"sha256:{digest}"})
 
 
 def relative_spec_path(spec: str) -> str:
@@ -54,9 +54,9 @@ def read_certificate(path: Path) -> Certificate:
 
     Raises: `ConfigError` if the file is not a certificate (MC357) or was modified (MC358).
     """
-    text = _read(path)
+    text = _read_certificate_text(path)
     try:
-        certificate = _certificate(_object(json.loads(text), "the file"))
+        certificate = _parse_certificate(_expect_object(json.loads(text), "the file"))
     except (ValueError, RecursionError) as error:
         reason = "it is not JSON" if isinstance(error, json.JSONDecodeError) else str(error)
         raise ConfigError(UnreadableCertificate(str(path), reason)) from error
@@ -65,7 +65,7 @@ def read_certificate(path: Path) -> Certificate:
     return certificate
 
 
-def _read(path: Path) -> str:
+def _read_certificate_text(path: Path) -> str:
     try:
         return read_text(path)
     except OSError as error:
@@ -75,11 +75,11 @@ def _read(path: Path) -> str:
         raise ConfigError(UnreadableCertificate(str(path), str(error))) from error
 
 
-def _rendered(content: dict[str, Json]) -> str:
+def _dump_json(content: dict[str, Json]) -> str:
     return f"{json.dumps(content, ensure_ascii=False, indent=1)}\n"
 
 
-def _content(certificate: Certificate) -> dict[str, Json]:
+def _certificate_to_json(certificate: Certificate) -> dict[str, Json]:
     return {
         "schema": _SCHEMA.format(version=certificate.version),
         "spec": certificate.spec,
@@ -89,28 +89,28 @@ def _content(certificate: Certificate) -> dict[str, Json]:
         "assumptions": dict(certificate.assumptions),
         "claims": list(certificate.claims),
         "not_proved": list(certificate.not_proved),
-        "sizes": [_obligation(each) for each in certificate.sizes],
+        "sizes": [_obligation_to_json(each) for each in certificate.sizes],
         "inductions": [
             {
                 "claims": list(each.claims),
                 "k": each.k,
-                "obligations": [_obligation(one) for one in each.obligations],
+                "obligations": [_obligation_to_json(one) for one in each.obligations],
             }
             for each in certificate.inductions
         ],
     }
 
 
-def _obligation(obligation: Obligation) -> Json:
+def _obligation_to_json(obligation: Obligation) -> Json:
     content: dict[str, Json] = {"name": obligation.name, "answer": obligation.answer.value}
     if obligation.hints.lemmas:
         content["lemmas"] = list(obligation.hints.lemmas)
     if obligation.hints.axioms:
-        content["axioms"] = [_axiom(each) for each in obligation.hints.axioms]
+        content["axioms"] = [_axiom_to_json(each) for each in obligation.hints.axioms]
     return {**content, "smtlib": obligation.smtlib}
 
 
-def _axiom(axiom: CardinalityAxiom) -> Json:
+def _axiom_to_json(axiom: CardinalityAxiom) -> Json:
     return {
         "schema": axiom.schema,
         "sort": axiom.sort,
@@ -120,58 +120,58 @@ def _axiom(axiom: CardinalityAxiom) -> Json:
     }
 
 
-def _certificate(data: dict[str, object]) -> Certificate:
+def _parse_certificate(data: dict[str, object]) -> Certificate:
     """Parse a certificate's JSON.
 
     Raises: `ValueError`, with the reason, if it is malformed.
     """
     schemas = {_SCHEMA.format(version=each): each for each in _VERSIONS}
-    version = schemas.get(_text(data, "schema"))
+    version = schemas.get(_get_string(data, "schema"))
     if version is None:
         message = f"its schema is not {' or '.join(schemas)}"
         raise ValueError(message)
     return Certificate(
-        spec=_text(data, "spec"),
-        spec_hash=_text(data, "spec_hash"),
-        parameters=_pairs(data, "parameters"),
-        unknowns=_texts(data, "for_all"),
-        assumptions=_pairs(data, "assumptions"),
-        claims=_texts(data, "claims"),
-        not_proved=_texts(data, "not_proved"),
-        sizes=tuple(map(_read_obligation, _list(data, "sizes"))),
-        inductions=tuple(map(_induction, _list(data, "inductions"))),
+        spec=_get_string(data, "spec"),
+        spec_hash=_get_string(data, "spec_hash"),
+        parameters=_get_string_pairs(data, "parameters"),
+        unknowns=_get_strings(data, "for_all"),
+        assumptions=_get_string_pairs(data, "assumptions"),
+        claims=_get_strings(data, "claims"),
+        not_proved=_get_strings(data, "not_proved"),
+        sizes=tuple(map(_parse_obligation, _get_list(data, "sizes"))),
+        inductions=tuple(map(_parse_induction, _get_list(data, "inductions"))),
         version=version,
     )
 
 
-def _induction(json: object) -> InductionProof:
-    data = _object(json, "an induction")
+def _parse_induction(json: object) -> InductionProof:
+    data = _expect_object(json, "an induction")
     k = data.get("k")
-    obligations = tuple(map(_read_obligation, _list(data, "obligations")))
+    obligations = tuple(map(_parse_obligation, _get_list(data, "obligations")))
     if type(k) is not int or not 1 <= k <= len(obligations):
         message = "an induction's `k` does not match its obligations"
         raise ValueError(message)
-    return InductionProof(_texts(data, "claims"), k, obligations)
+    return InductionProof(_get_strings(data, "claims"), k, obligations)
 
 
-def _read_obligation(json: object) -> Obligation:
-    data: dict[str, object] = {"lemmas": [], "axioms": [], **_object(json, "an obligation")}
-    answer = ExpectedStatus(_text(data, "answer"))
-    hints = Hints(_texts(data, "lemmas"), tuple(map(_read_axiom, _list(data, "axioms"))))
-    return Obligation(_text(data, "name"), answer, _text(data, "smtlib"), hints)
+def _parse_obligation(json: object) -> Obligation:
+    data: dict[str, object] = {"lemmas": [], "axioms": [], **_expect_object(json, "an obligation")}
+    answer = ExpectedStatus(_get_string(data, "answer"))
+    hints = Hints(_get_strings(data, "lemmas"), tuple(map(_parse_axiom, _get_list(data, "axioms"))))
+    return Obligation(_get_string(data, "name"), answer, _get_string(data, "smtlib"), hints)
 
 
-def _read_axiom(json: object) -> CardinalityAxiom:
-    data = _object(json, "an axiom")
+def _parse_axiom(json: object) -> CardinalityAxiom:
+    data = _expect_object(json, "an axiom")
     elements = data.get("elements")
     if type(elements) is not int or not 0 <= elements <= _MAX_ELEMENTS:
         message = f"`elements` of an axiom is not a number from 0 to {_MAX_ELEMENTS}"
         raise ValueError(message)
-    sets = _texts(data, "inside"), _texts(data, "outside")
-    return CardinalityAxiom(_text(data, "schema"), _text(data, "sort"), *sets, elements)
+    sets = _get_strings(data, "inside"), _get_strings(data, "outside")
+    return CardinalityAxiom(_get_string(data, "schema"), _get_string(data, "sort"), *sets, elements)
 
 
-def _text(data: dict[str, object], key: str) -> str:
+def _get_string(data: dict[str, object], key: str) -> str:
     value = data.get(key)
     if isinstance(value, str):
         return value
@@ -179,8 +179,8 @@ def _text(data: dict[str, object], key: str) -> str:
     raise ValueError(message)
 
 
-def _texts(data: dict[str, object], key: str) -> tuple[str, ...]:
-    values = _list(data, key)
+def _get_strings(data: dict[str, object], key: str) -> tuple[str, ...]:
+    values = _get_list(data, key)
     texts = tuple(each for each in values if isinstance(each, str))
     if len(texts) == len(values):
         return texts
@@ -188,12 +188,12 @@ def _texts(data: dict[str, object], key: str) -> tuple[str, ...]:
     raise ValueError(message)
 
 
-def _pairs(data: dict[str, object], key: str) -> tuple[tuple[str, str], ...]:
-    inner = _object(data.get(key), f"its `{key}`")
-    return tuple((name, _text(inner, name)) for name in inner)
+def _get_string_pairs(data: dict[str, object], key: str) -> tuple[tuple[str, str], ...]:
+    inner = _expect_object(data.get(key), f"its `{key}`")
+    return tuple((name, _get_string(inner, name)) for name in inner)
 
 
-def _list(data: dict[str, object], key: str) -> list[object]:
+def _get_list(data: dict[str, object], key: str) -> list[object]:
     value = data.get(key)
     if _is_list(value):
         return value
@@ -201,7 +201,7 @@ def _list(data: dict[str, object], key: str) -> list[object]:
     raise ValueError(message)
 
 
-def _object(json: object, description: str) -> dict[str, object]:
+def _expect_object(json: object, description: str) -> dict[str, object]:
     if _is_object(json):
         return json
     message = f"{description} is not an object"

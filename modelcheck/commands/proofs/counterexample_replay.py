@@ -10,7 +10,7 @@ from modelcheck.commands.common.loader import PreparedSpec, Target, load_target,
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import successors
-from modelcheck.explicit.traces.replay import Refused, replay
+from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
 from modelcheck.explicit.traces.validation import final_hits
 from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Trace
@@ -29,7 +29,7 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     return prepare_spec(target, tuple(parameters.items()), file, cls)
 
 
-def instance_at(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
+def try_instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
     """Like `instantiate_spec`, but `None` if the spec or an assumption rejects the values."""
     try:
         instance = instantiate_spec(spec, values)
@@ -38,18 +38,18 @@ def instance_at(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec |
     return instance if all(each.holds for each in check_assumptions(instance.program)) else None
 
 
-def violated(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
+def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
     """Replay `trace` and return its violation of `name`; `None` if the claim raises instead.
 
     Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
-    replayed = replay(spec_model(spec.program), trace)
-    if isinstance(replayed, Refused) and name == EVALUATION:
+    replayed = replay_trace(spec_model(spec.program), trace)
+    if isinstance(replayed, RejectedStep) and name == EVALUATION:
         # An out-of-bounds step is an evaluation error and has no post-state.
         last = replace(trace.steps[-1], state=None, error="an evaluation error")
-        replayed = replay(spec_model(spec.program), Trace((*trace.steps[:-1], last)))
-    if isinstance(replayed, Refused):
-        message = f"step {replayed.step} of the counterexample to {name}: {replayed.why.message}"
+        replayed = replay_trace(spec_model(spec.program), Trace((*trace.steps[:-1], last)))
+    if isinstance(replayed, RejectedStep):
+        message = f"step {replayed.step} of the counterexample to {name}: {replayed.reason.message}"
         raise InternalError(message)
     replayed_trace = replayed.trace
     all_hits = final_hits(spec_model(spec.program), replayed_trace)

@@ -28,7 +28,7 @@ class CounterexampleSearch:
     If `is_complete`, the search was exhaustive and the other claims hold.
     """
 
-    broken: Mapping[str, PropertyResult]
+    violations: Mapping[str, PropertyResult]
     is_complete: bool
 
 
@@ -41,9 +41,9 @@ def find_counterexamples(
     """
     pending, violations = [*names], dict[str, PropertyResult]()
     for engine_options, states, timeout_s in _SEARCH_STAGES:
-        if deadline.is_over:
+        if deadline.has_expired:
             break
-        limits = Limits(states=states, seconds=min(timeout_s, deadline.seconds))
+        limits = Limits(states=states, seconds=min(timeout_s, deadline.remaining_s))
         options = Options(limits, keep_going=True, properties=frozenset(pending))
         result = explore(spec, options, engine_options)
         if result.stopped is Reason.INTERRUPTED:

@@ -13,7 +13,7 @@ from typing import Final
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.counterexample_replay import instance_at
+from modelcheck.commands.proofs.counterexample_replay import try_instantiate_spec
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Limits, Reason, Violated
@@ -38,7 +38,7 @@ class SmallModels:
 
     violated: Mapping[str, Mapping[str, int]]
 
-    def confirm(self, proved: Collection[str]) -> None:
+    def check_not_violated(self, proved: Collection[str]) -> None:
         """Raise `InternalError` if one of the claims that were proved is violated."""
         for name, values in self.violated.items():
             if name in proved:
@@ -50,9 +50,11 @@ class SmallModels:
 NO_MODELS: Final = SmallModels({})
 
 
-def search_counter_models(spec: PreparedSpec, context: ProofContext) -> SmallModels:
+def search_small_counter_systems(spec: PreparedSpec, context: ProofContext) -> SmallModels:
     """Search the smallest models of a system whose symbolic parameters are all integers."""
-    return search_small_models(spec, context.assumed, {}, context.system.unknowns, context.clock)
+    return search_small_models(
+        spec, context.assumptions, {}, context.system.parameters, context.deadline
+    )
 
 
 def search_small_models(
@@ -70,19 +72,19 @@ def search_small_models(
     properties = frozenset((*claims, EVALUATION))
     violated: dict[str, Mapping[str, int]] = {}
     for values in _smallest_parameters(assumed, sorts, integers, deadline):
-        deadline.tick()
-        model = instance_at(spec, values)
+        deadline.check_cancelled()
+        model = try_instantiate_spec(spec, values)
         if model is None:
             continue
         limits = Limits(states=_MAX_STATES, seconds=_budget_s(deadline))
-        options = Options(limits, keep_going=True, properties=properties, is_read=False)
+        options = Options(limits, keep_going=True, properties=properties, picks_best_traces=False)
         result = explore(model, options, EngineOptions(Engine.PYTHON))
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
         for each in result.properties:
             if isinstance(each.verdict, Violated):
                 violated.setdefault(each.name, values)
-                violated.setdefault(each.verdict.raiser or each.name, values)
+                violated.setdefault(each.verdict.raising_claim or each.name, values)
     return SmallModels(violated)
 
 
@@ -93,7 +95,7 @@ def _smallest_parameters(
     seen: list[Mapping[str, int]] = []
     for size in _SIZES:
         floors = {**dict.fromkeys(sorts, size), **dict.fromkeys(integers, size - 1)}
-        short_deadline = Deadline.of(_budget_s(deadline), deadline.is_interrupted)
+        short_deadline = Deadline.after(_budget_s(deadline), deadline.is_interrupted)
         values = smallest_values(assumed, {**sorts, **integers}, floors, short_deadline) or floors
         if values not in seen:
             seen.append(values)
@@ -101,4 +103,4 @@ def _smallest_parameters(
 
 
 def _budget_s(deadline: Deadline) -> float:
-    return min(_TIMEOUT_S, _TIME_FRACTION * deadline.seconds)
+    return min(_TIMEOUT_S, _TIME_FRACTION * deadline.remaining_s)

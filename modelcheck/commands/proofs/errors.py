@@ -11,8 +11,8 @@ class UnreadableCertificate(Diagnostic):
     """A file is not a certificate, or cannot be read."""
 
     code: ClassVar[str] = "MC357"
-    says: ClassVar[str] = "`{path}` is not a certificate: {why}"
-    advises: ClassVar[str] = "name a file that `mc prove SPEC --certificate FILE` wrote"
+    message_template: ClassVar[str] = "`{path}` is not a certificate: {why}"
+    help_template: ClassVar[str] = "name a file that `mc prove SPEC --certificate FILE` wrote"
 
     path: str
     why: str
@@ -22,8 +22,8 @@ class CertificateDigestMismatch(Diagnostic):
     """A certificate's content does not match its digest."""
 
     code: ClassVar[str] = "MC358"
-    says: ClassVar[str] = "`{path}` was modified after it was written: digest mismatch"
-    advises: ClassVar[str] = "regenerate it: `mc prove {spec} --certificate {path}`"
+    message_template: ClassVar[str] = "`{path}` was modified after it was written: digest mismatch"
+    help_template: ClassVar[str] = "regenerate it: `mc prove {spec} --certificate {path}`"
 
     path: str
     spec: str
@@ -33,8 +33,10 @@ class CertificateSpecMismatch(Diagnostic):
     """A certificate belongs to a different spec than the one named on the command line."""
 
     code: ClassVar[str] = "MC359"
-    says: ClassVar[str] = "`{path}` is a certificate for `{certified}`, not `{requested}`"
-    advises: ClassVar[str] = "pass the file that defines `{certified}`, or omit SPEC"
+    message_template: ClassVar[str] = (
+        "`{path}` is a certificate for `{certified}`, not `{requested}`"
+    )
+    help_template: ClassVar[str] = "pass the file that defines `{certified}`, or omit SPEC"
 
     path: str
     certified: str
@@ -45,8 +47,10 @@ class StaleCertificate(Diagnostic):
     """The spec has changed since the certificate was written."""
 
     code: ClassVar[str] = "MC360"
-    says: ClassVar[str] = "`{spec}` has changed since the certificate `{path}` was written"
-    advises: ClassVar[str] = "prove it again: `mc prove {spec} --certificate {path}`"
+    message_template: ClassVar[str] = (
+        "`{spec}` has changed since the certificate `{path}` was written"
+    )
+    help_template: ClassVar[str] = "prove it again: `mc prove {spec} --certificate {path}`"
 
     path: str
     spec: str
@@ -56,8 +60,8 @@ class ObligationMismatch(Diagnostic):
     """A certificate differs from what is regenerated from the spec and its inductions."""
 
     code: ClassVar[str] = "MC361"
-    says: ClassVar[str] = "{what} in `{path}` does not match `{spec}`"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "{what} in `{path}` does not match `{spec}`"
+    help_template: ClassVar[str] = (
         "another version of the checker may have written it: prove the spec again, "
         "with `--certificate {path}`"
     )
@@ -71,11 +75,11 @@ class ObligationFailed(Diagnostic):
     """An obligation of a certificate does not have its expected status."""
 
     code: ClassVar[str] = "MC362"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{path}` does not prove {claims}: obligation `{obligation}` is {found}, "
         "expected {expected}"
     )
-    advises: ClassVar[str] = "run `mc check {spec}` to see whether the claim holds"
+    help_template: ClassVar[str] = "run `mc check {spec}` to see whether the claim holds"
 
     path: str
     spec: str
@@ -99,8 +103,8 @@ class ContradictoryAssumptions(Diagnostic):
     """The assumptions are contradictory, so every claim would hold vacuously."""
 
     code: ClassVar[str] = "MC355"
-    says: ClassVar[str] = "no values of {names} satisfy all assumptions of `{spec}`"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "no values of {names} satisfy all assumptions of `{spec}`"
+    help_template: ClassVar[str] = (
         "correct one of {assumptions}: contradictory assumptions prove any claim"
     )
 
@@ -113,8 +117,8 @@ class NotEncodable(Diagnostic):
     """The spec uses a construct that cannot be encoded for the SMT solver."""
 
     code: ClassVar[str] = "MC356"
-    says: ClassVar[str] = "cannot encode `{spec}` for the SMT solver: it uses {why}"
-    advises: ClassVar[str] = "use `mc check` instead"
+    message_template: ClassVar[str] = "cannot encode `{spec}` for the SMT solver: it uses {why}"
+    help_template: ClassVar[str] = "use `mc check` instead"
 
     why: str
     spec: str
@@ -124,8 +128,10 @@ class SymbolicConstantFixed(Diagnostic):
     """A variant overrides a constant that `--for-all` makes symbolic."""
 
     code: ClassVar[str] = "MC363"
-    says: ClassVar[str] = "`{spec}` sets `{name}` to {own}, but `--for-all` makes it symbolic"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{spec}` sets `{name}` to {own}, but `--for-all` makes it symbolic"
+    )
+    help_template: ClassVar[str] = (
         "remove `{name}` from `--for-all`, or check the variant with `mc check`"
     )
 
@@ -138,8 +144,8 @@ class SymbolicConstantGiven(Diagnostic):
     """`-p` sets a constant that `--for-all` makes symbolic."""
 
     code: ClassVar[str] = "MC367"
-    says: ClassVar[str] = "`-p {name}={value}` conflicts with `--for-all {name}`"
-    advises: ClassVar[str] = "remove one of the two options"
+    message_template: ClassVar[str] = "`-p {name}={value}` conflicts with `--for-all {name}`"
+    help_template: ClassVar[str] = "remove one of the two options"
 
     name: str
     value: str
@@ -149,23 +155,23 @@ class NotAnInvariant(Diagnostic):
     """A selected claim is neither an invariant nor a step invariant."""
 
     code: ClassVar[str] = "MC366"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{name}` of `{spec}` is not an invariant; `mc prove` supports only invariants"
     )
-    advises: ClassVar[str] = "use `mc check` to check it"
+    help_template: ClassVar[str] = "use `mc check` to check it"
 
     spec: str
     name: str
 
 
-class RefusedSizes(Diagnostic):
+class InvalidAtAllowedSize(Diagnostic):
     """The spec is invalid for some sizes that its assumptions allow."""
 
     code: ClassVar[str] = "MC368"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "the assumptions allow {sizes}, but `{spec}` is invalid at that size: {why}"
     )
-    advises: ClassVar[str] = "exclude these sizes in an @assume method, or fix the error"
+    help_template: ClassVar[str] = "exclude these sizes in an @assume method, or fix the error"
 
     sizes: str
     spec: str
@@ -176,21 +182,23 @@ class RequiresFixedSize(Diagnostic):
     """An option that needs a fixed size is combined with `--for-all`."""
 
     code: ClassVar[str] = "MC376"
-    says: ClassVar[str] = "`{flag}` requires a fixed size and conflicts with `--for-all {names}`"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = (
+        "`{flag}` requires a fixed size and conflicts with `--for-all {names}`"
+    )
+    help_template: ClassVar[str] = "{advice}"
 
     flag: str
     names: str
     advice: str
 
 
-PROVING: tuple[type[Diagnostic], ...] = (
+PROOF_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     ContradictoryAssumptions,
     NotEncodable,
     SymbolicConstantFixed,
     SymbolicConstantGiven,
     NotAnInvariant,
-    RefusedSizes,
+    InvalidAtAllowedSize,
     RequiresFixedSize,
 )
 
@@ -199,8 +207,8 @@ class InferenceUnsupported(Diagnostic):
     """`--find` is used on a spec whose state it does not support."""
 
     code: ClassVar[str] = "MC364"
-    says: ClassVar[str] = "`--find` does not support `{spec}`: {why}"
-    advises: ClassVar[str] = "omit `--find` and write lemmas: `@invariant(lemma=True)`"
+    message_template: ClassVar[str] = "`--find` does not support `{spec}`: {why}"
+    help_template: ClassVar[str] = "omit `--find` and write lemmas: `@invariant(lemma=True)`"
 
     spec: str
     why: str

@@ -14,15 +14,15 @@ from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
     InductionFailure,
-    Proof,
     ProofContext,
+    ProofResult,
     Proved,
+    candidate_lemmas,
+    claim_goals,
     find_size_without_init,
-    goals,
     houdini,
-    lemmas,
     no_error_goal,
-    prove,
+    prove_by_induction,
 )
 from modelcheck.symbolic.induction.k_induction import find_cti as in_the_way
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
@@ -30,7 +30,7 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 def proof_goals(system: TransitionSystem) -> tuple[Goal, ...]:
     """Return every provable goal: lemmas, safety claims and `evaluation`."""
-    return (*lemmas(system), *goals(system), no_error_goal(system))
+    return (*candidate_lemmas(system), *claim_goals(system), no_error_goal(system))
 
 
 @dataclass(frozen=True, eq=False)
@@ -39,23 +39,23 @@ class InductionProver:
 
     spec: PreparedSpec
     file: LoadedFile
-    clock: Deadline
+    deadline: Deadline
     for_all: tuple[str, ...] = ()
 
-    def proofs(
+    def prove_claims(
         self,
         names: Sequence[str],
         lemma_names: Sequence[str],
         open_goal: str | None,
         stopped: Reason | None,
-    ) -> tuple[tuple[Goal, Proof], ...]:
+    ) -> tuple[tuple[Goal, ProofResult], ...]:
         """Prove the claims `names` with the help of `lemma_names`.
 
         `open_goal` is a claim or lemma that is known not to be inductive.
 
         Raises: `CancelledError`.
         """
-        context = encode_spec(self.spec, self.file, self.for_all, self.clock)
+        context = encode_spec(self.spec, self.file, self.for_all, self.deadline)
         system = context.system
         goals_by_name = {each.name: each for each in proof_goals(system)}
         missing = find_size_without_init(context)
@@ -63,34 +63,37 @@ class InductionProver:
             why = missing if isinstance(missing, Unknown) else Unknown(Reason.EVALUATION, "")
             return tuple((goals_by_name[name], why) for name in names)
         declared = {each.name for each in self.spec.loaded.module.claims}
-        built_in = [each.name for each in lemmas(system) if each.name not in declared]
+        built_in = [each.name for each in candidate_lemmas(system) if each.name not in declared]
         candidates = [
             goals_by_name[name]
             for name in dict.fromkeys((*built_in, *lemma_names, *names))
             if name != EVALUATION and not goals_by_name[name].over_steps
         ]
         inductive, unknown = houdini(context, candidates)
-        context = replace(context, known=inductive)
+        context = replace(context, invariants=inductive)
         proved = {each.name for each in inductive}
-        results: list[tuple[Goal, Proof]] = []
-        obstacle: Proof | None = unknown if stopped is None else Unknown(stopped, "")
+        results: list[tuple[Goal, ProofResult]] = []
+        obstacle: ProofResult | None = unknown if stopped is None else Unknown(stopped, "")
         for goal in map(goals_by_name.__getitem__, names):
-            proof: Proof
+            proof: ProofResult
             if goal.name in proved:
                 proof = Proved(1, tuple(sorted(proved - {goal.name})))
             else:
-                proof = prove(context, goal, 1)
+                proof = prove_by_induction(context, goal, 1)
                 if not isinstance(proof, Proved) and obstacle is not None:
                     proof = obstacle
                 elif isinstance(proof, InductionFailure) and open_goal is not None:
                     proof = (
-                        self._stuck(context, goals_by_name[open_goal], candidates, goal) or proof
+                        self._find_induction_failure(
+                            context, goals_by_name[open_goal], candidates, goal
+                        )
+                        or proof
                     )
                     obstacle = Unknown(Reason.INDUCTION, "")
             results.append((goal, proof))
         return tuple(results)
 
-    def _stuck(
+    def _find_induction_failure(
         self, context: ProofContext, open_goal: Goal, candidates: Sequence[Goal], goal: Goal
     ) -> InductionFailure | None:
         """Find a counterexample to the induction of `open_goal`, assuming all candidates."""
@@ -98,5 +101,5 @@ class InductionProver:
             return None
         failure = in_the_way(context, open_goal, candidates)
         return failure and replace(
-            failure, breaks=None if open_goal.name == goal.name else open_goal.name
+            failure, violated_lemma=None if open_goal.name == goal.name else open_goal.name
         )

@@ -14,21 +14,21 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.chc.invariant_inference import (
     InferenceContext,
-    Invariant,
+    InferredInvariant,
     infer_invariant,
     prepare_inference,
 )
 from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
-    Proof,
     ProofContext,
+    ProofResult,
     Proved,
+    candidate_lemmas,
+    claim_goals,
     find_size_without_init,
-    goals,
-    lemmas,
     no_error_goal,
-    prove,
+    prove_by_induction,
 )
 from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
@@ -43,9 +43,9 @@ _NO_INITIAL_STATE: Final = Unknown(Reason.EVALUATION, "")
 class InferenceResult:
     """The proof result of each claim, and the invariants that were inferred."""
 
-    theory: ProofContext
-    proofs: tuple[tuple[Goal, Proof], ...]
-    invariants: Mapping[str, Invariant]
+    context: ProofContext
+    proofs: tuple[tuple[Goal, ProofResult], ...]
+    invariants: Mapping[str, InferredInvariant]
     stopped: Reason | None = None
     """Why the search was cut short, if it was."""
 
@@ -73,8 +73,8 @@ def infer_invariants(
     """
     context = encode_spec(spec, file, for_all, deadline, as_counters=True)
     wanted = _selected_goals(context, names)
-    proofs: dict[str, Proof] = {}
-    invariants: dict[str, Invariant] = {}
+    proofs: dict[str, ProofResult] = {}
+    invariants: dict[str, InferredInvariant] = {}
     stopped: Reason | None = None
     try:
         with translate_z3_errors():
@@ -83,12 +83,14 @@ def infer_invariants(
                 # Every claim would be vacuous; the proof of `evaluation` reports why.
                 vacuous = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
                 proofs = {each.name: vacuous for each in wanted}
-                proofs[EVALUATION] = prove(context, no_error_goal(context.system), 1)
+                proofs[EVALUATION] = prove_by_induction(context, no_error_goal(context.system), 1)
             else:
                 inference = prepare_inference(context)
                 for index, goal in enumerate(wanted):
                     time_slice = _time_slice(deadline, len(wanted) - index)
-                    proofs[goal.name] = _proof(inference, goal, time_slice, invariants)
+                    proofs[goal.name] = _prove_with_inferred_invariant(
+                        inference, goal, time_slice, invariants
+                    )
     except EncodingError as error:
         raise ConfigError(InferenceUnsupported(spec.spec, str(error))) from None
     except CancelledError as error:
@@ -104,23 +106,26 @@ def _selected_goals(context: ProofContext, names: tuple[str, ...]) -> tuple[Goal
     """Return the goals to prove; lemmas are included only if named."""
     system = context.system
     declared = {each.claim.name for each in system.claims if each.claim.lemma}
-    named_lemmas = [each for each in lemmas(system) if each.name in declared & {*names}]
-    candidates = (*named_lemmas, *goals(system), no_error_goal(system))
+    named_lemmas = [each for each in candidate_lemmas(system) if each.name in declared & {*names}]
+    candidates = (*named_lemmas, *claim_goals(system), no_error_goal(system))
     return tuple(each for each in candidates if not names or each.name in names)
 
 
 def _time_slice(deadline: Deadline, claims: int) -> Deadline:
     """Return an equal share of the remaining time for one of `claims` claims."""
-    seconds = _TIMEOUT_PER_CLAIM_S if deadline.deadline is None else deadline.seconds / claims
-    return Deadline.of(seconds, deadline.is_interrupted)
+    seconds = _TIMEOUT_PER_CLAIM_S if deadline.expires_at is None else deadline.remaining_s / claims
+    return Deadline.after(seconds, deadline.is_interrupted)
 
 
-def _proof(
-    inference: InferenceContext, goal: Goal, deadline: Deadline, invariants: dict[str, Invariant]
-) -> Proof:
+def _prove_with_inferred_invariant(
+    inference: InferenceContext,
+    goal: Goal,
+    deadline: Deadline,
+    invariants: dict[str, InferredInvariant],
+) -> ProofResult:
     """Infer an invariant for `goal` and record it in `invariants`."""
     result = infer_invariant(inference, goal, deadline)
-    if not isinstance(result, Invariant):
+    if not isinstance(result, InferredInvariant):
         return result
     invariants[goal.name] = result
     return Proved(1, tuple(each.name for each in result.implied))

@@ -22,11 +22,11 @@ from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.symbolic.induction.k_induction import (
     Goal,
-    Proof,
     ProofContext,
+    ProofResult,
     Proved,
+    candidate_lemmas,
     houdini,
-    lemmas,
 )
 from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
@@ -34,10 +34,13 @@ from modelcheck.symbolic.strengthening.atoms import AtomTable, instantiate_templ
 from modelcheck.symbolic.strengthening.bit_slicing import make_evaluator
 from modelcheck.symbolic.strengthening.lemma_dependencies import build_proof_graph
 from modelcheck.symbolic.strengthening.lemma_printer import print_lemmas
-from modelcheck.symbolic.strengthening.predicate_templates import as_claims, mine_templates
+from modelcheck.symbolic.strengthening.predicate_templates import (
+    mine_templates,
+    templates_as_claims,
+)
 from modelcheck.symbolic.strengthening.search import strengthen
 
-_SECONDS_EACH: Final = 60.0
+_TIMEOUT_PER_CLAIM_S: Final = 60.0
 """The time limit per claim when there is no overall limit."""
 _MAX_SAMPLE_STATES: Final = 1_000_000
 """The number of reachable states on which candidate lemmas are tested."""
@@ -53,9 +56,9 @@ _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 class InferredLemmas:
     """The proof result of each claim, and the inferred lemmas."""
 
-    proofs: tuple[tuple[Goal, Proof], ...]
-    found: tuple[InferredLemma, ...]
-    under: Mapping[str, tuple[InferredLemma, ...]]
+    proofs: tuple[tuple[Goal, ProofResult], ...]
+    lemmas: tuple[InferredLemma, ...]
+    lemmas_by_claim: Mapping[str, tuple[InferredLemma, ...]]
     """The inferred lemmas that each claim depends on."""
     stopped: Reason | None
     """Why the work was cut short, if it was."""
@@ -69,72 +72,80 @@ def prove_with_inferred_lemmas(
     Requires: the claims have no short counterexample.
     Raises: as `encode_spec` does, if that happens before any lemma is found.
     """
-    if deadline.deadline is None:
-        deadline = replace(deadline, deadline=deadline.now() + _SECONDS_EACH * len(names))
-    proved = _without_search(spec, file, names, deadline)
+    if deadline.expires_at is None:
+        deadline = replace(deadline, expires_at=deadline.now() + _TIMEOUT_PER_CLAIM_S * len(names))
+    proved = _prove_with_existing_lemmas(spec, file, names, deadline)
     if proved:
         return InferredLemmas(proved, (), {}, None)
     search_deadline = replace(
-        deadline, deadline=deadline.now() + _SEARCH_TIME_FRACTION * deadline.seconds
+        deadline, expires_at=deadline.now() + _SEARCH_TIME_FRACTION * deadline.remaining_s
     )
-    sampling_s = _SAMPLING_TIME_FRACTION * search_deadline.seconds
+    sampling_s = _SAMPLING_TIME_FRACTION * search_deadline.remaining_s
     limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=sampling_s)
-    context, table, hints = _theory(
+    context, table, hints = _prepare_strengthening(
         spec, file, collect_reachable_states(spec, limits), search_deadline
     )
     wanted = [each for each in proof_goals(context.system) if each.name in names]
     hints = [each for each in hints if each.name not in names]
     result = strengthen(context, table, wanted, hints)
-    context = replace(context, clock=deadline)
+    context = replace(context, deadline=deadline)
     stopped = None if result.why is None else result.why.reason
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
-        sources = print_lemmas(result.lemmas, table.phrases, spec.loaded.module)
+        sources = print_lemmas(result.lemmas, table.templates, spec.loaded.module)
         unfinished = Unknown(stopped, "")
         return InferredLemmas(
             tuple((each, unfinished) for each in wanted),
-            tuple(each.found for each in sources),
+            tuple(each.lemma for each in sources),
             {},
             stopped,
         )
     graph = build_proof_graph(context, wanted, result.lemmas)
-    sources = print_lemmas(graph.needed, table.phrases, spec.loaded.module)
+    sources = print_lemmas(graph.needed, table.templates, spec.loaded.module)
     method_names = {
-        each.goal.name: source.found.name
+        each.goal.name: source.lemma.name
         for each, source in zip((x for x in graph.needed if x.clause), sources, strict=True)
     }
-    by_name = {each.found.name: each.found for each in sources}
+    by_name = {each.lemma.name: each.lemma for each in sources}
     lemmas_by_claim = {
         goal.name: tuple(
-            by_name[method_names[each.goal.name]] for each in graph.under(goal.name) if each.clause
+            by_name[method_names[each.goal.name]]
+            for each in graph.transitive_dependencies(goal.name)
+            if each.clause
         )
         for goal in wanted
     }
     lemma_names = [method_names.get(each.goal.name, each.goal.name) for each in graph.needed]
     open_goal = (
-        None if result.open is None else method_names.get(result.open.name, result.open.name)
+        None
+        if result.open_goal is None
+        else method_names.get(result.open_goal.name, result.open_goal.name)
     )
     prover = InductionProver(_with_claims(spec, [each.claim for each in sources]), file, deadline)
-    proofs: tuple[tuple[Goal, Proof], ...]
+    proofs: tuple[tuple[Goal, ProofResult], ...]
     try:
-        proofs = prover.proofs([each.name for each in wanted], lemma_names, open_goal, stopped)
+        proofs = prover.prove_claims(
+            [each.name for each in wanted], lemma_names, open_goal, stopped
+        )
     except CancelledError as error:
         stopped = error.reason
         proofs = tuple((each, Unknown(error.reason, "")) for each in wanted)
     return InferredLemmas(proofs, tuple(by_name.values()), lemmas_by_claim, stopped)
 
 
-def _without_search(
+def _prove_with_existing_lemmas(
     spec: PreparedSpec, file: LoadedFile, names: Sequence[str], deadline: Deadline
-) -> tuple[tuple[Goal, Proof], ...]:
+) -> tuple[tuple[Goal, ProofResult], ...]:
     """Prove the claims from the spec's own lemmas; return nothing unless all are proved."""
     declared = [each.name for each in spec.loaded.module.claims if each.lemma]
     if not declared:
         return ()
     short_deadline = replace(
-        deadline, deadline=deadline.now() + _EXISTING_LEMMAS_TIME_FRACTION * deadline.seconds
+        deadline, expires_at=deadline.now() + _EXISTING_LEMMAS_TIME_FRACTION * deadline.remaining_s
     )
     try:
-        proofs = InductionProver(spec, file, short_deadline).proofs(names, declared, None, None)
+        proofs = InductionProver(spec, file, short_deadline).prove_claims(
+            names, declared, None, None
+        )
     except CancelledError as error:
         if error.reason is not Reason.TIME:
             raise
@@ -149,22 +160,30 @@ def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:
     return replace(spec, loaded=replace(spec.loaded, module=extended))
 
 
-def _theory(
+def _prepare_strengthening(
     spec: PreparedSpec, file: LoadedFile, states: PackedStates, deadline: Deadline
 ) -> tuple[ProofContext, AtomTable, list[Goal]]:
     """Return the proof context, the atom table, and the spec's lemmas that hold in `states`."""
     module = spec.loaded.module
     templates = mine_templates(normalise(module))
-    context = encode_spec(_with_claims(spec, as_claims(templates, module)), file, (), deadline)
+    context = encode_spec(
+        _with_claims(spec, templates_as_claims(templates, module)), file, (), deadline
+    )
     count = len(module.claims)
     terms = context.system.claims[count:]
     # Templates are not claims: they may raise, and most are false.
     system = replace(context.system, claims=context.system.claims[:count])
-    context = replace(context, system=system, unrolled=None)
-    context = replace(context, unrolled=context.unrolling)
-    evaluator = make_evaluator(system.now, states)
-    totality = {name for name, _ in system.whole}
-    plausible = [each for each in lemmas(system) if evaluator.holds_everywhere(each.formula)]
+    context = replace(context, system=system, shared_unrolling=None)
+    context = replace(context, shared_unrolling=context.unrolling)
+    evaluator = make_evaluator(system.current, states)
+    totality = {name for name, _ in system.totality_invariants}
+    plausible = [
+        each for each in candidate_lemmas(system) if evaluator.holds_everywhere(each.formula)
+    ]
     proved, _ = houdini(context, [each for each in plausible if each.name in totality])
     hints = [each for each in plausible if each.name not in totality]
-    return replace(context, known=proved), instantiate_templates(templates, terms, evaluator), hints
+    return (
+        replace(context, invariants=proved),
+        instantiate_templates(templates, terms, evaluator),
+        hints,
+    )

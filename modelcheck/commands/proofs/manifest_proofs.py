@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.cross_check import NO_MODELS, search_counter_models
+from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
@@ -25,20 +25,22 @@ def reprove_claims(
     Raises: `ConfigError` and `SpecError` as encoding does; `InternalError` if a claim that is
     proved for every size is violated at a small one.
     """
-    file, deadline = spec.loaded.file, Deadline.of(timeout_s)
+    file, deadline = spec.loaded.file, Deadline.after(timeout_s)
     try:
         with translate_z3_errors():
             if sorts_among(spec.loaded.module, for_all):
-                return ParameterizedProver(spec, file, for_all, deadline).proved() & {*names}
+                return ParameterizedProver(spec, file, for_all, deadline).proved_names() & {*names}
             models = NO_MODELS
             if for_all:
-                models = search_counter_models(spec, encode_spec(spec, file, for_all, deadline))
+                models = search_small_counter_systems(
+                    spec, encode_spec(spec, file, for_all, deadline)
+                )
             declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
-            proofs = InductionProver(spec, file, deadline, for_all).proofs(
+            proofs = InductionProver(spec, file, deadline, for_all).prove_claims(
                 names, declared_lemmas, None, None
             )
     except CancelledError:
         return frozenset()
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
-    models.confirm(proved)
+    models.check_not_violated(proved)
     return proved

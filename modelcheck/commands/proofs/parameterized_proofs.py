@@ -9,7 +9,7 @@ from itertools import product
 from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.counterexample_replay import instance_at, instantiate_spec
+from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, try_instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import find_counterexamples
 from modelcheck.commands.proofs.cross_check import search_small_models
 from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
@@ -30,15 +30,15 @@ from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.first_order.induction import InductionProver as Induction
 from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
-from modelcheck.symbolic.first_order.queries import Conditions, verification_conditions
-from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.first_order.queries import VerificationConditions, verification_conditions
+from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
-from modelcheck.symbolic.first_order.values import Number
+from modelcheck.symbolic.first_order.values import SymbolicInt
 from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
     InductionFailure,
-    Proof,
+    ProofResult,
     Proved,
     Refuted,
 )
@@ -59,14 +59,14 @@ class ParameterizedProver:
     spec: PreparedSpec
     file: LoadedFile
     names: tuple[str, ...]
-    clock: Deadline
+    deadline: Deadline
 
     @cached_property
     def normal(self) -> NormalModule:
         """The spec in normal form."""
         return normalise(self.spec.loaded.module)
 
-    def proved(self) -> frozenset[str]:
+    def proved_names(self) -> frozenset[str]:
         """Return the names of the proved claims.
 
         Raises: as `prove_claims` does.
@@ -74,7 +74,7 @@ class ParameterizedProver:
         return _proved_names(self.outcomes)
 
     @cached_property
-    def _opened(self) -> UnboundedSorts:
+    def _unbounded_sorts(self) -> UnboundedSorts:
         """The unbounded sorts, after checking that nothing else depends on their sizes."""
         module = self.spec.loaded.module
         unbounded = analyse_unbounded_sorts(self.file, module, self.names)
@@ -85,14 +85,14 @@ class ParameterizedProver:
         return unbounded
 
     @cached_property
-    def conditions(self) -> Conditions:
+    def conditions(self) -> VerificationConditions:
         """The verification conditions of the spec."""
-        unbounded = self._opened
+        unbounded = self._unbounded_sorts
         try:
-            spec = FirstOrderSystem.of(
+            spec = FirstOrderSystem.encode(
                 self.normal, unbounded.sorts, unbounded.integers, unbounded.definitions
             )
-            return verification_conditions(spec, self.clock.tick)
+            return verification_conditions(spec, self.deadline.check_cancelled)
         except EncodingError as error:
             raise ConfigError(NotEncodable(str(error), self.spec.spec)) from None
 
@@ -100,7 +100,7 @@ class ParameterizedProver:
     def outcomes(self) -> Mapping[str, Outcome]:
         """The outcome of each claim, cross-checked against the smallest models."""
         conditions = self.conditions
-        induction = Induction(conditions, self.clock)
+        induction = Induction(conditions, self.deadline)
         induction.check_consistency()
         if not all(each.holds for each in check_assumptions(self.spec.program)):
             answer = induction.check_assumptions()
@@ -112,21 +112,23 @@ class ParameterizedProver:
             if isinstance(answer, Unknown):
                 unknown = Unknown(answer.reason, "whether any size satisfies the assumptions")
                 return dict.fromkeys(conditions.queries, unknown)
-        sorts = {name: size_of(name) for name in self._opened.sorts}
+        sorts = {name: sort_size_constant(name) for name in self._unbounded_sorts.sorts}
         constants = conditions.spec.constants
         integers = {
             name: number.value
-            for name in self._opened.integers
-            if isinstance(number := constants[name], Number)
+            for name in self._unbounded_sorts.integers
+            if isinstance(number := constants[name], SymbolicInt)
         }
-        models = search_small_models(self.spec, conditions.sizes, sorts, integers, self.clock)
-        outcomes = induction.outcomes()
-        models.confirm(_proved_names(outcomes))
+        models = search_small_models(
+            self.spec, conditions.size_constraints, sorts, integers, self.deadline
+        )
+        outcomes = induction.prove_all()
+        models.check_not_violated(_proved_names(outcomes))
         return outcomes
 
-    def proofs(
+    def prove_claims(
         self,
-    ) -> tuple[tuple[tuple[Goal, Proof], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
+    ) -> tuple[tuple[tuple[Goal, ProofResult], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
         """Prove every claim, and report which assumptions each needs.
 
         Raises: `ConfigError` for an unsupported dependence on a size (MC340 to MC343, MC347) or an
@@ -139,30 +141,33 @@ class ParameterizedProver:
             Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
             for name in outcomes
         ]
-        proofs = tuple((goal, self._proof(goal, outcomes[goal.name])) for goal in goals)
-        needs = {name: self._needs(name, each, self._opened) for name, each in outcomes.items()}
+        proofs = tuple((goal, self._outcome_to_proof(goal, outcomes[goal.name])) for goal in goals)
+        needs = {
+            name: self._required_assumptions(name, each, self._unbounded_sorts)
+            for name, each in outcomes.items()
+        }
         return proofs, needs
 
-    def _proof(self, goal: Goal, outcome: Outcome) -> Proof:
+    def _outcome_to_proof(self, goal: Goal, outcome: Outcome) -> ProofResult:
         match outcome:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
             case NotInductive(sizes):
-                return self._in_the_way(goal, sizes)
+                return self._explain_induction_failure(goal, sizes)
             case Unknown():
                 return outcome
 
-    def _in_the_way(self, goal: Goal, sizes: Mapping[str, int]) -> Proof:
+    def _explain_induction_failure(self, goal: Goal, sizes: Mapping[str, int]) -> ProofResult:
         """Find a counterexample, or else a counterexample to induction, at these sizes."""
-        spec = instance_at(self.spec, sizes)
-        deadline = Deadline.of(min(_REFUTATION_TIMEOUT_S, self.clock.seconds))
+        spec = try_instantiate_spec(self.spec, sizes)
+        deadline = Deadline.after(min(_REFUTATION_TIMEOUT_S, self.deadline.remaining_s))
         if spec is None:
             return Unknown(Reason.UNKNOWN, "")
-        violation = find_counterexamples(spec, [goal.name], deadline).broken.get(goal.name)
+        violation = find_counterexamples(spec, [goal.name], deadline).violations.get(goal.name)
         if violation is not None and isinstance(violation.verdict, Violated):
             return Refuted(violation.verdict.trace, sizes)
         declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
-        ((_, proof),) = InductionProver(spec, self.file, self.clock).proofs(
+        ((_, proof),) = InductionProver(spec, self.file, self.deadline).prove_claims(
             [goal.name], declared_lemmas, None, None
         )
         match proof:
@@ -175,7 +180,7 @@ class ParameterizedProver:
                 model = shown or "the declared sizes"
                 return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
 
-    def _needs(
+    def _required_assumptions(
         self, name: str, outcome: Outcome, unbounded: UnboundedSorts
     ) -> tuple[AssumptionNecessity, ...]:
         """Report which assumptions a claim's proof uses, with counterexamples where found."""
@@ -192,19 +197,19 @@ class ParameterizedProver:
                 assumed,
                 text,
                 is_needed=assumed in outcome.assumptions,
-                shown_by=self._shown(name, assumed, unbounded)
+                counterexample=self._find_necessity_counterexample(name, assumed, unbounded)
                 if assumed in outcome.assumptions
                 else None,
             )
             for assumed, text in conditions.items()
         )
 
-    def _shown(
+    def _find_necessity_counterexample(
         self, name: str, assumed: str, unbounded: UnboundedSorts
     ) -> ParameterCounterexample | None:
         """Find a counterexample at a small size where only the assumption `assumed` is false."""
         for sizes in _small_instances(unbounded):
-            if self.clock.is_over:
+            if self.deadline.has_expired:
                 return None
             try:
                 spec = instantiate_spec(self.spec, sizes)
@@ -213,8 +218,8 @@ class ParameterizedProver:
             false = [each.name for each in check_assumptions(spec.program) if not each.holds]
             if false != [assumed]:
                 continue
-            deadline = Deadline.of(min(_TIMEOUT_PER_SIZE_S, self.clock.seconds))
-            violation = find_counterexamples(spec, [name], deadline).broken.get(name)
+            deadline = Deadline.after(min(_TIMEOUT_PER_SIZE_S, self.deadline.remaining_s))
+            violation = find_counterexamples(spec, [name], deadline).violations.get(name)
             if violation is not None and isinstance(violation.verdict, Violated):
                 return ParameterCounterexample(None, tuple(sizes.items()), violation.verdict.trace)
         return None

@@ -13,11 +13,11 @@ from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import SpecResult, check_names, run_engine
+from modelcheck.commands.common.runner import SpecResult, run_engine, validate_claim_names
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
-from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, violated
+from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
-from modelcheck.commands.proofs.cross_check import NO_MODELS, search_counter_models
+from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
 from modelcheck.commands.proofs.errors import (
     NotAnInvariant,
     RequiresFixedSize,
@@ -27,7 +27,7 @@ from modelcheck.commands.proofs.errors import (
 from modelcheck.commands.proofs.invariant_inference import infer_invariants
 from modelcheck.commands.proofs.lemma_inference import prove_with_inferred_lemmas
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
-from modelcheck.commands.proofs.recheck import build_certificate, certified_for_sorts
+from modelcheck.commands.proofs.recheck import build_certificate, build_parameterized_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.commands.proofs.time_budget import TimeBudget
@@ -57,16 +57,16 @@ from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
     InductionFailure,
-    Proof,
     ProofContext,
+    ProofResult,
     Proved,
     Refuted,
+    candidate_lemmas,
+    claim_goals,
     find_size_without_init,
-    goals,
     houdini,
-    lemmas,
     no_error_goal,
-    prove,
+    prove_by_induction,
 )
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
@@ -98,7 +98,7 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
         request.given,
         model=request.model,
         regardless=bool(request.for_all),
-        tell=request.tell,
+        on_note=request.tell,
     )
     return run_engine(check_request, partial(_prove_spec, request))
 
@@ -108,7 +108,7 @@ def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> 
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,
     ):
-        return _ProofSession(spec, file, request, interrupts, is_out_of_memory).result()
+        return _ProofSession(spec, file, request, interrupts, is_out_of_memory).run()
 
 
 @dataclass(eq=False)
@@ -119,50 +119,55 @@ class _ProofSession:
     file: LoadedFile
     request: ProveRequest
     interrupts: InterruptLatch
-    is_full: Callable[[], bool]
+    is_out_of_memory: Callable[[], bool]
 
-    def _clock(self, seconds: float | None) -> Deadline:
-        return replace(Deadline.of(seconds, self.interrupts.are_noted), is_full=self.is_full)
+    def _make_deadline(self, seconds: float | None) -> Deadline:
+        return replace(
+            Deadline.after(seconds, self.interrupts.was_interrupted),
+            is_out_of_memory=self.is_out_of_memory,
+        )
 
-    def result(self) -> Result:
-        check_names(self.spec, self.request.properties)
-        self._check_claims()
-        self._check_unknowns()
-        deadline = self._clock(self.request.seconds)
+    def run(self) -> Result:
+        validate_claim_names(self.spec, self.request.properties)
+        self._check_selected_claims()
+        self._check_symbolic_parameters()
+        deadline = self._make_deadline(self.request.seconds)
         self.budget = TimeBudget(deadline)
         # Reserve time for an explicit-state search of the claims that z3 leaves open.
-        reserved_s = min(SEARCH_TIMEOUT_S, deadline.seconds / _TIME_SHARE_DIVISOR)
-        proof_time_s = None if self.request.seconds is None else deadline.seconds - reserved_s
-        self.proof_deadline = self._clock(proof_time_s)
+        reserved_s = min(SEARCH_TIMEOUT_S, deadline.remaining_s / _TIME_SHARE_DIVISOR)
+        proof_time_s = None if self.request.seconds is None else deadline.remaining_s - reserved_s
+        self.proof_deadline = self._make_deadline(proof_time_s)
         self.assumption_analysis: AssumptionAnalysis | None = None
         self.invariants: Mapping[str, tuple[str, ...]] = {}
         self.lemmas: tuple[InferredLemma, ...] = ()
         self.needs: Mapping[str, tuple[AssumptionNecessity, ...]] = {}
         self.violations: Mapping[str, PropertyResult] = {}
-        self.proofs: dict[str, Proof] = {}
+        self.proofs: dict[str, ProofResult] = {}
         self.inductions: list[InductionProof] = []
         self.small_models = NO_MODELS
         try:
-            with translate_z3_errors(self.is_full):
-                return self._proved()
+            with translate_z3_errors(self.is_out_of_memory):
+                return self._run_proofs()
         except CancelledError as error:  # cancelled during encoding
             self.budget.stopped = error.reason
-            return self._result_of([(each, self.budget.untold) for each in self._named()], None)
+            return self._build_result(
+                [(each, self.budget.unfinished_result) for each in self._placeholder_goals()], None
+            )
 
     @property
     def module(self) -> Module:
         return self.spec.loaded.module
 
-    def _check_claims(self) -> None:
+    def _check_selected_claims(self) -> None:
         """Check that each selected claim is an invariant (MC366)."""
         provable = [each.name for each in self.module.claims if each.kind.has_counterexamples]
         names = [each for each in self.request.properties if each not in {*provable, EVALUATION}]
         if names:
             raise ConfigError(*(NotAnInvariant(self.module.name, each) for each in names))
 
-    def _check_unknowns(self) -> None:
+    def _check_symbolic_parameters(self) -> None:
         """Check that nothing sets a symbolic parameter (MC363, MC367)."""
-        variant = self.file.named(self.module.name).variant
+        variant = self.file.get_spec(self.module.name).variant
         own = {} if variant is None else dict(variant.parameters)
         given = dict(self.request.given)
         names = self.request.for_all
@@ -171,84 +176,86 @@ class _ProofSession:
         if fixed or both:
             raise ConfigError(*fixed, *both)
 
-    def _proved(self) -> Result:
+    def _run_proofs(self) -> Result:
         names = self.request.for_all
         if sorts_among(self.module, names):
-            return self._of_every_size(names)
+            return self._prove_for_all_sizes(names)
         if self.request.find:
-            return self._result_of(self._found(names), None)
+            return self._build_result(self._prove_with_inference(names), None)
         base_context = encode_spec(self.spec, self.file, names, self.proof_deadline)
         self.assumption_analysis = AssumptionAnalysis(
-            base_context, (), self.request.k, self._replayed
+            base_context, (), self.request.k, self._replay_with_parameters
         )
-        with self.budget.ending():
+        with self.budget.catch_cancellation():
             if names:
-                self.small_models = search_counter_models(self.spec, base_context)
-            self._prove(base_context)
+                self.small_models = search_small_counter_systems(self.spec, base_context)
+            self._prove_by_induction(base_context)
         results = self.proofs
-        wanted = [*self._wanted(base_context), *self._rest(base_context)]
-        proofs = [(each, results.get(each.name, self.budget.untold)) for each in wanted]
-        certificate = self._certificate(
+        wanted = [*self._selected_goals(base_context), *self._unselected_goals(base_context)]
+        proofs = [(each, results.get(each.name, self.budget.unfinished_result)) for each in wanted]
+        certificate = self._build_certificate(
             partial(build_certificate, self.spec, base_context, self.inductions)
         )
-        return self._result_of(proofs, certificate)
+        return self._build_result(proofs, certificate)
 
-    def _of_every_size(self, names: tuple[str, ...]) -> Result:
+    def _prove_for_all_sizes(self, names: tuple[str, ...]) -> Result:
         """Prove the claims for sorts of every size."""
         listed = ",".join(names)
         if self.request.find:
             advice = f"find lemmas with `mc prove {self.spec.spec} --find`, and paste them"
             raise ConfigError(RequiresFixedSize("--find", listed, advice))
-        self.violations = self._false_lemmas()
+        self.violations = self._find_violated_lemmas()
         prover = ParameterizedProver(self.spec, self.file, names, self.proof_deadline)
-        proofs, self.needs = prover.proofs()
+        proofs, self.needs = prover.prove_claims()
         outline = proof_outline(prover.conditions, prover.outcomes)
-        certificate = self._certificate(partial(certified_for_sorts, prover, outline))
-        return self._result_of(list(proofs), certificate)
+        certificate = self._build_certificate(
+            partial(build_parameterized_certificate, prover, outline)
+        )
+        return self._build_result(list(proofs), certificate)
 
-    def _named(self) -> list[Goal]:
+    def _placeholder_goals(self) -> list[Goal]:
         """Return the goals without their formulas, lemmas first."""
         claims = [each for each in self.module.claims if each.kind.has_counterexamples]
         claims.sort(key=lambda each: not each.lemma)
         names = [Goal(each.name, formula=True, over_steps=each.over_steps) for each in claims]
         return [*names, Goal(EVALUATION, formula=True)]
 
-    def _prove(self, base_context: ProofContext) -> None:
+    def _prove_by_induction(self, base_context: ProofContext) -> None:
         """Prove the selected claims, at first from the lemmas alone."""
-        self.violations = self._false_lemmas()
-        all_lemmas = lemmas(base_context.system)
+        self.violations = self._find_violated_lemmas()
+        all_lemmas = candidate_lemmas(base_context.system)
         candidates = tuple(each for each in all_lemmas if each.name not in self.violations)
         missing = find_size_without_init(base_context)
         # Without an initial state, every lemma would hold vacuously.
         inductive, unknown = houdini(base_context, candidates if missing is None else ())
         if inductive:
             self.inductions.append(InductionProof(tuple(each.name for each in inductive), 1))
-        context = replace(base_context, known=inductive)
+        context = replace(base_context, invariants=inductive)
         self.assumption_analysis = AssumptionAnalysis(
-            context, candidates, self.request.k, self._replayed
+            context, candidates, self.request.k, self._replay_with_parameters
         )
         if unknown is not None and unknown.reason is Reason.UNKNOWN:
             unknown = None  # the claims may be easier to decide than the lemmas together
         if missing is not None:
             # Every claim would be vacuous; the proof of `evaluation` reports why.
             unknown = missing if isinstance(missing, Unknown) else _NO_INITIAL_STATE
-            self.proofs[EVALUATION] = prove(context, no_error_goal(context.system), 1)
-        wanted = self._wanted(base_context)
-        all_goals = [*wanted, *self._rest(base_context)]
+            self.proofs[EVALUATION] = prove_by_induction(context, no_error_goal(context.system), 1)
+        wanted = self._selected_goals(base_context)
+        all_goals = [*wanted, *self._unselected_goals(base_context)]
         lemmas_need_claims = unknown is None and len(inductive) < len(candidates)
         if lemmas_need_claims:
-            self._prove_together(context, candidates, all_goals)
-        context = self._prove_in_turn(context, wanted, unknown)
+            self._prove_mutually(context, candidates, all_goals)
+        context = self._prove_sequentially(context, wanted, unknown)
         if not all(isinstance(self.proofs[each.name], Proved) for each in wanted):
-            context = self._prove_in_turn(context, all_goals, unknown)
+            context = self._prove_sequentially(context, all_goals, unknown)
             if unknown is None and not lemmas_need_claims:
-                self._prove_together(context, candidates, all_goals)
+                self._prove_mutually(context, candidates, all_goals)
 
-    def _prove_together(
+    def _prove_mutually(
         self, context: ProofContext, candidates: Iterable[Goal], all_goals: Sequence[Goal]
     ) -> None:
         """Prove the remaining claims and lemmas by mutual induction."""
-        known = {each.name for each in context.known}
+        known = {each.name for each in context.invariants}
         claims = [each for each in all_goals if not each.over_steps and each.name != EVALUATION]
         rest = {each.name: each for each in (*candidates, *claims) if each.name not in known}
         inductive, _ = houdini(context, rest.values())
@@ -259,37 +266,41 @@ class _ProofSession:
         for each in inductive:
             lemmas_ = sorted({*known, *names} - {each.name})
             self.proofs[each.name] = Proved(1, tuple(lemmas_))
-        self._prove_in_turn(
-            replace(context, known=(*context.known, *inductive)), [*all_goals], None
+        self._prove_sequentially(
+            replace(context, invariants=(*context.invariants, *inductive)), [*all_goals], None
         )
 
-    def _found(self, names: tuple[str, ...]) -> list[tuple[Goal, Proof]]:
+    def _prove_with_inference(self, names: tuple[str, ...]) -> list[tuple[Goal, ProofResult]]:
         """Prove the selected claims from inferred invariants, or else inferred lemmas."""
         if names:
             context = encode_spec(self.spec, self.file, names, self.proof_deadline)
-            self.small_models = search_counter_models(self.spec, context)
-            return self._searched(names, self.proof_deadline)
-        selected = self._asked()
+            self.small_models = search_small_counter_systems(self.spec, context)
+            return self._prove_with_spacer(names, self.proof_deadline)
+        selected = self._selected_names()
         if not is_counter_system(self.module):
-            return self._strengthened(selected)
-        short_deadline = self._clock(
+            return self._prove_by_strengthening(selected)
+        short_deadline = self._make_deadline(
             min(
-                self.proof_deadline.seconds / _TIME_SHARE_DIVISOR,
+                self.proof_deadline.remaining_s / _TIME_SHARE_DIVISOR,
                 _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected),
             )
         )
-        proofs = self._searched((), short_deadline)
+        proofs = self._prove_with_spacer((), short_deadline)
         decided = {goal.name: (goal, each) for goal, each in proofs if _is_decided(each)}
         undecided = [each for each in selected if each not in decided]
         if not undecided or self.budget.stopped not in {None, Reason.TIME}:
             return proofs
         invariants = self.invariants
-        strengthened = {goal.name: (goal, each) for goal, each in self._strengthened(undecided)}
+        strengthened = {
+            goal.name: (goal, each) for goal, each in self._prove_by_strengthening(undecided)
+        }
         self.invariants = {**invariants, **self.invariants}
         results = {**strengthened, **decided}
         return [results[each] for each in selected if each in results]
 
-    def _searched(self, names: tuple[str, ...], deadline: Deadline) -> list[tuple[Goal, Proof]]:
+    def _prove_with_spacer(
+        self, names: tuple[str, ...], deadline: Deadline
+    ) -> list[tuple[Goal, ProofResult]]:
         """Prove the selected claims from invariants inferred by Spacer."""
         inference = infer_invariants(self.spec, self.file, names, self.request.properties, deadline)
         self.invariants = {
@@ -298,38 +309,40 @@ class _ProofSession:
         }
         self.budget.stopped = inference.stopped
         self.assumption_analysis = AssumptionAnalysis(
-            inference.theory, inference.conjuncts, 1, self._replayed
+            inference.context, inference.conjuncts, 1, self._replay_with_parameters
         )
         return list(inference.proofs)
 
-    def _asked(self) -> list[str]:
+    def _selected_names(self) -> list[str]:
         """Return the names of the selected claims; lemmas are included only if named."""
         wanted = self.request.properties
-        named = [each.name for each in self._named()]
+        named = [each.name for each in self._placeholder_goals()]
         lemma_names = {each.name for each in self.module.claims if each.lemma}
         return [
             each for each in named if each in wanted or (not wanted and each not in lemma_names)
         ]
 
-    def _strengthened(self, names: Sequence[str]) -> list[tuple[Goal, Proof]]:
+    def _prove_by_strengthening(self, names: Sequence[str]) -> list[tuple[Goal, ProofResult]]:
         """Prove these claims with inferred lemmas."""
-        self.violations = find_counterexamples(self.spec, names, self.proof_deadline).broken
+        self.violations = find_counterexamples(self.spec, names, self.proof_deadline).violations
         names = [each for each in names if each not in self.violations]
         limits = Limits(memory_bytes=self.request.memory_bytes)
         inference = prove_with_inferred_lemmas(
             self.spec, self.file, names, limits, self.proof_deadline
         )
-        self.lemmas, self.budget.stopped = inference.found, inference.stopped
+        self.lemmas, self.budget.stopped = inference.lemmas, inference.stopped
         self.invariants = {
             name: tuple(each.condition for each in lemmas)
-            for name, lemmas in inference.under.items()
+            for name, lemmas in inference.lemmas_by_claim.items()
         }
         return list(inference.proofs)
 
-    def _result_of(
-        self, proofs: list[tuple[Goal, Proof]], certificate: Certificate | None
+    def _build_result(
+        self, proofs: list[tuple[Goal, ProofResult]], certificate: Certificate | None
     ) -> Result:
-        self.small_models.confirm([goal.name for goal, each in proofs if isinstance(each, Proved)])
+        self.small_models.check_not_violated(
+            [goal.name for goal, each in proofs if isinstance(each, Proved)]
+        )
         wanted = self.request.properties
         if any(proof == _NO_INITIAL_STATE for goal, proof in proofs if goal.name in wanted):
             wanted = (*wanted, EVALUATION)
@@ -357,18 +370,18 @@ class _ProofSession:
                 )
         for goal, proof in proofs:
             if goal.name not in self.violations and (not wanted or goal.name in wanted):
-                verdict, claim = builder.told(goal, proof)
-                properties.append(PropertyResult(goal.name, self._kind(goal), verdict))
+                verdict, claim = builder.build_verdict(goal, proof)
+                properties.append(PropertyResult(goal.name, self._claim_kind(goal), verdict))
                 claim_proofs.append(claim)
         reasons = [
             each.verdict.reason for each in properties if isinstance(each.verdict, Inconclusive)
         ]
-        is_missing = self.request.certified and certificate is None
+        is_missing = self.request.wants_certificate and certificate is None
         is_interrupted = self.budget.stopped is Reason.INTERRUPTED
         stopped = self.budget.stopped if reasons or is_missing or is_interrupted else None
         return Result(
             method=self.request.method,
-            figures=Statistics(0, 0, max((each.k or 0 for each in claim_proofs), default=0)),
+            statistics=Statistics(0, 0, max((each.k or 0 for each in claim_proofs), default=0)),
             complete=all(isinstance(each.verdict, Holds) for each in properties),
             stopped=stopped or next(iter(reasons), None),
             properties=tuple(properties),
@@ -383,45 +396,47 @@ class _ProofSession:
             lemmas=self.lemmas,
         )
 
-    def _certificate(self, build: Callable[[CancellationCheck], Certificate]) -> Certificate | None:
+    def _build_certificate(
+        self, build: Callable[[CancellationCheck], Certificate]
+    ) -> Certificate | None:
         """Build the certificate if it was requested and time permits."""
-        if not self.request.certified:
+        if not self.request.wants_certificate:
             return None
         try:
-            return build(Deadline(self.budget.clock.deadline).tick)
+            return build(Deadline(self.budget.deadline.expires_at).check_cancelled)
         except CancelledError as error:
             self.budget.stopped = error.reason
             return None
 
-    def _false_lemmas(self) -> dict[str, PropertyResult]:
+    def _find_violated_lemmas(self) -> dict[str, PropertyResult]:
         """Return the lemmas that a short explicit-state search refutes."""
         lemma_names = [each.name for each in self.module.claims if each.lemma]
         if not lemma_names or not all(each.holds for each in check_assumptions(self.spec.program)):
             return {}
-        return dict(find_counterexamples(self.spec, lemma_names, self.budget.clock).broken)
+        return dict(find_counterexamples(self.spec, lemma_names, self.budget.deadline).violations)
 
-    def _every(self, context: ProofContext) -> list[Goal]:
+    def _all_goals(self, context: ProofContext) -> list[Goal]:
         """Return the unrefuted lemmas, the claims and `evaluation`."""
         system = context.system
         lemma_names = {each.name for each in self.module.claims if each.lemma} - {*self.violations}
-        usable_lemmas = [each for each in lemmas(system) if each.name in lemma_names]
-        return [*usable_lemmas, *goals(system), no_error_goal(system)]
+        usable_lemmas = [each for each in candidate_lemmas(system) if each.name in lemma_names]
+        return [*usable_lemmas, *claim_goals(system), no_error_goal(system)]
 
-    def _wanted(self, context: ProofContext) -> list[Goal]:
+    def _selected_goals(self, context: ProofContext) -> list[Goal]:
         names = self.request.properties
-        return [each for each in self._every(context) if not names or each.name in names]
+        return [each for each in self._all_goals(context) if not names or each.name in names]
 
-    def _rest(self, context: ProofContext) -> list[Goal]:
+    def _unselected_goals(self, context: ProofContext) -> list[Goal]:
         """Return the goals that were not selected, which may still serve as lemmas."""
         names = self.request.properties
-        return [each for each in self._every(context) if names and each.name not in names]
+        return [each for each in self._all_goals(context) if names and each.name not in names]
 
-    def _prove_in_turn(
+    def _prove_sequentially(
         self, context: ProofContext, wanted: list[Goal], unknown: Unknown | None
     ) -> ProofContext:
         """Prove goals one at a time until no progress is made, assuming each once proved."""
         results = self.proofs
-        known = {each.name for each in context.known}
+        known = {each.name for each in context.invariants}
         while True:
             undecided = [each for each in wanted if not _is_decided(results.get(each.name))]
             for each in undecided:
@@ -431,31 +446,33 @@ class _ProofSession:
                 if unknown is not None:
                     results.setdefault(each.name, unknown)
                     continue
-                proof = results[each.name] = prove(context, each, self.request.k)
+                proof = results[each.name] = prove_by_induction(context, each, self.request.k)
                 if isinstance(proof, Proved):
                     self.inductions.append(InductionProof((each.name,), proof.k))
                 if isinstance(proof, Proved) and not each.over_steps:
-                    context = replace(context, known=(*context.known, each))
+                    context = replace(context, invariants=(*context.invariants, each))
                     known.add(each.name)
             unproved = [each for each in undecided if not isinstance(results[each.name], Proved)]
-            if not unproved or len(unproved) == len(undecided) or self.proof_deadline.is_over:
+            if not unproved or len(unproved) == len(undecided) or self.proof_deadline.has_expired:
                 return context
 
-    def _kind(self, goal: Goal) -> ClaimKind:
+    def _claim_kind(self, goal: Goal) -> ClaimKind:
         if goal.name == EVALUATION:
             return ClaimKind.EVALUATION
         return ClaimKind.STEP_INVARIANT if goal.over_steps else ClaimKind.INVARIANT
 
-    def _replayed(self, values: dict[str, int], name: str, trace: Trace) -> Trace | None:
+    def _replay_with_parameters(
+        self, values: dict[str, int], name: str, trace: Trace
+    ) -> Trace | None:
         """Replay `trace` with these parameters; `None` if the spec rejects them."""
         try:
             spec = instantiate_spec(self.spec, values)
         except (SpecError, ConfigError):
             return None
-        violation = violated(spec, name, trace)
+        violation = confirm_violation(spec, name, trace)
         return None if violation is None else violation.trace
 
 
-def _is_decided(proof: Proof | None) -> bool:
+def _is_decided(proof: ProofResult | None) -> bool:
     """Return whether a claim is proved or refuted."""
     return isinstance(proof, Proved | Refuted)

@@ -20,7 +20,7 @@ def collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedStates
 
         try:
             return native_reachable_states(
-                spec.program, limits, native_options(EngineOptions(is_symmetric=False))
+                spec.program, limits, native_options(EngineOptions(uses_symmetry=False))
             )
         except Unsupported:
             pass

@@ -15,8 +15,8 @@ from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
     load_target,
-    one_target,
     prepare_spec,
+    resolve_single_target,
 )
 from modelcheck.commands.proofs.assumption_analysis import spec_assumptions
 from modelcheck.commands.proofs.certificates import read_certificate, relative_spec_path
@@ -42,13 +42,13 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.semantics.results.certificate_check import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.first_order.obligations import sizes_obligation, with_scripts
-from modelcheck.symbolic.induction.k_induction import ProofContext, goals, no_error_goal
+from modelcheck.symbolic.first_order.obligations import generate_scripts, sizes_obligation
+from modelcheck.symbolic.induction.k_induction import ProofContext, claim_goals, no_error_goal
 from modelcheck.symbolic.induction.obligations import (
     InvalidCertificateError,
-    assumptions_satisfiable,
     generate_obligations,
     init_exists_obligation,
+    satisfiability_obligations,
 )
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
@@ -56,7 +56,7 @@ from modelcheck.symbolic.smt.cancellation import (
     never_cancel,
     translate_z3_errors,
 )
-from modelcheck.symbolic.smt.quantified_smtlib import decide_quantified
+from modelcheck.symbolic.smt.quantified_smtlib import check_quantified_script
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
 
@@ -78,22 +78,22 @@ def build_certificate(
     inductions = generate_obligations(context, outline, check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = [each.name for each in spec.loaded.module.claims if each.lemma]
-    wanted = [*lemma_names, *(each.name for each in (*goals(system), no_error_goal(system)))]
-    assumptions = spec_assumptions(system) if system.unknowns else ()
+    wanted = [*lemma_names, *(each.name for each in (*claim_goals(system), no_error_goal(system)))]
+    assumptions = spec_assumptions(system) if system.parameters else ()
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.given,
-        unknowns=tuple(system.unknowns),
+        unknowns=tuple(system.parameters),
         assumptions=tuple((each.name, show_expr(each.condition)) for each in assumptions),
         claims=tuple(name for name in wanted if name in proved),
         not_proved=tuple(name for name in wanted if name not in proved),
-        sizes=(*assumptions_satisfiable(context), init_exists_obligation(context)),
+        sizes=(*satisfiability_obligations(context), init_exists_obligation(context)),
         inductions=inductions,
     )
 
 
-def certified_for_sorts(
+def build_parameterized_certificate(
     prover: ParameterizedProver,
     outline: Iterable[InductionProof],
     check_cancelled: CancellationCheck = never_cancel,
@@ -103,11 +103,11 @@ def certified_for_sorts(
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     spec, conditions = prover.spec, prover.conditions
-    inductions = with_scripts(conditions, outline, check_cancelled)
+    inductions = generate_scripts(conditions, outline, check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = {each.name for each in spec.loaded.module.claims if each.lemma}
     wanted = sorted(conditions.queries, key=lambda name: name not in lemma_names)
-    assumptions = conditions.spec.of_kind(ClaimKind.ASSUME)
+    assumptions = conditions.spec.claims_of_kind(ClaimKind.ASSUME)
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
@@ -123,7 +123,7 @@ def certified_for_sorts(
 
 
 @translate_z3_errors()
-def recheck(path: Path, spec: str | None, timeout_s: float | None) -> RecheckResult:
+def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -> RecheckResult:
     """Check the certificate at `path` against `spec`, or else the spec that it names.
 
     Raises: `ConfigError` if it is unreadable or modified (MC357, MC358), belongs to another or a
@@ -131,9 +131,9 @@ def recheck(path: Path, spec: str | None, timeout_s: float | None) -> RecheckRes
     """
     certificate = read_certificate(path)
     prepared, file = _load_certified_spec(path, certificate, spec)
-    deadline = Deadline.of(timeout_s, current_latch().are_noted)
+    deadline = Deadline.after(timeout_s, current_latch().was_interrupted)
     try:
-        regenerated = _rebuilt(certificate, prepared, file, deadline)
+        regenerated = _regenerate_certificate(certificate, prepared, file, deadline)
     except CancelledError as error:
         message = "its obligations were not all regenerated"
         return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
@@ -141,22 +141,26 @@ def recheck(path: Path, spec: str | None, timeout_s: float | None) -> RecheckRes
         what = f"the induction of {error}"
         raise ConfigError(ObligationMismatch(str(path), prepared.spec, what)) from error
     regenerated = replace(regenerated, spec=certificate.spec)
-    difference = _difference(certificate, _downgrade_schema(certificate.version, regenerated))
+    difference = _describe_difference(
+        certificate, _downgrade_schema(certificate.version, regenerated)
+    )
     if difference is not None:
         raise ConfigError(ObligationMismatch(str(path), prepared.spec, difference))
     return _check_obligations(path, regenerated, deadline)
 
 
-def _rebuilt(
+def _regenerate_certificate(
     certificate: Certificate, spec: PreparedSpec, file: LoadedFile, deadline: Deadline
 ) -> Certificate:
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
     names, outline = certificate.unknowns, certificate.inductions
     if sorts_among(spec.loaded.module, names):
-        return certified_for_sorts(
-            ParameterizedProver(spec, file, names, deadline), outline, deadline.tick
+        return build_parameterized_certificate(
+            ParameterizedProver(spec, file, names, deadline), outline, deadline.check_cancelled
         )
-    return build_certificate(spec, encode_spec(spec, file, names, deadline), outline, deadline.tick)
+    return build_certificate(
+        spec, encode_spec(spec, file, names, deadline), outline, deadline.check_cancelled
+    )
 
 
 def _downgrade_schema(version: int, regenerated: Certificate) -> Certificate:
@@ -174,7 +178,7 @@ def _load_certified_spec(
 ) -> tuple[PreparedSpec, LoadedFile]:
     """Load a certificate's spec, and check that it is the one that was certified."""
     requested = certificate.spec if spec is None else spec
-    target = one_target(requested)
+    target = resolve_single_target(requested)
     file = load_spec_file(target.path, {})
     _, _, name = certificate.spec.rpartition("::")
     if target.class_name not in {None, name} or name not in {each.name for each in file.specs}:
@@ -187,7 +191,7 @@ def _load_certified_spec(
     return prepare_spec(target, given, file, spec_class), file
 
 
-def _difference(stored: Certificate, regenerated: Certificate) -> str | None:
+def _describe_difference(stored: Certificate, regenerated: Certificate) -> str | None:
     """Describe the first difference between two certificates, or return `None`."""
     if stored == regenerated:
         return None
@@ -197,9 +201,9 @@ def _difference(stored: Certificate, regenerated: Certificate) -> str | None:
     for each, other in zip(stored.inductions, regenerated.inductions, strict=True):
         for obligation, expected in zip(each.obligations, other.obligations, strict=False):
             if obligation != expected:
-                return f"obligation `{obligation.name}` of {_listed(each.claims)}"
+                return f"obligation `{obligation.name}` of {_format_names(each.claims)}"
         if each != other:
-            return f"the number of obligations of {_listed(each.claims)}"
+            return f"the number of obligations of {_format_names(each.claims)}"
     return "the content"
 
 
@@ -207,24 +211,24 @@ def _check_obligations(path: Path, certificate: Certificate, deadline: Deadline)
     """Check each obligation with a fresh solver."""
     number, proved = 0, list[str]()
     context = fresh_context()  # shared: creating one costs more than most checks
-    solve = decide_quantified if certificate.version == _SORTS_VERSION else check_script
+    solve = check_quantified_script if certificate.version == _SORTS_VERSION else check_script
     inductions = [InductionProof((), 0, certificate.sizes), *certificate.inductions]
     for induction in inductions:
         for obligation in induction.obligations:
             answer = solve(obligation.smtlib, deadline, context)
             if isinstance(answer, Unknown):
                 undecided = UnknownObligation(
-                    induction.claims, obligation.name, answer.reason, answer.says
+                    induction.claims, obligation.name, answer.reason, answer.message
                 )
                 return RecheckResult(certificate, tuple(proved), number, undecided)
-            if _said(answer) is not obligation.answer:
+            if _answer_status(answer) is not obligation.answer:
                 raise ConfigError(_obligation_failed(path, certificate, induction, obligation))
             number += 1
         proved += induction.claims
     return RecheckResult(certificate, tuple(proved), number, None)
 
 
-def _said(answer: Sat | Unsat) -> ExpectedStatus:
+def _answer_status(answer: Sat | Unsat) -> ExpectedStatus:
     is_satisfied = isinstance(answer, Sat)
     return ExpectedStatus.SATISFIABLE if is_satisfied else ExpectedStatus.UNSATISFIABLE
 
@@ -234,9 +238,9 @@ def _obligation_failed(
 ) -> ObligationFailed:
     expected = obligation.answer.name.lower()
     (actual,) = (each.name.lower() for each in ExpectedStatus if each is not obligation.answer)
-    claims = _listed(induction.claims) or "any claim"
+    claims = _format_names(induction.claims) or "any claim"
     return ObligationFailed(str(path), certificate.spec, claims, obligation.name, actual, expected)
 
 
-def _listed(names: tuple[str, ...]) -> str:
+def _format_names(names: tuple[str, ...]) -> str:
     return ", ".join(f"`{each}`" for each in names)

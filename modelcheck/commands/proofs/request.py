@@ -25,7 +25,7 @@ class ProveRequest:
     for_all: tuple[str, ...] = ()
     seconds: float | None = None
     model: str | None = None
-    certified: bool = False
+    wants_certificate: bool = False
     """Whether to build certificates."""
     find: bool = False
     memory_bytes: int | None = None

@@ -44,27 +44,31 @@ def encode_spec(
     """
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
-        with current_latch().held():
-            system = _system(spec, file, for_all, deadline.tick, as_counters=as_counters)
+        with current_latch().deferred():
+            system = _encode_transition_system(
+                spec, file, for_all, deadline.check_cancelled, as_counters=as_counters
+            )
     except (EncodingError, TooWideError) as error:
         raise ConfigError(NotEncodable(str(error), spec.spec)) from None
     if not for_all:
         # With concrete constants the assumptions hold, or this is a variant that may break them.
-        return ProofContext(system, assumed=True, clock=deadline, unrolled=Unrolling(system))
-    context = ProofContext(system, system.assumption, deadline, unrolled=Unrolling(system))
-    answer = context.solver().check()
+        return ProofContext(
+            system, assumptions=True, deadline=deadline, shared_unrolling=Unrolling(system)
+        )
+    context = ProofContext(system, system.assumption, deadline, shared_unrolling=Unrolling(system))
+    answer = context.make_solver().check()
     if isinstance(answer, Unknown) and not all(
         each.holds for each in check_assumptions(spec.program)
     ):
         raise CancelledError(answer.reason)  # the assumptions may be contradictory
     if isinstance(answer, Unsat):
-        claims = system.of_kind(ClaimKind.ASSUME)
+        claims = system.claims_of_kind(ClaimKind.ASSUME)
         named = ", ".join(f"`{each.claim.name}`" for each in claims)
         raise ConfigError(ContradictoryAssumptions(", ".join(for_all), spec.spec, named))
     return context
 
 
-def _system(
+def _encode_transition_system(
     spec: PreparedSpec,
     file: LoadedFile,
     for_all: tuple[str, ...],
@@ -74,7 +78,7 @@ def _system(
 ) -> TransitionSystem:
     normal = normalise(spec.loaded.module)
     if not for_all and not as_counters:
-        return encode_system(normal, BitVectorEncoding(), tick=check_cancelled)
+        return encode_system(normal, BitVectorEncoding(), check_cancelled=check_cancelled)
     unknown = (
         analyse_symbolic_parameters(file, spec.loaded, for_all)
         if for_all
@@ -82,5 +86,9 @@ def _system(
     )
     max_bindings = _MAX_UNROLLED_BINDINGS if as_counters else 0
     return encode_system(
-        normal, UnboundedIntEncoding(), unknown, most_bindings=max_bindings, tick=check_cancelled
+        normal,
+        UnboundedIntEncoding(),
+        unknown,
+        max_bindings=max_bindings,
+        check_cancelled=check_cancelled,
     )

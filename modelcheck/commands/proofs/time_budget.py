@@ -15,14 +15,14 @@ from modelcheck.symbolic.smt.solver import Deadline, Unknown
 class TimeBudget:
     """The deadline for a spec's proofs; `stopped` is set once a limit or Ctrl-C ends them."""
 
-    clock: Deadline
+    deadline: Deadline
     stopped: Reason | None = None
 
     @contextmanager
-    def ending(self) -> Generator[None]:
+    def catch_cancellation(self) -> Generator[None]:
         """Suppress cancellation and Ctrl-C in the block, recording the reason."""
         try:
-            with translate_z3_errors(self.clock.is_full):
+            with translate_z3_errors(self.deadline.is_out_of_memory):
                 yield
         except CancelledError as error:
             self.stopped = error.reason
@@ -30,6 +30,6 @@ class TimeBudget:
             self.stopped = Reason.INTERRUPTED
 
     @property
-    def untold(self) -> Unknown:
+    def unfinished_result(self) -> Unknown:
         """The result for a claim that was not attempted before the work stopped."""
         return Unknown(self.stopped or Reason.INTERRUPTED, "")

@@ -12,11 +12,11 @@ from modelcheck.commands.proofs.assumption_analysis import (
     AssumptionAnalysis,
     required_assumptions,
     small_counterexamples,
-    unknown_needs,
+    undecided_assumptions,
 )
 from modelcheck.commands.proofs.counterexample_replay import (
+    confirm_violation,
     instantiate_spec,
-    violated,
     with_error_message,
 )
 from modelcheck.commands.proofs.counterexample_search import (
@@ -24,7 +24,7 @@ from modelcheck.commands.proofs.counterexample_search import (
     find_counterexamples,
 )
 from modelcheck.commands.proofs.errors import (
-    RefusedSizes,
+    InvalidAtAllowedSize,
 )
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.time_budget import TimeBudget
@@ -46,7 +46,7 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.induction.k_induction import (
     Goal,
     InductionFailure,
-    Proof,
+    ProofResult,
     Proved,
     Refuted,
 )
@@ -66,64 +66,77 @@ class VerdictBuilder:
 
     spec: PreparedSpec
     request: ProveRequest
-    work: TimeBudget
-    leaving: AssumptionAnalysis | None
+    budget: TimeBudget
+    assumption_analysis: AssumptionAnalysis | None
     invariants: Mapping[str, tuple[str, ...]]
-    needed: Mapping[str, tuple[AssumptionNecessity, ...]]
+    known_assumptions: Mapping[str, tuple[AssumptionNecessity, ...]]
     """The assumptions that each proof needs, where already computed."""
-    open: Sequence[str]
+    unproved: Sequence[str]
 
-    def told(self, goal: Goal, proof: Proof) -> tuple[Verdict, ClaimProof]:
+    def build_verdict(self, goal: Goal, proof: ProofResult) -> tuple[Verdict, ClaimProof]:
         """Return a claim's verdict; after cancellation, do no further analysis."""
-        if self.work.stopped is None:
-            with self.work.ending():
-                return self._told_in_full(goal, proof)
-        return self._told_in_full(goal, proof)
+        if self.budget.stopped is None:
+            with self.budget.catch_cancellation():
+                return self._analyse_proof(goal, proof)
+        return self._analyse_proof(goal, proof)
 
-    def _told_in_full(self, goal: Goal, proof: Proof) -> tuple[Verdict, ClaimProof]:
+    def _analyse_proof(self, goal: Goal, proof: ProofResult) -> tuple[Verdict, ClaimProof]:
         match proof:
             case Proved(k, used):
                 names = tuple(each for each in used if each != goal.name)
-                needed = self._needs(goal)
+                needed = self._required_assumptions(goal)
                 lines = self.invariants.get(goal.name, ())
-                claim = ClaimProof(goal.name, k, names, needs=needed, found=lines)
+                claim = ClaimProof(
+                    goal.name, k, names, assumption_necessity=needed, inferred_invariant=lines
+                )
                 return Completeness(self.request.method, cutoff=None).verdict(), claim
             case Refuted(_, values):
                 if any(not 0 <= each <= _MAX_READABLE_SIZE for each in values.values()):
-                    for small in self._refuted_at_small_sizes(goal):
-                        return self._refuted(goal, small)
-                return self._refuted(goal, proof)
+                    for small in self._small_counterexamples(goal):
+                        return self._violation_verdict(goal, small)
+                return self._violation_verdict(goal, proof)
             case InductionFailure():
-                return self._stuck(goal, proof)
+                return self._induction_failure_verdict(goal, proof)
             case Unknown(reason, message):
-                violation = self._broken(goal) if reason in {Reason.TIME, Reason.UNKNOWN} else None
-                return violation or (Inconclusive(reason), ClaimProof(goal.name, says=message))
+                violation = (
+                    self._explicit_violation_verdict(goal)
+                    if reason in {Reason.TIME, Reason.UNKNOWN}
+                    else None
+                )
+                return violation or (
+                    Inconclusive(reason),
+                    ClaimProof(goal.name, solver_message=message),
+                )
 
-    def _broken(self, goal: Goal) -> tuple[Verdict, ClaimProof] | None:
+    def _explicit_violation_verdict(self, goal: Goal) -> tuple[Verdict, ClaimProof] | None:
         """Return the explicit-state counterexample to an unproved claim, if there is one."""
-        violation = self._looked.broken.get(goal.name)
+        violation = self._explicit_search.violations.get(goal.name)
         if violation is None:
             return None
         return violation.verdict, ClaimProof(
             goal.name, values=symbolic_constant_values(self.spec, self.request)
         )
 
-    def _stuck(self, goal: Goal, proof: InductionFailure) -> tuple[Verdict, ClaimProof]:
+    def _induction_failure_verdict(
+        self, goal: Goal, proof: InductionFailure
+    ) -> tuple[Verdict, ClaimProof]:
         """Report the counterexample to induction, or a real counterexample if one is found."""
-        for refuted in self._refuted_at_small_sizes(goal):
-            return self._refuted(goal, refuted)
-        violation = self._broken(goal)
+        for refuted in self._small_counterexamples(goal):
+            return self._violation_verdict(goal, refuted)
+        violation = self._explicit_violation_verdict(goal)
         if violation is not None:
             return violation
         is_reachable = self._is_reachable(proof)
         values = tuple(proof.values.items())
-        trace = self._with_message(proof)
-        obstacle = CounterexampleToInduction(trace, values, is_reachable, proof.breaks)
+        trace = self._trace_with_error_message(proof)
+        obstacle = CounterexampleToInduction(trace, values, is_reachable, proof.violated_lemma)
         lines = self.invariants.get(goal.name, ())
-        claim = ClaimProof(goal.name, proof.k, obstacle=obstacle, found=lines)
+        claim = ClaimProof(
+            goal.name, proof.k, counterexample_to_induction=obstacle, inferred_invariant=lines
+        )
         return Inconclusive(Reason.INDUCTION), claim
 
-    def _with_message(self, proof: InductionFailure) -> Trace:
+    def _trace_with_error_message(self, proof: InductionFailure) -> Trace:
         """Return the failing step, with CPython's error message if it raises."""
         *_, last = proof.trace.steps
         if last.error is None:
@@ -135,58 +148,64 @@ class VerdictBuilder:
         return with_error_message(spec, proof.trace)
 
     @cached_property
-    def _looked(self) -> CounterexampleSearch:
+    def _explicit_search(self) -> CounterexampleSearch:
         """The explicit-state search of all unproved claims, at the spec's declared sizes."""
-        if self.work.stopped is Reason.INTERRUPTED or (
+        if self.budget.stopped is Reason.INTERRUPTED or (
             self.request.for_all
             and not all(each.holds for each in check_assumptions(self.spec.program))
         ):
             return _NOT_SEARCHED
-        with self.work.ending():
-            return find_counterexamples(self.spec, self.open, self.work.clock)
+        with self.budget.catch_cancellation():
+            return find_counterexamples(self.spec, self.unproved, self.budget.deadline)
         return _NOT_SEARCHED
 
-    def _needs(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
+    def _required_assumptions(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
         """Report the assumptions that a selected claim needs; only with `--for-all`."""
         claim_names = {each.name for each in self.spec.loaded.module.claims if not each.lemma}
         wanted = self.request.properties
         is_wanted = goal.name in claim_names and (not wanted or goal.name in wanted)
         if not (self.request.for_all and is_wanted):
             return ()
-        if self.leaving is None:
-            return self.needed.get(goal.name, ())
-        if self.work.stopped is not None:
-            return unknown_needs(self.leaving)
-        return required_assumptions(self.leaving, goal)
+        if self.assumption_analysis is None:
+            return self.known_assumptions.get(goal.name, ())
+        if self.budget.stopped is not None:
+            return undecided_assumptions(self.assumption_analysis)
+        return required_assumptions(self.assumption_analysis, goal)
 
     def _is_reachable(self, proof: InductionFailure) -> bool | None:
         state = proof.trace.steps[0].state
-        if self.request.for_all or state is None or self.work.stopped is not None:
+        if self.request.for_all or state is None or self.budget.stopped is not None:
             return None
-        if proof.breaks is None and self._looked.is_complete:
+        if proof.violated_lemma is None and self._explicit_search.is_complete:
             return False  # otherwise the next step would violate the claim
-        seconds = min(_REACHABILITY_TIMEOUT_S, self.work.clock.seconds)
+        seconds = min(_REACHABILITY_TIMEOUT_S, self.budget.deadline.remaining_s)
         return is_reachable(
-            self.spec.program, state, most=_REACHABILITY_MAX_STATES, seconds=seconds
+            self.spec.program, state, max_states=_REACHABILITY_MAX_STATES, seconds=seconds
         )
 
-    def _refuted_at_small_sizes(self, goal: Goal) -> Iterator[Refuted]:
+    def _small_counterexamples(self, goal: Goal) -> Iterator[Refuted]:
         """Yield counterexamples to `goal` at small values of the symbolic parameters."""
-        if self.request.for_all and self.leaving is not None and self.work.stopped is None:
-            yield from small_counterexamples(self.leaving.theory, goal)
+        if (
+            self.request.for_all
+            and self.assumption_analysis is not None
+            and self.budget.stopped is None
+        ):
+            yield from small_counterexamples(self.assumption_analysis.context, goal)
 
-    def _refuted(self, goal: Goal, refuted: Refuted) -> tuple[Verdict, ClaimProof]:
+    def _violation_verdict(self, goal: Goal, refuted: Refuted) -> tuple[Verdict, ClaimProof]:
         """Replay a counterexample in CPython with its parameter values, and report it."""
         try:
             spec = instantiate_spec(self.spec, refuted.values)
         except SpecError as error:
             (first, *_) = error.diagnostics
             sizes = ", ".join(f"{name}={value}" for name, value in refuted.values.items())
-            diagnostic = RefusedSizes(
+            diagnostic = InvalidAtAllowedSize(
                 sizes, self.spec.loaded.module.name, first.message, span=first.span
             )
             raise ConfigError(diagnostic) from error
-        verdict = violated(spec, goal.name, refuted.trace) or Inconclusive(Reason.EVALUATION)
+        verdict = confirm_violation(spec, goal.name, refuted.trace) or Inconclusive(
+            Reason.EVALUATION
+        )
         values = tuple(refuted.values.items())
         return verdict, ClaimProof(goal.name, values=values, module=spec.loaded.module)
 

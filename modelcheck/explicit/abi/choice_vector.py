@@ -16,12 +16,12 @@ SELECTED_OFFSET: Final = 2
 """The offset of the selected options."""
 MAX_CHOICES: Final = 62
 """The most choices in one step. With more, the step bails out to the Python engine."""
-COUNTS: Final = SELECTED_OFFSET + MAX_CHOICES
+OPTION_COUNTS_OFFSET: Final = SELECTED_OFFSET + MAX_CHOICES
 """The offset of the option counts."""
-LENGTH: Final = COUNTS + MAX_CHOICES
+CHOICE_VECTOR_WORDS: Final = OPTION_COUNTS_OFFSET + MAX_CHOICES
 """The number of words."""
 
-PROGRESS_OFFSET: Final = LENGTH
+PROGRESS_OFFSET: Final = CHOICE_VECTOR_WORDS
 """The offset of the progress word, in a vector that persists across calls."""
 EXHAUSTED: Final = 2
 """The progress word is 0 before the first run, 1 after a run, and this after the last."""

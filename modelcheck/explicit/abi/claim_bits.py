@@ -31,7 +31,7 @@ class ClaimMasks:
     """
 
     violations: int = 0
-    outside: int = 0
+    excluded: int = 0
     final: int = 0
     steps: int = 0
 
@@ -46,32 +46,34 @@ class ClaimBits:
 
     states: tuple[Claim, ...]
     steps: tuple[CheckedItem, ...]
-    more_states: tuple[Claim, ...] = ()
-    more_steps: tuple[CheckedItem, ...] = ()
+    overflow_states: tuple[Claim, ...] = ()
+    overflow_steps: tuple[CheckedItem, ...] = ()
 
-    def meaning(self, names: frozenset[str] | None) -> ClaimMasks:
+    def masks(self, names: frozenset[str] | None) -> ClaimMasks:
         """Return the masks for a search that checks the claims in `names` (`None`: all)."""
         raised = 1 << RAISED
         deadlock = 1 << DEADLOCK if names is None or "deadlock" in names else 0
         return ClaimMasks(
-            violations=_mask(self.states, _VIOLATIONS, names)
-            | _shared(self.more_states, names)
+            violations=_claim_mask(self.states, _VIOLATIONS, names)
+            | _shared_bit_mask(self.overflow_states, names)
             | deadlock
             | raised,
-            outside=_mask(self.states, {ClaimKind.CONSTRAINT}, None),
-            final=_mask(self.states, {ClaimKind.FINAL}, None),
-            steps=_mask(self.steps, _VIOLATIONS, names) | _shared(self.more_steps, names) | raised,
+            excluded=_claim_mask(self.states, {ClaimKind.CONSTRAINT}, None),
+            final=_claim_mask(self.states, {ClaimKind.FINAL}, None),
+            steps=_claim_mask(self.steps, _VIOLATIONS, names)
+            | _shared_bit_mask(self.overflow_steps, names)
+            | raised,
         )
 
 
 def assign_claim_bits(module: Module) -> ClaimBits:
     """Assign bits to the refinements, and then to the claims in source order."""
     checked = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
-    states, overflow_states = _given(
+    states, overflow_states = _split_overflow(
         tuple(each for each in checked if not each.over_steps or each.kind is ClaimKind.CONSTRAINT)
     )
     over_steps = tuple(each for each in checked if each.over_steps)
-    steps, overflow_steps = _given((*module.refinements, *over_steps))
+    steps, overflow_steps = _split_overflow((*module.refinements, *over_steps))
     return ClaimBits(states, steps, overflow_states, overflow_steps)
 
 
@@ -100,7 +102,7 @@ def with_claims(module: Typed, names: frozenset[str]) -> Typed:
     return Typed(replace(module, claims=tuple(claims)))
 
 
-def _given(claims: tuple[_P, ...]) -> tuple[tuple[_P, ...], tuple[_P, ...]]:
+def _split_overflow(claims: tuple[_P, ...]) -> tuple[tuple[_P, ...], tuple[_P, ...]]:
     """Split claims into those with their own bit and those that share one.
 
     Only claims that can be violated share a bit, and the last of these are chosen.
@@ -113,12 +115,12 @@ def _given(claims: tuple[_P, ...]) -> tuple[tuple[_P, ...], tuple[_P, ...]]:
     return own, tuple(claims[index] for index in sorted(shared))
 
 
-def _shared(claims: tuple[CheckedItem, ...], names: frozenset[str] | None) -> int:
+def _shared_bit_mask(claims: tuple[CheckedItem, ...], names: frozenset[str] | None) -> int:
     is_selected = any(names is None or each.name in names for each in claims)
     return 1 << SHARED_BIT if is_selected else 0
 
 
-def _mask(
+def _claim_mask(
     claims: tuple[CheckedItem, ...], kinds: set[ClaimKind], names: frozenset[str] | None
 ) -> int:
     return sum(

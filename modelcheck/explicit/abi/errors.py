@@ -14,28 +14,28 @@ class Unsupported(Exception):  # control flow, not an error in the spec
     def __init__(self, what: object, hint: str | None = None) -> None:
         """Take a message, or the unsupported IR node or type."""
         super().__init__(what)
-        self.why = (
+        self.reason = (
             what
             if isinstance(what, str)
             else f"{type(what).__name__} has no native representation here"
         )
-        self.instead = hint
+        self.hint = hint
         self.span = NO_SPAN
 
-    def at(self, span: Span) -> None:
+    def set_span(self, span: Span) -> None:
         """Set the source location, unless a more precise one is already set."""
         if self.span == NO_SPAN:
             self.span = span
 
     @property
-    def told(self) -> str:
+    def message(self) -> str:
         """The reason and its line number."""
-        return self.why if self.span == NO_SPAN else f"{self.why}, in line {self.span.line}"
+        return self.reason if self.span == NO_SPAN else f"{self.reason}, in line {self.span.line}"
 
     @property
-    def advised(self) -> str:
+    def message_with_hint(self) -> str:
         """The message followed by the hint, if any."""
-        return self.told if self.instead is None else f"{self.told}; {self.instead}"
+        return self.message if self.hint is None else f"{self.message}; {self.hint}"
 
 
 class NeedsReferenceEngine(Exception):  # control flow, not an error in the search

@@ -52,34 +52,36 @@ class Layout:
 
     slots: tuple[FieldSlot, ...]
     words: int
-    is_marked: bool = False
+    has_excluded_bit: bool = False
     """Whether the last bit is the excluded bit."""
 
     @property
-    def mark(self) -> int:
+    def excluded_mask(self) -> int:
         """The mask of the excluded bit, or 0 if there is none."""
-        return self.is_marked << self.words * WORD_BITS - 1
+        return self.has_excluded_bit << self.words * WORD_BITS - 1
 
     @property
-    def used(self) -> int:
+    def used_bits(self) -> int:
         """The number of bits in use. The others are always 0."""
-        return sum(slot.width for slot in self.slots) + self.is_marked
+        return sum(slot.width for slot in self.slots) + self.has_excluded_bit
 
     def slot(self, name: str) -> FieldSlot:
         """Return the slot of the field `name`, which must exist."""
         return next(slot for slot in self.slots if slot.field.name == name)
 
 
-def layout_of(module: Module) -> Layout:
+def state_layout(module: Module) -> Layout:
     """Return the state layout of a spec.
 
     Requires: its field types are bounded.
     """
-    constraints = module.of_kind(ClaimKind.CONSTRAINT)
-    return layout_fields(module.fields, is_marked=any(each.over_steps for each in constraints))
+    constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
+    return layout_fields(
+        module.fields, has_excluded_bit=any(each.over_steps for each in constraints)
+    )
 
 
-def layout_fields(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layout:
+def layout_fields(fields: tuple[Field, ...], *, has_excluded_bit: bool = False) -> Layout:
     """Lay out these fields in order.
 
     Requires: their types are bounded.
@@ -93,7 +95,7 @@ def layout_fields(fields: tuple[Field, ...], *, is_marked: bool = False) -> Layo
             end = (end // WORD_BITS + 1) * WORD_BITS
         slots.append(FieldSlot(field, end, width))
         end += width
-    return Layout(tuple(slots), max(1, -(-(end + is_marked) // WORD_BITS)), is_marked)
+    return Layout(tuple(slots), max(1, -(-(end + has_excluded_bit) // WORD_BITS)), has_excluded_bit)
 
 
 def format_layout(layout: Layout) -> str:
@@ -110,9 +112,9 @@ def format_layout(layout: Layout) -> str:
     ]
     table = tabulate(rows, headers=("field", "type", "bits", "word", "offset"), tablefmt="simple")
     words = "1 word" if layout.words == 1 else f"{layout.words} words"
-    unused = layout.words * WORD_BITS - layout.used
+    unused = layout.words * WORD_BITS - layout.used_bits
     size = (
-        f"{layout.used} bits in {words} of {WORD_BITS}, "
+        f"{layout.used_bits} bits in {words} of {WORD_BITS}, "
         f"{layout.words * WORD_BITS // 8} bytes a state"
     )
     return f"{table}\n\n{size}; {unused} bits are not used"

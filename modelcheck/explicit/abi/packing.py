@@ -7,8 +7,8 @@ from typing import TypeAlias
 
 from modelcheck.explicit.abi.layout import Layout
 from modelcheck.explicit.abi.ranking import (
+    field_strides,
     rank_map,
-    strides,
     union_members_in_order,
     unrank_map,
 )
@@ -70,7 +70,7 @@ def rank(value: Value, type_: Type) -> int:
         case ((EnumType() | SortType()), Atom(index=index)):
             return index
         case RecordType(fields=fields), Record(values=values):
-            parts = zip(fields, values, strides(fields), strict=True)
+            parts = zip(fields, values, field_strides(fields), strict=True)
             return sum(rank(inner, part) * stride for (_, part), inner, stride in parts)
         case UnionType(), _:
             offset = 0
@@ -151,14 +151,14 @@ def unpack(packed: int, type_: Type) -> Value:
             option = options[packed & ((1 << tag) - 1)]
             return unpack(packed >> tag & ((1 << bit_width(option)) - 1), option)
         case SetType(element=element):
-            return frozenset(unrank(i, element) for i in _ones(packed))
+            return frozenset(unrank(i, element) for i in _set_bit_indexes(packed))
         case MapType(key=key, value=item):
             count, width = cardinality(key), bit_width(item)
             present, values_at = packed & ((1 << count) - 1), packed >> count
             mask = (1 << width) - 1
             return MapValue(
                 (unrank(i, key), unpack(values_at >> i * width & mask, item))
-                for i in _ones(present)
+                for i in _set_bit_indexes(present)
             )
         case ListType(element=element, max_length=int() as capacity):
             width, start = bit_width(element), capacity.bit_length()
@@ -189,7 +189,7 @@ def unrank(index: int, type_: Type) -> Value:
             return Atom(name, f"{name}{index + 1}", index)
         case RecordType(name=name, fields=fields):
             values: list[Value] = []
-            for (_, part), stride in zip(fields, strides(fields), strict=True):
+            for (_, part), stride in zip(fields, field_strides(fields), strict=True):
                 values.append(unrank(index // stride, part))
                 index %= stride
             return Record(name, tuple(field for field, _ in fields), tuple(values))
@@ -217,5 +217,5 @@ def encodings_by_rank(type_: Type) -> list[int]:
     return [pack(unrank(number, type_), type_) for number in range(cardinality(type_))]
 
 
-def _ones(mask: int) -> list[int]:
+def _set_bit_indexes(mask: int) -> list[int]:
     return [index for index in range(mask.bit_length()) if mask >> index & 1]

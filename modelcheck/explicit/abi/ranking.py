@@ -25,7 +25,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 
-_RANKS: dict[type, int] = {
+_TYPE_ORDER: dict[type, int] = {
     NoneType: 0,
     BoolType: 1,
     IntType: 2,
@@ -40,15 +40,15 @@ _RANKS: dict[type, int] = {
 
 def union_members_in_order(union: UnionType) -> tuple[Type, ...]:
     """Return the members of a union in the canonical order of their values."""
-    return tuple(sorted(union.options, key=_kind_order))
+    return tuple(sorted(union.options, key=_member_sort_key))
 
 
-def _kind_order(member: Type) -> tuple[int, str]:
+def _member_sort_key(member: Type) -> tuple[int, str]:
     name = member.name if isinstance(member, SortType | EnumType | RecordType) else ""
-    return _RANKS.get(type(member), 9), name
+    return _TYPE_ORDER.get(type(member), 9), name
 
 
-def strides(fields: tuple[tuple[str, Type], ...]) -> Iterator[int]:
+def field_strides(fields: tuple[tuple[str, Type], ...]) -> Iterator[int]:
     """Return the weight of each field in a record's mixed-radix rank, in field order."""
     total = 1
     weights: list[int] = []

@@ -33,17 +33,17 @@ def scalar_fields(layout: Layout) -> tuple[BitField, ...]:
     length and those of each element.
     """
     return tuple(
-        cell for slot in layout.slots for cell in _flatten(slot.field.type, slot.offset, ())
+        cell for slot in layout.slots for cell in _flatten_type(slot.field.type, slot.offset, ())
     )
 
 
-def _flatten(type_: Type, offset: int, conditions: _PresenceConditions) -> Iterator[BitField]:
+def _flatten_type(type_: Type, offset: int, conditions: _PresenceConditions) -> Iterator[BitField]:
     match type_:
         case NoneType():
             return
         case RecordType(fields=fields):
             for _, field_type in fields:
-                yield from _flatten(field_type, offset, conditions)
+                yield from _flatten_type(field_type, offset, conditions)
                 offset += bit_width(field_type)
         case UnionType(members):
             inorder = union_members_in_order(type_)
@@ -52,7 +52,7 @@ def _flatten(type_: Type, offset: int, conditions: _PresenceConditions) -> Itera
             yield replace(tag, options=conditions, numbers=numbers)
             for each in members:
                 is_active = (tag, (inorder.index(each),))
-                yield from _flatten(each, offset + tag.width, (*conditions, is_active))
+                yield from _flatten_type(each, offset + tag.width, (*conditions, is_active))
         case SetType(element):
             yield from (
                 BitField(offset + index, 1, 0, conditions) for index in range(cardinality(element))
@@ -62,7 +62,7 @@ def _flatten(type_: Type, offset: int, conditions: _PresenceConditions) -> Itera
             for index in range(count):
                 present = BitField(offset + index, 1)
                 yield replace(present, options=conditions)
-                yield from _flatten(
+                yield from _flatten_type(
                     value, offset + count + index * width, (*conditions, (present, (1,)))
                 )
         case ListType(element, int(capacity)):
@@ -70,7 +70,7 @@ def _flatten(type_: Type, offset: int, conditions: _PresenceConditions) -> Itera
             yield replace(length, options=conditions)
             for index in range(capacity):
                 longer = (length, tuple(range(index + 1, capacity + 1)))
-                yield from _flatten(
+                yield from _flatten_type(
                     element, offset + length.width + index * width, (*conditions, longer)
                 )
         case BagType(element, int(capacity)):

@@ -8,16 +8,16 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import Final
 
-ACTION: Final = 16
+ACTION_ID_BITS: Final = 16
 """The width of an action id in a worker's buffers."""
 
-MOST_ACTIONS: Final = (1 << ACTION) - 1
+MAX_ACTIONS: Final = (1 << ACTION_ID_BITS) - 1
 """The most actions in a spec. The id after the last action denotes an initial state."""
 
 MAX_TRACKED_ACTIONS: Final = 64
 """The number of leading actions that have a bit in the always-enabled mask."""
 
-POSITION: Final = 32
+POSITION_BITS: Final = 32
 """The width of a position in a worker's buffers, which bounds their capacity."""
 
 RAISED: Final = 63
@@ -33,7 +33,7 @@ UNMATCHED: Final = DEADLOCK
 YIELD_SYMBOL: Final = "modelcheck.let_others_run"
 """The OS function that yields the CPU. The loader supplies its address."""
 
-BITS: Final = 64
+MASK_BITS: Final = 64
 _CACHE_LINE_WORDS: Final = 8
 """Words per cache line. Fields that different threads write are kept apart, to avoid false sharing.
 """
@@ -44,20 +44,20 @@ class Status(IntEnum):
 
     DONE = 0
     """All work is done."""
-    PAUSE = auto()
+    PAUSED = auto()
     """The call's budget is spent; resume at `CURRENT_STATE`."""
-    FULL = auto()
+    STORE_FULL = auto()
     """The store needs room for `REQUIRED_CAPACITY` states; resume at `CURRENT_STATE`, `POSITION`.
     """
-    ROOM = auto()
+    BUFFER_FULL = auto()
     """The successors of `CURRENT_STATE` do not fit in a worker's buffer."""
-    LIMIT = auto()
+    STATE_LIMIT_REACHED = auto()
     """The state at `POSITION` would exceed `STATE_LIMIT`."""
-    SLOW = auto()
+    EXPAND_BAILOUT = auto()
     """The Python engine must expand `CURRENT_STATE`."""
-    STUCK = auto()
+    FINAL_BAILOUT = auto()
     """`CURRENT_STATE` has no successor, and the Python engine must decide whether it is final."""
-    HARD = auto()
+    CLAIM_BAILOUT = auto()
     """The Python engine must evaluate the claims on the step at `POSITION`, or on its target."""
 
 
@@ -76,31 +76,31 @@ class SearchField(IntEnum):
     TABLE = auto()
     BUCKETS = auto()
     CAPACITY = auto()
-    LIMIT = auto()
-    OUTSIDE_MASK = auto()
+    STATE_LIMIT = auto()
+    EXCLUDED_MASK = auto()
     FINAL_MASK = auto()
-    FIRST = auto()
+    FIRST_HITS = auto()
     STEP_BEFORE = auto()
     STEP_AFTER = auto()
-    TAKEN = auto()
-    BASE = auto()
-    SKIP = auto()
-    UNTIL = auto()
-    CHUNK = auto()
+    ACTION_COUNTS = auto()
+    RANGE_START = auto()
+    RESUME_POSITION = auto()
+    RANGE_STOP = auto()
+    CHUNK_SIZE = auto()
     PAUSE_AT = auto()
-    RESTING = auto()
-    ALWAYS = auto()
-    EVERY = auto()
+    DEADLOCK_CANDIDATES = auto()
+    ALWAYS_ENABLED = auto()
+    NO_SYMMETRY = auto()
     """Whether to skip canonicalisation, although the code supports symmetry reduction."""
-    STORED = 4 * _CACHE_LINE_WORDS
-    OUTSIDE = auto()
-    GENERATED = auto()
-    SEEN = auto()
-    STEPS_SEEN = auto()
+    STORED_COUNT = 4 * _CACHE_LINE_WORDS
+    EXCLUDED_COUNT = auto()
+    GENERATED_COUNT = auto()
+    STATE_BITS_HIT = auto()
+    STEP_BITS_HIT = auto()
     STATUS = auto()
-    AT = auto()
+    CURRENT_STATE = auto()
     POSITION = auto()
-    WANTED = auto()
+    REQUIRED_CAPACITY = auto()
     WORKER = auto()
     TICKET = 6 * _CACHE_LINE_WORDS
     TURN = 7 * _CACHE_LINE_WORDS
@@ -116,19 +116,19 @@ class WorkerField(IntEnum):
     Positions from `START` on are processed. `CANDIDATES` lists those that may be new.
     """
 
-    NUMBER = 0
-    ROOM = auto()
-    OUT = auto()
+    WORKER_ID = 0
+    CAPACITY = auto()
+    SUCCESSORS = auto()
     ACTIONS = auto()
     PARENTS = auto()
     HASHES = auto()
-    BITS = auto()
+    STATE_BITS = auto()
     STEP_BITS = auto()
-    KEPT = auto()
+    CANDIDATES = auto()
     START = auto()
     COUNT = auto()
-    KEPT_COUNT = auto()
-    IS_JUDGED = auto()
+    CANDIDATE_COUNT = auto()
+    IS_PRE_EVALUATED = auto()
     """Whether the claim bits come from the Python engine."""
 
 

@@ -15,7 +15,7 @@ BUCKET_BYTES: Final = 64
 TAG_BYTES: Final = 16
 """The bytes of a bucket that hold the tags and the entry count. State ids fill the rest."""
 
-_WORD: Final = 8
+_WORD_BYTES: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,10 +32,10 @@ class StateIdFormat:
     @property
     def no_parent(self) -> int:
         """The parent id of an initial state, which is also the maximum number of states."""
-        return self.outside - 1
+        return self.excluded_flag - 1
 
     @property
-    def outside(self) -> int:
+    def excluded_flag(self) -> int:
         """The flag in the parent id of a state that a constraint excludes from expansion."""
         return 1 << self.bits - 1
 
@@ -50,14 +50,14 @@ class StateIdFormat:
         return TAG_BYTES // self.bytes
 
     @property
-    def filled(self) -> int:
+    def max_load(self) -> int:
         """The mean number of states per bucket above which the table must grow."""
         return self.slots * 3 // 4
 
-    def most_states(self, words: int, size: int) -> int:
+    def max_states(self, words: int, size: int) -> int:
         """Return how many states fit in `size` bytes, including their parents and the table."""
-        bytes_per_state = words * _WORD + self.bytes
-        return size * self.filled // (bytes_per_state * self.filled + BUCKET_BYTES)
+        bytes_per_state = words * _WORD_BYTES + self.bytes
+        return size * self.max_load // (bytes_per_state * self.max_load + BUCKET_BYTES)
 
 
 IDS_32: Final = StateIdFormat(32)
@@ -69,5 +69,5 @@ def state_id_format(words: int, used_bits: int, size: int) -> StateIdFormat:
 
     A state has `words` words, of which `used_bits` bits vary. `size` is the memory limit in bytes.
     """
-    states = min(1 << used_bits, IDS_64.most_states(words, size))
+    states = min(1 << used_bits, IDS_64.max_states(words, size))
     return IDS_32 if states <= IDS_32.no_parent else IDS_64

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import ACTION
+from modelcheck.explicit.abi.search_context import ACTION_ID_BITS
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
 from modelcheck.explicit.codegen.enumeration import (
@@ -29,9 +29,9 @@ from modelcheck.ir.module import Action
 from modelcheck.passes.guard_hoisting import hoist_guards
 
 BUFFER_FULL: Final = -1
-SLOW: Final = -2
+EXPAND_BAILED_OUT: Final = -2
 
-_I16: Final = llvm.integer(ACTION)
+_I16: Final = llvm.integer(ACTION_ID_BITS)
 _I32: Final = llvm.integer(32)
 _WORDS: Final = I64.as_pointer()
 TAKEN, _DISABLED, BAILED_OUT = range(3)
@@ -53,70 +53,74 @@ class ActionEmitter:
     unit: CompilationUnit
     _functions: dict[str, LLVMObject] = field(default_factory=dict[str, LLVMObject])
 
-    def write_expand(self) -> None:
+    def emit_successor_function(self) -> None:
         """Emit the successor function `expand`; see `entry_points` for its contract.
 
         Requires: `STEP_CONSTRAINT_FUNCTION` has been emitted if the layout has an excluded bit.
         """
         unit = self.unit
-        functions = [self.function(each) for each in unit.spec.actions]
+        functions = [self.get_or_emit_function(each) for each in unit.spec.actions]
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS, _I16.as_pointer(), I64))
-        function = llvm.Function(unit.module, signature, "expand", apart=True)
+        function = llvm.Function(unit.module, signature, "expand", noalias=True)
         state, out, action_ids, capacity = function.arguments
-        context, start = unit.begin(function, SLOW, SLOW)
+        context, start = unit.begin_function(function, EXPAND_BAILED_OUT, EXPAND_BAILED_OUT)
         emitter = context.emitter
         builder = emitter.builder
-        count = emitter.variable(I64)
+        count = emitter.alloca(I64)
         choices = alloca_choice_vector(emitter)
-        builder.store(emitter.number(0), count)
-        full = emitter.block("full")
+        builder.store(emitter.constant(0), count)
+        full = emitter.new_block("full")
         fields = load_state(emitter, unit.layout, state)
         for action_id, action in enumerate(unit.spec.actions):
 
             def emit_step(arguments: list[Value], action_id: int = action_id) -> None:
                 index = builder.load(count)
-                has_capacity = emitter.block("room")
+                has_capacity = emitter.new_block("room")
                 builder.cbranch(builder.icmp_signed("<", index, capacity), has_capacity, full)
-                builder.go_to(has_capacity)
-                target = builder.gep(out, [builder.mul(index, emitter.number(unit.layout.words))])
-                taken = is_taken(
+                builder.position_at_end(has_capacity)
+                target = builder.gep(out, [builder.mul(index, emitter.constant(unit.layout.words))])
+                taken = emit_action_call(
                     emitter, functions[action_id], [state, target, choices, *arguments]
                 )
-                if unit.layout.is_marked:
-                    with emitter.where(taken):
-                        _mark(emitter, unit, state, target)
+                if unit.layout.has_excluded_bit:
+                    with emitter.if_then(taken):
+                        _emit_step_constraint_check(emitter, unit, state, target)
                 builder.store(llvm.Constant(_I16, action_id), builder.gep(action_ids, [index]))
                 builder.store(builder.add(index, builder.zext(taken, I64)), count)
 
             for_each_action_instance(context, Scope(fields), action, choices, emit_step)
         builder.ret(builder.load(count))
-        builder.go_to(full)
-        builder.ret(emitter.number(BUFFER_FULL))
+        builder.position_at_end(full)
+        builder.ret(emitter.constant(BUFFER_FULL))
         finalise_function(emitter, start)
 
-    def function(self, action: Action) -> LLVMObject:
+    def get_or_emit_function(self, action: Action) -> LLVMObject:
         """Return `i32 @action(state, out, choices, argument...)`; see `emit_action_call`."""
         if action.name not in self._functions:
-            self._functions[action.name] = _written(self.unit, action)
+            self._functions[action.name] = _emit_action_function(self.unit, action)
         return self._functions[action.name]
 
 
-def _mark(emitter: FunctionEmitter, unit: CompilationUnit, state: Value, after: Value) -> None:
+def _emit_step_constraint_check(
+    emitter: FunctionEmitter, unit: CompilationUnit, state: Value, after: Value
+) -> None:
     """Set the successor's excluded bit if a step constraint rejects a non-stuttering step."""
     builder = emitter.builder
     mask = builder.call(unit.module.functions[STEP_CONSTRAINT_FUNCTION], [state, after])
-    emitter.slow_unless(builder.icmp_signed(">=", mask, emitter.number(0)))
-    is_rejected = builder.icmp_unsigned("!=", mask, emitter.number(0))
+    emitter.bail_out_unless(builder.icmp_signed(">=", mask, emitter.constant(0)))
+    is_rejected = builder.icmp_unsigned("!=", mask, emitter.constant(0))
     changes_state = builder.not_(states_equal(emitter, unit.layout, state, after))
     set_excluded_if(emitter, unit.layout, builder.and_(is_rejected, changes_state), after)
 
 
-def is_taken(emitter: FunctionEmitter, function: LLVMObject, arguments: list[Value]) -> Value:
+def emit_action_call(
+    emitter: FunctionEmitter, function: LLVMObject, arguments: list[Value]
+) -> Value:
     """Emit a call of an action's function, and return whether it produced a successor."""
     builder = emitter.builder
     status = builder.call(function, arguments)
     bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
-    emitter.slow_unless(builder.not_(bailed_out))
+    emitter.bail_out_unless(builder.not_(bailed_out))
     return builder.icmp_unsigned("==", status, llvm.Constant(_I32, TAKEN))
 
 
@@ -137,7 +141,7 @@ def for_each_action_instance(
     for_each_binding(context, scope, action.function.parameters[len(given) :], body, given)
 
 
-def _written(unit: CompilationUnit, action: Action) -> LLVMObject:
+def _emit_action_function(unit: CompilationUnit, action: Action) -> LLVMObject:
     body = action.function
     # an unpruned run evaluates everything anyway
     if may_choose(body.body) and not unit.is_thorough:
@@ -149,20 +153,20 @@ def _written(unit: CompilationUnit, action: Action) -> LLVMObject:
         f"{unit.prefix}action.{action.name}",
         names=("state", "out", "choices", *(f"number.{each.name}" for each in parameters)),
         is_internal=True,
-        apart=True,
+        noalias=True,
     )
     state, out, choices, *ranks = function.arguments
-    context, start = unit.begin(function, BAILED_OUT, _DISABLED, choices)
+    context, start = unit.begin_function(function, BAILED_OUT, _DISABLED, choices)
     emitter = context.emitter
     fields = load_state(emitter, unit.layout, state)
     arguments = {
         parameter.name: unrank(emitter, argument_rank, parameter.type)
         for parameter, argument_rank in zip(parameters, ranks, strict=True)
     }
-    done = emitter.block("done")
-    scope = Scope(fields, locals=allocate_locals(emitter, body, arguments), leave=done)
+    done = emitter.new_block("done")
+    scope = Scope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
     emit_body(context, body.body, scope)
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
     store_state(emitter, unit.layout, fields, out)
     emitter.builder.ret(llvm.Constant(_I32, TAKEN))
     finalise_function(emitter, start)

@@ -14,26 +14,30 @@ from typing import Final
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.packing import pack
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.bit_fields import shifted_left
+from modelcheck.explicit.codegen.values.bit_fields import shift_left
 from modelcheck.explicit.codegen.values.encoding import unpack
-from modelcheck.explicit.codegen.values.representation import TypedValue, checked_width, is_word
+from modelcheck.explicit.codegen.values.representation import (
+    TypedValue,
+    checked_width,
+    fits_in_int64,
+)
 from modelcheck.ir import values
 from modelcheck.ir.module import Claim
 from modelcheck.ir.types import IntType, Type
 
-_WORD: Final = I64.width
-_MASK: Final = (1 << _WORD) - 1
+_WORD_BITS: Final = I64.width
+_MASK: Final = (1 << _WORD_BITS) - 1
 
 
 @dataclass(frozen=True)
 class TableLocation:
     """Where a context struct of 64-bit words stores a claim table."""
 
-    place: int
+    address_field: int
     """The index of the field with the table's address."""
-    count: int
+    count_field: int
     """The index of the field with the number of entries."""
-    size: int
+    entry_words: int
     """The number of words per entry."""
 
 
@@ -44,7 +48,7 @@ def entry_words(claims: Iterable[Claim]) -> int:
     """
     parameters = (each.function.parameters for each in claims)
     return 1 + max(
-        (sum(_words(parameter.type) for parameter in each) for each in parameters), default=0
+        (sum(_word_count(parameter.type) for parameter in each) for each in parameters), default=0
     )
 
 
@@ -56,7 +60,7 @@ def encode_entry(
     Raises: `Unsupported` if an argument has no bit encoding.
     """
     pairs = zip(arguments, claim.function.parameters, strict=True)
-    words = [word for value, each in pairs for word in _words_of(value, each.type)]
+    words = [word for value, each in pairs for word in _encode_argument(value, each.type)]
     return [claim_index, *words, *[0] * (size - 1 - len(words))]
 
 
@@ -64,28 +68,30 @@ def emit_decode_argument(
     emitter: FunctionEmitter, words: Iterator[Value], type_: Type
 ) -> TypedValue:
     """Emit code that decodes one argument, consuming its words from `words`."""
-    argument_words = islice(words, _words(type_))
+    argument_words = islice(words, _word_count(type_))
     if isinstance(type_, IntType):
         return TypedValue(type_, tuple(argument_words))
     width = max(1, checked_width(type_))
-    packed = emitter.resized(next(argument_words), width)
+    packed = emitter.resize(next(argument_words), width)
     for index, word in enumerate(argument_words, 1):
-        shifted = shifted_left(emitter, emitter.resized(word, width), emitter.number(index * _WORD))
+        shifted = shift_left(
+            emitter, emitter.resize(word, width), emitter.constant(index * _WORD_BITS)
+        )
         packed = emitter.builder.or_(packed, shifted)
     return unpack(emitter, packed, type_)
 
 
-def _words(type_: Type) -> int:
-    return 1 if isinstance(type_, IntType) else max(1, ceil(checked_width(type_) / _WORD))
+def _word_count(type_: Type) -> int:
+    return 1 if isinstance(type_, IntType) else max(1, ceil(checked_width(type_) / _WORD_BITS))
 
 
-def _words_of(value: values.Value, type_: Type) -> Iterator[int]:
+def _encode_argument(value: values.Value, type_: Type) -> Iterator[int]:
     if isinstance(type_, IntType):
-        if not (isinstance(value, int) and is_word(value)):
+        if not (isinstance(value, int) and fits_in_int64(value)):
             message = f"{value} does not fit in the 64-bit integers of compiled code"
             raise Unsupported(message)
         yield value & _MASK
         return
     packed = pack(value, type_)
-    for index in range(_words(type_)):
-        yield packed >> index * _WORD & _MASK
+    for index in range(_word_count(type_)):
+        yield packed >> index * _WORD_BITS & _MASK

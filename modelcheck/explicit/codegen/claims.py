@@ -12,7 +12,11 @@ from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.search_context import RAISED, UNMATCHED
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.actions import ActionEmitter, for_each_action_instance, is_taken
+from modelcheck.explicit.codegen.actions import (
+    ActionEmitter,
+    emit_action_call,
+    for_each_action_instance,
+)
 from modelcheck.explicit.codegen.claim_table import TableLocation, emit_decode_argument
 from modelcheck.explicit.codegen.compilation_unit import finalise_function
 from modelcheck.explicit.codegen.coverage import flush_probes
@@ -28,7 +32,11 @@ from modelcheck.explicit.codegen.refinement import NO, emit_refinement
 from modelcheck.explicit.codegen.state_access import is_excluded, load_state, states_equal
 from modelcheck.explicit.codegen.values.conversions import try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import TypedValue, alloca_value, load
+from modelcheck.explicit.codegen.values.representation import (
+    TypedValue,
+    alloca_value,
+    load_variable,
+)
 from modelcheck.ir.expr import Happened, Possible
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.passes.coverage_instrumentation import InstrumentedClaims
@@ -44,9 +52,9 @@ class ClaimEmitter:
     """Emits the functions that evaluate claims on states and steps."""
 
     actions: ActionEmitter
-    marks: InstrumentedClaims
+    instrumented: InstrumentedClaims
 
-    def write_judge(
+    def emit_claim_checker(
         self,
         name: str,
         claims: Sequence[CheckedItem],
@@ -62,35 +70,37 @@ class ClaimEmitter:
         unit = self.actions.unit
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS) if over_steps else (_WORDS,))
         function = llvm.Function(unit.module, signature, name)
-        context, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
+        context, start = unit.begin_function(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
         emitter = context.emitter
         builder = emitter.builder
-        mask = emitter.variable(I64)
-        builder.store(emitter.number(0), mask)
+        mask = emitter.alloca(I64)
+        builder.store(emitter.constant(0), mask)
         states = function.arguments
         before = load_state(emitter, unit.layout, states[0]) if over_steps else None
         scope = Scope(load_state(emitter, unit.layout, states[-1]), before)
-        context = replace(context, ask=partial(_emit_action_predicate, self.actions, states))
+        context = replace(
+            context, emit_action_predicate=partial(_emit_action_predicate, self.actions, states)
+        )
         for bit_index, claim in (
             *enumerate(claims, first),
             *((SHARED_BIT, each) for each in overflow),
         ):
             if isinstance(claim, Refinement):
-                self._write_mapped(emitter, claim, bit_index, mask, states)
+                self._emit_refinement_check(emitter, claim, bit_index, mask, states)
                 continue
             if claim.over_steps and not over_steps:
                 excluded = is_excluded(emitter, unit.layout, states[0])
-                bit = builder.shl(builder.zext(excluded, I64), emitter.number(bit_index))
+                bit = builder.shl(builder.zext(excluded, I64), emitter.constant(bit_index))
                 builder.store(builder.or_(builder.load(mask), bit), mask)
                 continue
-            has_probes = bool(self.marks.of(claim.name))
-            instrumented = self.marks.claim(claim) if has_probes else claim
-            _write_bit(context, instrumented, bit_index, mask, scope)
+            has_probes = bool(self.instrumented.clause_indexes(claim.name))
+            instrumented = self.instrumented.instrumented_claim(claim) if has_probes else claim
+            _emit_claim_bit(context, instrumented, bit_index, mask, scope)
             flush_probes(emitter, unit.module)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
 
-    def _write_mapped(
+    def _emit_refinement_check(
         self,
         emitter: FunctionEmitter,
         refinement: Refinement,
@@ -103,18 +113,18 @@ class ClaimEmitter:
         probes = {
             action: index
             for index, (name, action) in enumerate(
-                abstract_actions(unit.spec), len(self.marks.clauses)
+                abstract_actions(unit.spec), len(self.instrumented.clauses)
             )
             if name == refinement.name
         }
 
         def record_outcome(outcome: int) -> None:
             bits = 1 << index if outcome == NO else 1 << RAISED | 1 << UNMATCHED
-            builder.store(builder.or_(builder.load(mask), emitter.number(bits)), mask)
+            builder.store(builder.or_(builder.load(mask), emitter.constant(bits)), mask)
 
-        emit_refinement(unit, refinement, probes).write(emitter, step, record_outcome)
+        emit_refinement(unit, refinement, probes).emit_step_check(emitter, step, record_outcome)
 
-    def write_listed(
+    def emit_table_evaluator(
         self, name: str, claims: Sequence[Claim], table: TableLocation, *, over_steps: bool
     ) -> None:
         """Emit the function `name`, which returns one bit per entry of a run-time claim table.
@@ -124,25 +134,29 @@ class ClaimEmitter:
         unit = self.actions.unit
         signature = llvm.FunctionType(I64, (_WORDS,) * (3 if over_steps else 2))
         function = llvm.Function(unit.module, signature, name)
-        context, start = unit.begin(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
+        context, start = unit.begin_function(function, -1 << BAILOUT_BIT, -1 << BAILOUT_BIT)
         emitter, (struct, *states) = context.emitter, function.arguments
-        builder, mask = emitter.builder, emitter.variable(I64)
-        builder.store(emitter.number(0), mask)
+        builder, mask = emitter.builder, emitter.alloca(I64)
+        builder.store(emitter.constant(0), mask)
         fields = [load_state(emitter, unit.layout, each) for each in states]
         scope = Scope(fields[-1], fields[0] if over_steps else None)
-        context = replace(context, ask=partial(_emit_action_predicate, self.actions, states))
+        context = replace(
+            context, emit_action_predicate=partial(_emit_action_predicate, self.actions, states)
+        )
 
         def load_word(address: Value, index: Value) -> Value:
             return builder.load(builder.gep(address, [index]))
 
-        entries = builder.inttoptr(load_word(struct, emitter.number(table.place)), _WORDS)
+        entries = builder.inttoptr(load_word(struct, emitter.constant(table.address_field)), _WORDS)
 
         def evaluate_entry(entry_index: Value) -> None:
-            offset = builder.mul(entry_index, emitter.number(table.size))
+            offset = builder.mul(entry_index, emitter.constant(table.entry_words))
             claim_index = load_word(entries, offset)
             for index, claim in enumerate(claims):
-                with emitter.where(builder.icmp_unsigned("==", claim_index, emitter.number(index))):
-                    words = map(emitter.number, range(1, table.size))
+                with emitter.if_then(
+                    builder.icmp_unsigned("==", claim_index, emitter.constant(index))
+                ):
+                    words = map(emitter.constant, range(1, table.entry_words))
                     argument_words = (
                         load_word(entries, builder.add(offset, each)) for each in words
                     )
@@ -151,36 +165,36 @@ class ClaimEmitter:
                         emit_decode_argument(emitter, argument_words, each) for each in types
                     ]
                     holds = _emit_claim(context, claim, arguments, scope)
-                    with emitter.where(holds):
-                        bit = builder.shl(emitter.number(1), entry_index)
+                    with emitter.if_then(holds):
+                        bit = builder.shl(emitter.constant(1), entry_index)
                         builder.store(builder.or_(builder.load(mask), bit), mask)
 
-        emitter.count_up(load_word(struct, emitter.number(table.count)), evaluate_entry)
+        emitter.for_range(load_word(struct, emitter.constant(table.count_field)), evaluate_entry)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
 
 
-def _write_bit(
+def _emit_claim_bit(
     context: LoweringContext, claim: Claim, index: int, mask: Value, scope: Scope
 ) -> None:
     """Emit code that sets the claim's bit if some binding violates it, or reaches a goal."""
     emitter = context.emitter
     builder = emitter.builder
-    done = emitter.block("judged")
+    done = emitter.new_block("judged")
 
     def check_binding(ranks: list[Value]) -> None:
         pairs = zip(ranks, claim.function.parameters, strict=True)
         arguments = [unrank(emitter, index, each.type) for index, each in pairs]
         holds = _emit_claim(context, claim, arguments, scope)
         sets_bit = holds if claim.kind.is_reachability_goal else builder.not_(holds)
-        with emitter.where(sets_bit):
-            bit = emitter.number(1 << index)
+        with emitter.if_then(sets_bit):
+            bit = emitter.constant(1 << index)
             builder.store(builder.or_(builder.load(mask), bit), mask)
             if not context.is_thorough:
-                emitter.leave(done)
+                emitter.jump(done)
 
     for_each_binding(context, scope, claim.function.parameters, check_binding)
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
 
 
 def _emit_claim(
@@ -190,20 +204,20 @@ def _emit_claim(
     emitter, function = context.emitter, claim.function
     names = (each.name for each in function.parameters)
     arguments = dict(zip(names, argument_values, strict=True))
-    done = emitter.block("claimed")
+    done = emitter.new_block("claimed")
     returned = alloca_value(emitter, function.result) if function.result is not None else None
     inner = Scope(
         scope.fields,
         scope.before,
         locals=allocate_locals(emitter, function, arguments),
         returned=returned,
-        leave=done,
+        return_block=done,
     )
     emit_body(context, function.body, inner)
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
     if returned is None:
         raise Unsupported(claim)
-    return load(emitter, returned).only
+    return load_variable(emitter, returned).only
 
 
 def _emit_action_predicate(
@@ -229,19 +243,21 @@ def _emit_action_predicate(
     fields = scope.fields if tests_enabled else scope.before
     if fields is None:
         raise Unsupported(predicate)
-    function = actions.function(action)
+    function = actions.get_or_emit_function(action)
     out = alloca_words(emitter, unit.layout.words)
     choices = alloca_choice_vector(emitter)
-    result, done = emitter.variable(I1), emitter.block("asked")
+    result, done = emitter.alloca(I1), emitter.new_block("asked")
     builder.store(emitter.false(), result)
 
     def try_step(arguments: list[Value]) -> None:
-        with emitter.where(is_taken(emitter, function, [source, out, choices, *arguments])):
+        with emitter.if_then(
+            emit_action_call(emitter, function, [source, out, choices, *arguments])
+        ):
             same = states_equal(emitter, unit.layout, out, target)
-            with emitter.where(builder.not_(same) if tests_enabled else same):
+            with emitter.if_then(builder.not_(same) if tests_enabled else same):
                 builder.store(emitter.true(), result)
                 if not unit.is_thorough:
-                    emitter.leave(done)
+                    emitter.jump(done)
 
     def bind(inner: Scope, ranks: tuple[Value, ...]) -> None:
         """Bind the explicit arguments, then loop over the remaining parameters."""
@@ -251,13 +267,13 @@ def _emit_action_predicate(
             return
         parameter, argument = (
             action.function.parameters[position],
-            context.value(predicate.arguments[position], scope),
+            context.emit_value(predicate.arguments[position], scope),
         )
         fits, value = try_convert(emitter, argument, parameter.type)
-        with emitter.where(fits):
+        with emitter.if_then(fits):
             named = inner.binding({parameter.name: value})
             bind(named, (*ranks, rank(emitter, value)))
 
     bind(Scope(fields), ())
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
     return builder.load(result)

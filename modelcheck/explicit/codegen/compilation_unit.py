@@ -26,7 +26,7 @@ class CompilationUnit:
     is_thorough: bool
     prefix: str = ""
 
-    def begin(
+    def begin_function(
         self, function: LLVMObject, bailout_status: int, disabled_status: int, choices: Value = None
     ) -> tuple[LoweringContext, Block]:
         """Create a function's standard blocks; return its lowering context and first body block.
@@ -34,10 +34,10 @@ class CompilationUnit:
         The function returns `bailout_status` when it hands the state to the Python engine, and
         `disabled_status` when a guard is false.
         """
-        entry = function.block("entry")
-        start = function.block("start")
-        bailout_block = function.block("slow")
-        disabled_block = function.block("disabled")
+        entry = function.append_block("entry")
+        start = function.append_block("start")
+        bailout_block = function.append_block("slow")
+        disabled_block = function.append_block("disabled")
         result = function.signature.result
         llvm.IRBuilder(bailout_block).ret(llvm.Constant(result, bailout_status))
         llvm.IRBuilder(disabled_block).ret(llvm.Constant(result, disabled_status))

@@ -16,7 +16,7 @@ from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMO
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-_WORD: Final = 64
+_WORD_BITS: Final = 64
 
 
 def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
@@ -24,49 +24,55 @@ def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
     words = bitmap_words(count)
     array_type = llvm.array(I64, words)
     all_set = (1 << count) - 1
-    module.share(
-        COVERAGE_SYMBOL, array_type, [all_set >> _WORD * n & (1 << _WORD) - 1 for n in range(words)]
+    module.add_global_array(
+        COVERAGE_SYMBOL,
+        array_type,
+        [all_set >> _WORD_BITS * n & (1 << _WORD_BITS) - 1 for n in range(words)],
     )
 
 
 def any_uncovered(emitter: FunctionEmitter, module: LLVMObject, probes: Iterable[int]) -> Value:
     """Emit a test of whether any of these probes has not been hit yet."""
-    builder, uncovered = emitter.builder, emitter.number(0)
-    for word, bits in _by_word(probes).items():
-        pending = builder.load_atomic(_address(emitter, module, word), "monotonic", _WORD // 8)
-        uncovered = builder.or_(uncovered, builder.and_(pending, emitter.number(bits)))
-    return builder.icmp_unsigned("!=", uncovered, emitter.number(0))
+    builder, uncovered = emitter.builder, emitter.constant(0)
+    for word, bits in _masks_by_word(probes).items():
+        pending = builder.load_atomic(
+            _bitmap_word_address(emitter, module, word), "monotonic", _WORD_BITS // 8
+        )
+        uncovered = builder.or_(uncovered, builder.and_(pending, emitter.constant(bits)))
+    return builder.icmp_unsigned("!=", uncovered, emitter.constant(0))
 
 
 def flush_probes(emitter: FunctionEmitter, module: LLVMObject) -> None:
     """Emit code that clears the bits of the probes hit since the last flush."""
-    builder, zero = emitter.builder, emitter.number(0)
-    for word, accumulator in emitter.marks.items():
-        address = _address(emitter, module, word)
+    builder, zero = emitter.builder, emitter.constant(0)
+    for word, accumulator in emitter.probe_hits.items():
+        address = _bitmap_word_address(emitter, module, word)
         hits = builder.load(accumulator)
-        pending = builder.load_atomic(address, "monotonic", _WORD // 8)
-        with emitter.where(builder.icmp_unsigned("!=", builder.and_(pending, hits), zero)):
+        pending = builder.load_atomic(address, "monotonic", _WORD_BITS // 8)
+        with emitter.if_then(builder.icmp_unsigned("!=", builder.and_(pending, hits), zero)):
             builder.atomic_rmw("and", address, builder.not_(hits), "monotonic")
-    emitter.marks.clear()
+    emitter.probe_hits.clear()
 
 
 def record_probe(emitter: FunctionEmitter, module: LLVMObject, probe: int) -> None:
     """Emit code that clears one probe's bit."""
-    word, bit = divmod(probe, _WORD)
-    with emitter.where(any_uncovered(emitter, module, [probe])):
-        keep_mask = emitter.number(~(1 << bit) & (1 << _WORD) - 1)
-        emitter.builder.atomic_rmw("and", _address(emitter, module, word), keep_mask, "monotonic")
+    word, bit = divmod(probe, _WORD_BITS)
+    with emitter.if_then(any_uncovered(emitter, module, [probe])):
+        keep_mask = emitter.constant(~(1 << bit) & (1 << _WORD_BITS) - 1)
+        emitter.builder.atomic_rmw(
+            "and", _bitmap_word_address(emitter, module, word), keep_mask, "monotonic"
+        )
 
 
-def _address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
+def _bitmap_word_address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
     return emitter.builder.gep(
-        module.shared[COVERAGE_SYMBOL], [emitter.number(0), emitter.number(word)]
+        module.globals[COVERAGE_SYMBOL], [emitter.constant(0), emitter.constant(word)]
     )
 
 
-def _by_word(probes: Iterable[int]) -> dict[int, int]:
+def _masks_by_word(probes: Iterable[int]) -> dict[int, int]:
     masks: dict[int, int] = {}
     for probe in probes:
-        word, bit = divmod(probe, _WORD)
+        word, bit = divmod(probe, _WORD_BITS)
         masks[word] = masks.get(word, 0) | 1 << bit
     return masks

@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from modelcheck.explicit.abi.claim_bits import MAX_CLAIM_BITS, ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
 from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import layout_of
-from modelcheck.explicit.abi.search_context import MOST_ACTIONS
+from modelcheck.explicit.abi.layout import state_layout
+from modelcheck.explicit.abi.search_context import MAX_ACTIONS
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.actions import STEP_CONSTRAINT_FUNCTION, ActionEmitter
 from modelcheck.explicit.codegen.claim_table import TableLocation
@@ -39,12 +39,14 @@ def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     Raises: `Unsupported` if an action cannot be compiled.
     """
     actions = _new_action_emitter(spec, assign_claim_bits(spec), is_thorough=is_thorough)
-    if actions.unit.layout.is_marked:
-        step_constraints = [each for each in spec.of_kind(ClaimKind.CONSTRAINT) if each.over_steps]
-        ClaimEmitter(actions, instrument_claims(spec)).write_judge(
+    if actions.unit.layout.has_excluded_bit:
+        step_constraints = [
+            each for each in spec.claims_of_kind(ClaimKind.CONSTRAINT) if each.over_steps
+        ]
+        ClaimEmitter(actions, instrument_claims(spec)).emit_claim_checker(
             STEP_CONSTRAINT_FUNCTION, step_constraints, over_steps=True
         )
-    actions.write_expand()
+    actions.emit_successor_function()
     return actions.unit.module
 
 
@@ -54,11 +56,11 @@ def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     claims = ClaimEmitter(
         _new_action_emitter(spec, bits, is_thorough=is_thorough), instrument_claims(spec)
     )
-    module, first = claims.actions.unit.module, len(claims.marks.clauses)
+    module, first = claims.actions.unit.module, len(claims.instrumented.clauses)
     declare_coverage_bitmap(module, first + len(abstract_actions(spec)))
-    claims.write_judge("judge", bits.states, bits.more_states, over_steps=False)
+    claims.emit_claim_checker("judge", bits.states, bits.overflow_states, over_steps=False)
     if bits.steps:
-        claims.write_judge("judge_step", bits.steps, bits.more_steps, over_steps=True)
+        claims.emit_claim_checker("judge_step", bits.steps, bits.overflow_steps, over_steps=True)
     return module
 
 
@@ -81,13 +83,13 @@ def compile_init(spec: Module) -> LLVMObject:
 class LivenessPredicates:
     """The fairness predicates and LTL atoms to compile; see `compile_liveness_predicates`."""
 
-    rousing: tuple[Claim, ...]
+    enabled: tuple[Claim, ...]
     steps: tuple[Claim, ...]
     """The fair steps. The leading ones correspond to the entries of `enabled`."""
-    steps_listed: TableLocation
-    still: tuple[Claim, ...]
-    moved: tuple[Claim, ...]
-    conditions_listed: TableLocation
+    step_table: TableLocation
+    stutter_atoms: tuple[Claim, ...]
+    step_atoms: tuple[Claim, ...]
+    atom_table: TableLocation
 
 
 def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) -> LLVMObject:
@@ -104,12 +106,16 @@ def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) ->
     Raises: `Unsupported` if a predicate cannot be compiled.
     """
     actions = _new_action_emitter(spec, assign_claim_bits(spec))
-    claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(predicates.rousing)
-    claims.write_judge("rouses", predicates.rousing, over_steps=False)
-    claims.write_judge("stirred", predicates.steps[first:], over_steps=True, first=first)
-    claims.write_listed("taken", predicates.steps, predicates.steps_listed, over_steps=True)
-    claims.write_listed("still", predicates.still, predicates.conditions_listed, over_steps=False)
-    claims.write_listed("moved", predicates.moved, predicates.conditions_listed, over_steps=True)
+    claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(predicates.enabled)
+    claims.emit_claim_checker("rouses", predicates.enabled, over_steps=False)
+    claims.emit_claim_checker("stirred", predicates.steps[first:], over_steps=True, first=first)
+    claims.emit_table_evaluator("taken", predicates.steps, predicates.step_table, over_steps=True)
+    claims.emit_table_evaluator(
+        "still", predicates.stutter_atoms, predicates.atom_table, over_steps=False
+    )
+    claims.emit_table_evaluator(
+        "moved", predicates.step_atoms, predicates.atom_table, over_steps=True
+    )
     return actions.unit.module
 
 
@@ -117,15 +123,15 @@ def _new_action_emitter(
     spec: Module, bits: ClaimBits, *, is_thorough: bool = False
 ) -> ActionEmitter:
     """Return an emitter with an empty module, after checking the limits on claims and actions."""
-    layout = layout_of(spec)
+    layout = state_layout(spec)
     for items, limit, description in (
         (bits.states, MAX_CLAIM_BITS, "covers, finals and constraints"),
         (bits.steps, MAX_CLAIM_BITS, "covers and constraints about steps"),
-        (spec.actions, MOST_ACTIONS, "actions"),
+        (spec.actions, MAX_ACTIONS, "actions"),
     ):
         if len(items) > limit:
             message = f"it has {len(items):,} {description}, and the limit is {limit:,}"
             unsupported = Unsupported(message, "check a few at a time with `--property`")
-            unsupported.at(items[limit].function.span)
+            unsupported.set_span(items[limit].function.span)
             raise unsupported
     return ActionEmitter(CompilationUnit(spec, layout, llvm.Module("spec"), is_thorough))

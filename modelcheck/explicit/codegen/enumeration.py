@@ -6,16 +6,16 @@ from collections.abc import Callable
 
 from modelcheck.explicit.abi.choice_vector import (
     CHOICE_COUNT,
-    COUNTS,
-    LENGTH,
+    CHOICE_VECTOR_WORDS,
+    OPTION_COUNTS_OFFSET,
     PREFIX_LENGTH,
     SELECTED_OFFSET,
 )
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, Block, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.loops import each_element, for_each
-from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, known_type
+from modelcheck.explicit.codegen.lowering.loops import for_each, for_each_element
+from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, inferred_type
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.representation import TypedValue, checked_cardinality
@@ -46,23 +46,25 @@ def for_each_binding(
         for_each_binding(context, inner, tuple(rest), body, (*given, value_rank))
 
     if first.domain is None:
-        size = emitter.number(checked_cardinality(first.type))
-        emitter.count_up(size, lambda n: bind(unrank(emitter, n, first.type), n))
+        size = emitter.constant(checked_cardinality(first.type))
+        emitter.for_range(size, lambda n: bind(unrank(emitter, n, first.type), n))
         return
 
     def bind_element(value: TypedValue) -> None:
         fits, converted = try_convert(emitter, value, first.type)
-        with emitter.where(fits):
+        with emitter.if_then(fits):
             bind(converted, rank(emitter, converted))
 
     match first.domain.type:
         case ListType(element, int(most)) if has_large_domain(element):
-            _each_of_few(context, first.domain, most, scope, bind_element)
+            _for_each_distinct_element(context, first.domain, most, scope, bind_element)
         case _:
-            each_element(emitter, context.value(_as_set(first.domain), scope), bind_element)
+            for_each_element(
+                emitter, context.emit_value(_as_set(first.domain), scope), bind_element
+            )
 
 
-def _each_of_few(
+def _for_each_distinct_element(
     context: LoweringContext,
     domain: Expr,
     capacity: int,
@@ -71,25 +73,25 @@ def _each_of_few(
 ) -> None:
     """Emit a loop over the distinct elements of a list, in canonical order."""
     emitter = context.emitter
-    element = elements(known_type(domain, scope))
+    element = elements(inferred_type(domain, scope))
     ranks = SortedArray(emitter, capacity)
     for_each(
         context,
         domain,
         scope,
-        lambda item: ranks.add(rank(emitter, convert(emitter, item, element))),
+        lambda item: ranks.insert(rank(emitter, convert(emitter, item, element))),
     )
-    ranks.each(lambda element_rank: body(unrank(emitter, element_rank, element)))
+    ranks.for_each(lambda element_rank: body(unrank(emitter, element_rank, element)))
 
 
 def alloca_choice_vector(emitter: FunctionEmitter) -> Value:
-    return alloca_words(emitter, LENGTH)
+    return alloca_words(emitter, CHOICE_VECTOR_WORDS)
 
 
 def alloca_words(emitter: FunctionEmitter, words: int) -> Value:
     """Allocate 64-bit words on the stack and return the address of the first."""
     zero = llvm.Constant(llvm.integer(32), 0)
-    return emitter.builder.gep(emitter.variable(llvm.array(I64, words)), [zero, zero])
+    return emitter.builder.gep(emitter.alloca(llvm.array(I64, words)), [zero, zero])
 
 
 def may_choose(body: tuple[Stmt, ...]) -> bool:
@@ -108,39 +110,41 @@ def for_each_choice_vector(
 ) -> None:
     """Emit a loop over all choice vectors of a step, like an odometer with one digit per choice."""
     builder = emitter.builder
-    builder.store(emitter.number(0), _at(emitter, choices, PREFIX_LENGTH))
-    again, after = emitter.block("again"), emitter.block("chosen")
-    emitter.go_on_in(again)
-    builder.store(emitter.number(0), _at(emitter, choices, CHOICE_COUNT))
+    builder.store(emitter.constant(0), _choice_field_address(emitter, choices, PREFIX_LENGTH))
+    again, after = emitter.new_block("again"), emitter.new_block("chosen")
+    emitter.continue_in(again)
+    builder.store(emitter.constant(0), _choice_field_address(emitter, choices, CHOICE_COUNT))
     body()
     advance_choices(emitter, choices, again, after)
-    builder.go_to(after)
+    builder.position_at_end(after)
 
 
 def advance_choices(emitter: FunctionEmitter, choices: Value, again: Block, after: Block) -> None:
     """Advance to the next choice vector and jump to `again`, or to `after` if there is none."""
     builder = emitter.builder
-    one, length = emitter.number(1), _at(emitter, choices, PREFIX_LENGTH)
-    builder.store(builder.load(_at(emitter, choices, CHOICE_COUNT)), length)
-    head, last = emitter.block("digit"), emitter.block("last")
-    emitter.go_on_in(head)
+    one, length = emitter.constant(1), _choice_field_address(emitter, choices, PREFIX_LENGTH)
+    builder.store(builder.load(_choice_field_address(emitter, choices, CHOICE_COUNT)), length)
+    head, last = emitter.new_block("digit"), emitter.new_block("last")
+    emitter.continue_in(head)
     digits = builder.load(length)
-    has_digits = builder.icmp_unsigned(">", digits, emitter.number(0))
+    has_digits = builder.icmp_unsigned(">", digits, emitter.constant(0))
     builder.cbranch(has_digits, last, after)
-    builder.go_to(last)
-    slot = builder.gep(choices, [builder.add(digits, emitter.number(SELECTED_OFFSET - 1))])
+    builder.position_at_end(last)
+    slot = builder.gep(choices, [builder.add(digits, emitter.constant(SELECTED_OFFSET - 1))])
     digit = builder.add(builder.load(slot), one)
     builder.store(digit, slot)
-    radix = builder.load(builder.gep(choices, [builder.add(digits, emitter.number(COUNTS - 1))]))
-    carry = emitter.block("carry")
+    radix = builder.load(
+        builder.gep(choices, [builder.add(digits, emitter.constant(OPTION_COUNTS_OFFSET - 1))])
+    )
+    carry = emitter.new_block("carry")
     builder.cbranch(builder.icmp_unsigned("<", digit, radix), again, carry)
-    builder.go_to(carry)
+    builder.position_at_end(carry)
     builder.store(builder.sub(digits, one), length)
     builder.branch(head)
 
 
-def _at(emitter: FunctionEmitter, choices: Value, offset: int) -> Value:
-    return emitter.builder.gep(choices, [emitter.number(offset)])
+def _choice_field_address(emitter: FunctionEmitter, choices: Value, offset: int) -> Value:
+    return emitter.builder.gep(choices, [emitter.constant(offset)])
 
 
 def _as_set(domain: Expr) -> Expr:

@@ -11,7 +11,7 @@ from modelcheck.explicit.abi.choice_vector import (
     PROGRESS_OFFSET,
 )
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.actions import SLOW, ActionEmitter, is_taken
+from modelcheck.explicit.codegen.actions import EXPAND_BAILED_OUT, ActionEmitter, emit_action_call
 from modelcheck.explicit.codegen.compilation_unit import finalise_function
 from modelcheck.explicit.codegen.enumeration import advance_choices, alloca_words
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
@@ -25,48 +25,48 @@ _WORDS: Final = I64.as_pointer()
 
 def emit_init_enumerator(unit: CompilationUnit) -> None:
     """Emit the function `begin`; see `entry_points.compile_init` for its contract."""
-    init = ActionEmitter(unit).function(Action(unit.spec.init, None, None))
+    init = ActionEmitter(unit).get_or_emit_function(Action(unit.spec.init, None, None))
     signature = llvm.FunctionType(I64, (_WORDS, _WORDS, I64, I64))
-    function = llvm.Function(unit.module, signature, "begin", apart=True)
+    function = llvm.Function(unit.module, signature, "begin", noalias=True)
     choices, out, capacity, tries = function.arguments
-    context, start = unit.begin(function, SLOW, SLOW)
+    context, start = unit.begin_function(function, EXPAND_BAILED_OUT, EXPAND_BAILED_OUT)
     emitter = context.emitter
     builder, words = emitter.builder, unit.layout.words
     before = _dummy_state(emitter, words)
-    count, tried = emitter.variable(I64), emitter.variable(I64)
+    count, tried = emitter.alloca(I64), emitter.alloca(I64)
     for variable in (count, tried):
-        builder.store(emitter.number(0), variable)
+        builder.store(emitter.constant(0), variable)
 
     def field_address(offset: int) -> Value:
-        return builder.gep(choices, [emitter.number(offset)])
+        return builder.gep(choices, [emitter.constant(offset)])
 
     names = ("again", "first", "following", "run", "over", "done")
-    again, first, advance, run, exhausted, done = map(emitter.block, names)
-    emitter.go_on_in(again)
+    again, first, advance, run, exhausted, done = map(emitter.new_block, names)
+    emitter.continue_in(again)
     is_first = builder.icmp_unsigned(
-        "==", builder.load(field_address(PROGRESS_OFFSET)), emitter.number(0)
+        "==", builder.load(field_address(PROGRESS_OFFSET)), emitter.constant(0)
     )
     builder.cbranch(is_first, first, advance)
-    builder.go_to(first)
-    builder.store(emitter.number(0), field_address(PREFIX_LENGTH))
-    builder.store(emitter.number(1), field_address(PROGRESS_OFFSET))
+    builder.position_at_end(first)
+    builder.store(emitter.constant(0), field_address(PREFIX_LENGTH))
+    builder.store(emitter.constant(1), field_address(PROGRESS_OFFSET))
     builder.branch(run)
-    builder.go_to(advance)
+    builder.position_at_end(advance)
     advance_choices(emitter, choices, run, exhausted)
-    builder.go_to(exhausted)
-    builder.store(emitter.number(EXHAUSTED), field_address(PROGRESS_OFFSET))
+    builder.position_at_end(exhausted)
+    builder.store(emitter.constant(EXHAUSTED), field_address(PROGRESS_OFFSET))
     builder.branch(done)
-    builder.go_to(run)
-    builder.store(emitter.number(0), field_address(CHOICE_COUNT))
+    builder.position_at_end(run)
+    builder.store(emitter.constant(0), field_address(CHOICE_COUNT))
     index = builder.load(count)
-    target = builder.gep(out, [builder.mul(index, emitter.number(words))])
-    taken = is_taken(emitter, init, [before, target, choices])
+    target = builder.gep(out, [builder.mul(index, emitter.constant(words))])
+    taken = emit_action_call(emitter, init, [before, target, choices])
     builder.store(builder.add(index, builder.zext(taken, I64)), count)
-    builder.store(builder.add(builder.load(tried), emitter.number(1)), tried)
+    builder.store(builder.add(builder.load(tried), emitter.constant(1)), tried)
     has_capacity = builder.icmp_unsigned("<", builder.load(count), capacity)
     has_tries = builder.icmp_unsigned("<", builder.load(tried), tries)
     builder.cbranch(builder.and_(has_capacity, has_tries), again, done)
-    builder.go_to(done)
+    builder.position_at_end(done)
     builder.ret(builder.load(count))
     finalise_function(emitter, start)
 
@@ -75,8 +75,8 @@ def _dummy_state(emitter: FunctionEmitter, words: int) -> Value:
     """Return the address of a zeroed pre-state. `@init` assigns each field before reading it."""
     state = alloca_words(emitter, words)
     builder = emitter.builder
-    emitter.count_up(
-        emitter.number(words),
-        lambda index: builder.store(emitter.number(0), builder.gep(state, [index])),
+    emitter.for_range(
+        emitter.constant(words),
+        lambda index: builder.store(emitter.constant(0), builder.gep(state, [index])),
     )
     return state

@@ -53,7 +53,7 @@ class RefinementEmitter:
     image: LLVMObject
     matches: LLVMObject
 
-    def write(
+    def emit_step_check(
         self, emitter: FunctionEmitter, step: list[Value], on_failure: Callable[[int], None]
     ) -> None:
         """Emit the check of one step; `on_failure` emits the handling of `NO` and `UNKNOWN`.
@@ -65,11 +65,11 @@ class RefinementEmitter:
         images = [alloca_words(emitter, self.layout.words) for _ in range(2)]
         for state, image in zip(step, images, strict=True):
             status = builder.call(self.image, [state, image])
-            emitter.slow_unless(builder.icmp_unsigned("==", status, llvm.Constant(_I32, YES)))
-        with emitter.where(builder.not_(states_equal(emitter, self.layout, *images))):
+            emitter.bail_out_unless(builder.icmp_unsigned("==", status, llvm.Constant(_I32, YES)))
+        with emitter.if_then(builder.not_(states_equal(emitter, self.layout, *images))):
             status = builder.call(self.matches, images)
             for outcome in (NO, UNKNOWN):
-                with emitter.where(
+                with emitter.if_then(
                     builder.icmp_unsigned("==", status, llvm.Constant(_I32, outcome))
                 ):
                     on_failure(outcome)
@@ -90,26 +90,28 @@ def emit_refinement(
     )
     return RefinementEmitter(
         abstract_unit.layout,
-        _image(unit, abstract_unit, refinement),
-        _matches(abstract_unit, probes),
+        _emit_mapping_function(unit, abstract_unit, refinement),
+        _emit_matching_function(abstract_unit, probes),
     )
 
 
-def _image(unit: CompilationUnit, abstract: CompilationUnit, refinement: Refinement) -> LLVMObject:
+def _emit_mapping_function(
+    unit: CompilationUnit, abstract: CompilationUnit, refinement: Refinement
+) -> LLVMObject:
     signature = llvm.FunctionType(_I32, (_WORDS, _WORDS))
-    function = llvm.Function(unit.module, signature, mapping_symbol(refinement.name), apart=True)
+    function = llvm.Function(unit.module, signature, mapping_symbol(refinement.name), noalias=True)
     state, out = function.arguments
-    context, start = unit.begin(function, UNKNOWN, UNKNOWN)
+    context, start = unit.begin_function(function, UNKNOWN, UNKNOWN)
     emitter, body = context.emitter, refinement.function
-    done = emitter.block("mapped")
+    done = emitter.new_block("mapped")
     names = {each.name: f"{refinement.mapped}.{each.name}" for each in abstract.spec.fields}
     types = {names[each.name]: each.type for each in abstract.spec.fields}
     concrete_fields, locals_ = (
         load_state(emitter, unit.layout, state),
         allocate_locals(emitter, body, {}, types),
     )
-    emit_body(context, body.body, Scope(concrete_fields, locals=locals_, leave=done))
-    emitter.go_on_in(done)
+    emit_body(context, body.body, Scope(concrete_fields, locals=locals_, return_block=done))
+    emitter.continue_in(done)
     fields = {name: locals_[local] for name, local in names.items()}
     store_state(emitter, abstract.layout, fields, out)
     emitter.builder.ret(llvm.Constant(_I32, YES))
@@ -117,20 +119,20 @@ def _image(unit: CompilationUnit, abstract: CompilationUnit, refinement: Refinem
     return function
 
 
-def _matches(abstract: CompilationUnit, probes: Mapping[str, int]) -> LLVMObject:
+def _emit_matching_function(abstract: CompilationUnit, probes: Mapping[str, int]) -> LLVMObject:
     actions, module = ActionEmitter(abstract), abstract.module
     signature = llvm.FunctionType(_I32, (_WORDS, _WORDS))
-    function = llvm.Function(module, signature, f"{abstract.prefix}matches", apart=True)
+    function = llvm.Function(module, signature, f"{abstract.prefix}matches", noalias=True)
     before, after = function.arguments
-    context, start = abstract.begin(function, UNKNOWN, UNKNOWN)
+    context, start = abstract.begin_function(function, UNKNOWN, UNKNOWN)
     emitter = context.emitter
     builder = emitter.builder
     out, choices = alloca_words(emitter, abstract.layout.words), alloca_choice_vector(emitter)
-    result = emitter.variable(_I32)
+    result = emitter.alloca(_I32)
     builder.store(llvm.Constant(_I32, NO), result)
     scope = Scope(load_state(emitter, abstract.layout, before))
     for action in abstract.spec.actions:
-        tried, probe = emitter.block("tried"), probes[action.name]
+        tried, probe = emitter.new_block("tried"), probes[action.name]
 
         def try_step(
             arguments: list[Value],
@@ -138,23 +140,25 @@ def _matches(abstract: CompilationUnit, probes: Mapping[str, int]) -> LLVMObject
             probe: int = probe,
             tried: Value = tried,
         ) -> None:
-            status = builder.call(actions.function(action), [before, out, choices, *arguments])
+            status = builder.call(
+                actions.get_or_emit_function(action), [before, out, choices, *arguments]
+            )
             bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
             is_no = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, NO))
-            with emitter.where(builder.and_(bailed_out, is_no)):
+            with emitter.if_then(builder.and_(bailed_out, is_no)):
                 builder.store(llvm.Constant(_I32, UNKNOWN), result)
             is_taken = builder.icmp_unsigned("==", status, llvm.Constant(_I32, TAKEN))
             same = states_equal(emitter, abstract.layout, out, after)
-            with emitter.where(builder.and_(is_taken, same)):
+            with emitter.if_then(builder.and_(is_taken, same)):
                 builder.store(llvm.Constant(_I32, YES), result)
                 record_probe(emitter, module, probe)
-                emitter.leave(tried)
+                emitter.jump(tried)
 
         is_matched = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, YES))
         must_try = builder.or_(builder.not_(is_matched), any_uncovered(emitter, module, [probe]))
-        with emitter.where(must_try):
+        with emitter.if_then(must_try):
             for_each_action_instance(context, scope, action, choices, try_step)
-        emitter.go_on_in(tried)
+        emitter.continue_in(tried)
     builder.ret(builder.load(result))
     finalise_function(emitter, start)
     return function

@@ -72,9 +72,9 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Typed
 
-_PARTS: Final = ("fields", "init", "actions", "claims", "refinements", "temporal", "fair")
+_MODULE_FIELDS: Final = ("fields", "init", "actions", "claims", "refinements", "temporal", "fair")
 
-_NARROW: Final = MAX_COLLECTION_BITS.bit_length()
+_MAX_NESTED_BITS: Final = MAX_COLLECTION_BITS.bit_length()
 """A collection nested in a member must take fewer bits than this."""
 
 CAPACITIES: Final = (8, 32, 128)
@@ -97,21 +97,21 @@ def sparsify_sets(module: Typed, capacity: int) -> Typed:
     Raises: `Unsupported` if the members of such a set contain large collections, or the set is used
     in a way that a list does not support.
     """
-    tags = _kinds_of_large({each.element for each in _sets_in(module, set())})
+    tags = _sparse_type_tags({each.element for each in _walk_set_types(module, set())})
     if not tags:
         return module
     rewriter = _Rewriter(capacity, tags)
-    changed = {name: rewriter.of(getattr(module, name)) for name in _PARTS}
+    changed = {name: rewriter.rewrite(getattr(module, name)) for name in _MODULE_FIELDS}
     rewritten = replace(module, **changed)
     if fault := next(
         iter(verify_module(rewritten, Stage.COMPILED)), None
     ):  # a sparse set is combined with a bitset
-        message = f"unsupported use of a large set: {fault.what}"
+        message = f"unsupported use of a large set: {fault.message}"
         raise Unsupported(message)
     return rewritten
 
 
-def _sets_in(node: object, seen: set[int]) -> Iterator[SetType]:
+def _walk_set_types(node: object, seen: set[int]) -> Iterator[SetType]:
     """Yield every set type that occurs in an IR node."""
     if id(node) in seen:
         return
@@ -121,33 +121,35 @@ def _sets_in(node: object, seen: set[int]) -> Iterator[SetType]:
     if type(node) is tuple:
         inner = cast("tuple[object, ...]", node)
     elif is_dataclass(node) and not isinstance(node, Span):
-        names = _PARTS if isinstance(node, Module) else _field_names(type(node))
+        names = _MODULE_FIELDS if isinstance(node, Module) else _field_names(type(node))
         inner = tuple(getattr(node, name) for name in names)
     else:
         return
     for each in inner:
-        yield from _sets_in(each, seen)
+        yield from _walk_set_types(each, seen)
 
 
-def _kinds_of_large(elements: set[Type]) -> frozenset[str]:
+def _sparse_type_tags(elements: set[Type]) -> frozenset[str]:
     """Return the type tags of the members of large sets, and of sets that overlap those."""
     tags: set[str] = set()
     for element in elements:
         if cardinality(element) > MAX_COLLECTION_BITS:
-            tags |= _kinds(element)
+            tags |= _type_tags(element)
     while (
-        overlapping := {kind for each in elements if tags & _kinds(each) for kind in _kinds(each)}
+        overlapping := {
+            kind for each in elements if tags & _type_tags(each) for kind in _type_tags(each)
+        }
         - tags
     ):
         tags |= overlapping
     return frozenset(tags)
 
 
-def _kinds(type_: Type) -> set[str]:
+def _type_tags(type_: Type) -> set[str]:
     """Return the type tags of a type's values."""
     match type_:
         case UnionType(options=options):
-            return set[str]().union(*map(_kinds, options))
+            return set[str]().union(*map(_type_tags, options))
         case RecordType(name=name) | SortType(name=name) | EnumType(name=name):
             return {name}
         case NeverType():
@@ -160,22 +162,22 @@ class _Rewriter:
     """A memoising rewriter of set types and of the expressions that construct such sets."""
 
     def __init__(self, capacity: int, tags: frozenset[str]) -> None:
-        self._most, self._kinds = capacity, tags
-        self._known: dict[int, tuple[object, object]] = {}
+        self._capacity, self._tags = capacity, tags
+        self._cache: dict[int, tuple[object, object]] = {}
 
-    def of(self, node: _T) -> _T:
-        cached = self._known.get(id(node))
+    def rewrite(self, node: _T) -> _T:
+        cached = self._cache.get(id(node))
         if cached is None:
-            cached = self._known[id(node)] = node, self._of(node)
+            cached = self._cache[id(node)] = node, self._rewrite_uncached(node)
         return cast("_T", cached[1])
 
-    def _of(self, node: object) -> object:
+    def _rewrite_uncached(self, node: object) -> object:
         if type(node) in _TYPES:
-            type_ = self.type(cast("Type", node))
+            type_ = self.rewrite_type(cast("Type", node))
             return node if type_ == node else type_
         if type(node) is tuple:
             parts = cast("tuple[object, ...]", node)
-            rewritten = tuple(map(self.of, parts))
+            rewritten = tuple(map(self.rewrite, parts))
             return (
                 parts if all(a is b for a, b in zip(parts, rewritten, strict=True)) else rewritten
             )
@@ -184,53 +186,61 @@ class _Rewriter:
         changed: dict[str, Any] = {}  # Any: the type of a field depends on the node
         for name in _field_names(type(node)):
             before = getattr(node, name)
-            after = self.of(before)
+            after = self.rewrite(before)
             if after is not before:
                 changed[name] = after
         if not changed:
             return node
         rebuilt = replace(cast("Any", node), **changed)
-        return self._made(rebuilt) if type(rebuilt) in _EXPRESSIONS else rebuilt
+        return self._rewrite_set_operation(rebuilt) if type(rebuilt) in _EXPRESSIONS else rebuilt
 
-    def type(self, type_: Type) -> Type:
+    def rewrite_type(self, type_: Type) -> Type:
         """Return the type with each large set replaced by a list."""
         match type_:
-            case SetType(element=element) if _kinds(element) & self._kinds:
-                is_rankable = _has_numbers(element) and cardinality(element) < SATURATION_LIMIT
-                if not is_rankable or self.type(element) != element:
+            case SetType(element=element) if _type_tags(element) & self._tags:
+                is_rankable = _is_rankable(element) and cardinality(element) < SATURATION_LIMIT
+                if not is_rankable or self.rewrite_type(element) != element:
                     raise Unsupported(type_)
-                return ListType(element, self._most, is_set=True)
+                return ListType(element, self._capacity, is_set=True)
             case SetType() | ListType() | BagType() | IterableType():
-                return replace(type_, element=self.type(type_.element))
+                return replace(type_, element=self.rewrite_type(type_.element))
             case MapType():
-                return replace(type_, key=self.type(type_.key), value=self.type(type_.value))
+                return replace(
+                    type_, key=self.rewrite_type(type_.key), value=self.rewrite_type(type_.value)
+                )
             case RecordType(fields=fields):
-                return replace(type_, fields=tuple((n, self.type(each)) for n, each in fields))
+                return replace(
+                    type_, fields=tuple((n, self.rewrite_type(each)) for n, each in fields)
+                )
             case UnionType(options=options):
-                return UnionType(tuple(map(self.type, options)))
+                return UnionType(tuple(map(self.rewrite_type, options)))
             case TupleType(items=items):
-                return TupleType(tuple(map(self.type, items)))
+                return TupleType(tuple(map(self.rewrite_type, items)))
             case _:
                 return type_
 
-    def _made(self, expr: Expr) -> Expr:
+    def _rewrite_set_operation(self, expr: Expr) -> Expr:
         """Translate a set operation, whose operands are already rewritten, to list operations."""
         sparse = _sparse_type(expr)
         match expr:
             case SetLiteral(elements=elements) if sparse:
                 return _sorted_unique(
-                    ListLiteral(elements, _plain(sparse, len(elements)), span=expr.span), sparse
+                    ListLiteral(elements, _plain_list_type(sparse, len(elements)), span=expr.span),
+                    sparse,
                 )
             case SetComprehension(element=element, generators=generators) if sparse:
                 return _sorted_unique(
-                    ListComprehension(element, generators, _plain(sparse), span=expr.span), sparse
+                    ListComprehension(
+                        element, generators, _plain_list_type(sparse), span=expr.span
+                    ),
+                    sparse,
                 )
             case SetBinary(op=op, left=left, right=right) if sparse:
-                return _joined(op, left, right, sparse)
+                return _rewrite_set_binary(op, left, right, sparse)
             case Convert(operand=operand) if sparse:
                 return operand if _sparse_type(operand) else _sorted_unique(operand, sparse)
             case Removed(operand=operand, key=key) if _sparse_type(operand):
-                temporary = _held(operand, _ONE)
+                temporary = _temporary(operand, _ONE)
                 return _let(
                     temporary,
                     operand,
@@ -242,17 +252,17 @@ class _Rewriter:
                 right
             ):
                 if _is_empty(left) or _is_empty(right):
-                    return _compared_with_none(expr)
-                return expr if op in {Relation.EQ, Relation.NE} else _included(expr)
+                    return _rewrite_comparison_with_empty(expr)
+                return expr if op in {Relation.EQ, Relation.NE} else _rewrite_inclusion(expr)
             case Subsets() | Domain():
-                raise _unsupported(expr)
+                raise _unsupported_error(expr)
             case _:
                 return expr
 
 
-def _unsupported(expr: Expr) -> Unsupported:
+def _unsupported_error(expr: Expr) -> Unsupported:
     error = Unsupported(expr)
-    error.at(expr.span)
+    error.set_span(expr.span)
     return error
 
 
@@ -262,18 +272,20 @@ def _sparse_type(expr: Expr) -> ListType | None:
     return type_ if isinstance(type_, ListType) and type_.is_set else None
 
 
-def _has_numbers(type_: Type) -> bool:
+def _is_rankable(type_: Type) -> bool:
     """Return whether `values.encoding.rank` supports the type, however large it is."""
     match type_:
         case RecordType(fields=fields):
-            return all(_has_numbers(part) or bit_width(part) < _NARROW for _, part in fields)
+            return all(
+                _is_rankable(part) or bit_width(part) < _MAX_NESTED_BITS for _, part in fields
+            )
         case UnionType(options=options):
-            return all(map(_has_numbers, options))
+            return all(map(_is_rankable, options))
         case _:
             return not isinstance(type_, SetType | MapType | ListType | BagType)
 
 
-def _plain(type_: ListType, capacity: int | None = None) -> ListType:
+def _plain_list_type(type_: ListType, capacity: int | None = None) -> ListType:
     return ListType(type_.element, type_.max_length if capacity is None else capacity)
 
 
@@ -281,7 +293,7 @@ def _sorted_unique(operand: Expr, type_: ListType) -> Sorted:
     return Sorted(operand, descending=False, type=type_, span=operand.span)
 
 
-def _held(expr: Expr, name: str) -> Local:
+def _temporary(expr: Expr, name: str) -> Local:
     return Local(name, expr.type, span=expr.span)
 
 
@@ -289,28 +301,29 @@ def _let(name: Local, value: Expr, body: Expr) -> Let:
     return Let(name.name, value, body, body.type, span=body.span)
 
 
-def _of_both(left: Expr, right: Expr, build: Callable[[Local, Local], Expr]) -> Let:
+def _bind_operands(left: Expr, right: Expr, build: Callable[[Local, Local], Expr]) -> Let:
     """Bind both operands to temporaries, the left one first, and apply `build` to these."""
-    one, other = _held(left, _ONE), _held(right, _OTHER)
+    one, other = _temporary(left, _ONE), _temporary(right, _OTHER)
     return _let(one, left, _let(other, right, build(one, other)))
 
 
-def _joined(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
+def _rewrite_set_binary(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
 
     def union(one: Expr, other: Expr) -> Expr:
         return _sorted_unique(
-            Concat(_inner(one), _inner(other), _plain(type_), span=left.span), type_
+            Concat(_strip_sort(one), _strip_sort(other), _plain_list_type(type_), span=left.span),
+            type_,
         )
 
     match op:
         case SetOp.UNION:
             return union(left, right)
         case SetOp.INTERSECTION:
-            return _of_both(
+            return _bind_operands(
                 left, right, lambda a, b: _filter_by_membership(a, b, type_, keep_present=True)
             )
         case SetOp.DIFFERENCE:
-            return _of_both(
+            return _bind_operands(
                 left, right, lambda a, b: _filter_by_membership(a, b, type_, keep_present=False)
             )
         case SetOp.SYMMETRIC:
@@ -319,28 +332,28 @@ def _joined(op: SetOp, left: Expr, right: Expr, type_: ListType) -> Expr:
                 first = _filter_by_membership(one, other, type_, keep_present=False)
                 return union(first, _filter_by_membership(other, one, type_, keep_present=False))
 
-            return _of_both(left, right, symmetric_difference)
+            return _bind_operands(left, right, symmetric_difference)
 
 
 def _is_empty(expr: Expr) -> bool:
     return isinstance(expr.type, SetType) and isinstance(expr.type.element, NeverType)
 
 
-def _compared_with_none(comparison: Compare) -> Compare:
+def _rewrite_comparison_with_empty(comparison: Compare) -> Compare:
     """Rewrite a comparison with the empty set as a comparison of sizes."""
     zero = Literal(0, INT)
     left, right = ((zero if _is_empty(e) else Size(e)) for e in (comparison.left, comparison.right))
     return replace(comparison, left=left, right=right)
 
 
-def _included(comparison: Compare) -> Expr:
+def _rewrite_inclusion(comparison: Compare) -> Expr:
     """Rewrite set inclusion in terms of the number of missing members.
 
     The result is a single comparison, so that a claim has the same clauses in both representations.
     """
     sparse = _sparse_type(comparison.left) or _sparse_type(comparison.right)
     if sparse is None:
-        raise _unsupported(comparison)
+        raise _unsupported_error(comparison)
 
     def compare(left: Local, right: Local) -> Expr:
         subset, superset = left, right
@@ -354,10 +367,10 @@ def _included(comparison: Compare) -> Expr:
         size = Arith(ArithOp.ADD, Size(subset), penalty, INT)
         return replace(comparison, op=Relation.LT, left=size, right=Size(superset))
 
-    return _of_both(comparison.left, comparison.right, compare)
+    return _bind_operands(comparison.left, comparison.right, compare)
 
 
-def _inner(expr: Expr) -> Expr:
+def _strip_sort(expr: Expr) -> Expr:
     """Strip the sort from an operand whose consumer sorts anyway."""
     return expr.operand if isinstance(expr, Sorted) and _sparse_type(expr) else expr
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState, use_context
-from modelcheck.explicit.cpython.state_proxies import PATH, STATE_ATTRIBUTE
+from modelcheck.explicit.cpython.state_proxies import PATH_ATTRIBUTE, STATE_ATTRIBUTE
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.model import StepError
 from modelcheck.lang.running import OutsideRunError
@@ -35,28 +35,35 @@ class ActionPredicates:
 
     def happened(self, before: PyObject, action: PyObject, argument_prefix: Arguments) -> bool:
         """Return whether `action`, a bound method of the new state, leads there from `before`."""
-        after = _state(action, "happened")
-        return any(target == after for target in self._ends(_held(before), action, argument_prefix))
+        after = _state_of_bound_action(action, "happened")
+        return any(
+            target == after
+            for target in self._action_targets(_state_of_instance(before), action, argument_prefix)
+        )
 
     def possible(self, action: PyObject, argument_prefix: Arguments) -> bool:
         """Return whether `action` leads from the state that it is bound to to a different one."""
-        state = _state(action, "possible")
-        return any(target != state for target in self._ends(state, action, argument_prefix))
+        state = _state_of_bound_action(action, "possible")
+        return any(
+            target != state for target in self._action_targets(state, action, argument_prefix)
+        )
 
-    def _ends(
+    def _action_targets(
         self, state: InternedState, action: PyObject, argument_prefix: Arguments
     ) -> list[InternedState]:
         owner: object = action.__self__
-        path: str = getattr(type(owner), PATH)
+        path: str = getattr(type(owner), PATH_ATTRIBUTE)
         name = f"{path}.{action.__name__}" if path else action.__name__
-        steps = self.of(state).get(name, [])
+        steps = self.steps_by_action(state).get(name, [])
         return [
             target
             for arguments, target in steps
             if arguments[: len(argument_prefix)] == argument_prefix
         ]
 
-    def of(self, state: InternedState) -> dict[str, list[tuple[Arguments, InternedState]]]:
+    def steps_by_action(
+        self, state: InternedState
+    ) -> dict[str, list[tuple[Arguments, InternedState]]]:
         """Return the arguments and target of each step from a state, omitting errors."""
         cached = self._cache.get(state)
         if cached is not None:
@@ -67,8 +74,8 @@ class ActionPredicates:
             self._system = TransitionSystem(self._program, self._instances)
         system, actions = self._system, self._program.module.actions
         steps: dict[str, list[tuple[Arguments, InternedState]]] = {}
-        with use_context(system.run):
-            for index, arguments, _, after in system.steps(state):
+        with use_context(system.context):
+            for index, arguments, _, after in system.successors(state):
                 if not isinstance(after, StepError):
                     steps.setdefault(actions[index].name, []).append((arguments, after))
         if len(self._cache) >= _CACHE_SIZE:
@@ -77,13 +84,13 @@ class ActionPredicates:
         return steps
 
 
-def _state(action: PyObject, intrinsic: str) -> InternedState:
+def _state_of_bound_action(action: PyObject, intrinsic: str) -> InternedState:
     owner = getattr(action, "__self__", None)
     if owner is None or not hasattr(owner, STATE_ATTRIBUTE):
         message = f"{intrinsic}(...) takes an action of the state that is looked at"
         raise OutsideRunError(message)
-    return _held(owner)
+    return _state_of_instance(owner)
 
 
-def _held(instance: PyObject) -> InternedState:
+def _state_of_instance(instance: PyObject) -> InternedState:
     return getattr(instance, STATE_ATTRIBUTE)

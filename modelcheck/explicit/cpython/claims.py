@@ -34,7 +34,7 @@ class BoundClaim:
         self._method: PyObject = program.method(claim.name)
         self._bindings = all_bindings(claim.function, program.classes)
 
-    def answers(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
+    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
         """Return the first binding with this truth value, after the first that raises before it.
 
         Requires: `view` is an instance over the state.  For a step it is over the target, and the
@@ -61,14 +61,14 @@ class BoundClaim:
 
     def is_true_in(self, view: PyObject) -> bool:
         """Return whether the claim is true for some binding."""
-        return any(each.raised is None for each in self.answers(view, truth=True))
+        return any(each.raised is None for each in self.find_bindings(view, truth=True))
 
 
 def bound_claims(
     program: Program, kind: ClaimKind, names: frozenset[str] | None = None
 ) -> list[BoundClaim]:
     """Return the claims of `kind` that are in `names`, or all of them, in source order."""
-    claims = program.module.of_kind(kind)
+    claims = program.module.claims_of_kind(kind)
     return [BoundClaim(each, program) for each in claims if names is None or each.name in names]
 
 
@@ -76,6 +76,6 @@ def check_assumptions(program: Program) -> tuple[AssumptionResult, ...]:
     """Evaluate the assumptions, and no other spec code; one that raises is false."""
     instance = object.__new__(program.spec_class)
     return tuple(
-        AssumptionResult(each.name, not each.answers(instance, truth=False))
+        AssumptionResult(each.name, not each.find_bindings(instance, truth=False))
         for each in bound_claims(program, ClaimKind.ASSUME)
     )

@@ -16,7 +16,11 @@ from modelcheck.passes.stuttering import uses_action_predicates
 from modelcheck.passes.unobserved_actions import read_set
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.statements import execute
-from modelcheck.semantics.interpreter.transition_system import DomainError, bindings, claim_env
+from modelcheck.semantics.interpreter.transition_system import (
+    DomainError,
+    claim_env,
+    enumerate_bindings,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -43,16 +47,16 @@ class _PendingClaim(Generic[_S]):
     """
 
     claim: Claim
-    left: set[int]
-    places: tuple[int, ...]
+    uncovered: set[int]
+    field_indexes: tuple[int, ...]
     bindings: tuple[dict[str, Value], ...]
     seen: set[_Projection] = field(default_factory=set[_Projection])
-    noted: list[tuple[_S, _S | None]] = field(default_factory=list[tuple[_S, _S | None]])
+    deferred: list[tuple[_S, _S | None]] = field(default_factory=list[tuple[_S, _S | None]])
 
-    def is_new(self, now: _S, old: _S | None) -> bool:
+    def record_if_new(self, now: _S, old: _S | None) -> bool:
         """Record the projection of a state or step; return whether it is new."""
         states = (now,) if old is None else (now, old)
-        read = tuple([each[index] for each in states for index in self.places])
+        read = tuple([each[index] for each in states for index in self.field_indexes])
         if read in self.seen:
             return False
         self.seen.add(read)
@@ -92,73 +96,75 @@ class ClauseCoverage(Generic[_S]):
         """
         self._module = module
         self._decode = decode
-        self.marks = probes
-        self.unasked = {
+        self.probes = probes
+        self.uncovered = {
             index
             for index, each in enumerate(probes.clauses)
             if names is None or each.claim in names
         }
         """The uncovered clauses; an over-approximation until `finish` is called."""
-        uncovered = [(each, self.unasked & {*probes.of(each.name)}) for each in probes.claims]
+        uncovered = [
+            (each, self.uncovered & {*probes.clause_indexes(each.name)}) for each in probes.claims
+        ]
         self._pending: list[_PendingClaim[_S]] = [
-            _PendingClaim(claim, clauses, _field_indexes(module, claim), _bindings(claim))
+            _PendingClaim(claim, clauses, _field_indexes(module, claim), _claim_bindings(claim))
             for claim, clauses in uncovered
             if clauses
         ]
-        self._drop()
+        self._drop_covered_claims()
 
-    def _drop(self) -> None:
-        self._pending = [each for each in self._pending if each.left]
-        self.looks_at_steps = any(each.claim.over_steps for each in self._pending)
+    def _drop_covered_claims(self) -> None:
+        self._pending = [each for each in self._pending if each.uncovered]
+        self.needs_steps = any(each.claim.over_steps for each in self._pending)
         """Whether a claim over steps still has an uncovered clause."""
-        self.looks_at_states = any(not each.claim.over_steps for each in self._pending)
+        self.needs_states = any(not each.claim.over_steps for each in self._pending)
         """Whether a claim over states still has an uncovered clause."""
 
-    def look(self, now: _S, old: _S | None = None) -> None:
+    def observe(self, now: _S, old: _S | None = None) -> None:
         """Observe a state, or a step from `old`; interpret only the 1st, 2nd, 4th, 8th, ..."""
-        uncovered_before = len(self.unasked)
+        uncovered_before = len(self.uncovered)
         for pending in self._pending:
-            if pending.claim.over_steps is (old is not None) and pending.is_new(now, old):
+            if pending.claim.over_steps is (old is not None) and pending.record_if_new(now, old):
                 count = len(pending.seen)
                 if count & (count - 1):
-                    pending.noted.append((now, old))
+                    pending.deferred.append((now, old))
                 else:
-                    self._ask(pending, now, old)
-        if len(self.unasked) < uncovered_before:
-            self._drop()
+                    self._interpret_claim(pending, now, old)
+        if len(self.uncovered) < uncovered_before:
+            self._drop_covered_claims()
 
     def finish(self, states: Sequence[_S] = ()) -> None:
         """Interpret the claims on the deferred states and on `states`, until all are covered."""
         for pending in self._pending:
-            deferred: list[tuple[_S, _S | None] | None] = [*pending.noted]
+            deferred: list[tuple[_S, _S | None] | None] = [*pending.deferred]
             for index in _sampling_order(len(deferred)):
                 sample, deferred[index] = deferred[index], None
-                if sample is not None and pending.left:
-                    self._ask(pending, *sample)
+                if sample is not None and pending.uncovered:
+                    self._interpret_claim(pending, *sample)
             if pending.claim.over_steps:
                 continue
             for index in _sampling_order(len(states)):
-                if not pending.left:
+                if not pending.uncovered:
                     break
-                if pending.is_new(states[index], None):
-                    self._ask(pending, states[index], None)
+                if pending.record_if_new(states[index], None):
+                    self._interpret_claim(pending, states[index], None)
         self._pending.clear()
 
-    def _ask(self, pending: _PendingClaim[_S], now: _S, old: _S | None) -> None:
+    def _interpret_claim(self, pending: _PendingClaim[_S], now: _S, old: _S | None) -> None:
         state, before = self._decode(now), None if old is None else self._decode(old)
         base = claim_env(self._module, (), state, before)
         covered: set[int] = set()
         for binding in pending.bindings:
-            env = Env(base.fields, binding, base.before, marks=covered, module=base.module)
+            env = Env(base.fields, binding, base.before, hit_probes=covered, module=base.module)
             with suppress(EvaluationError, ActionDisabled):  # # the search reports the error
                 execute(pending.claim.function.body, env)
-            if pending.left <= covered:
+            if pending.uncovered <= covered:
                 break
-        pending.left.difference_update(covered)
-        self.unasked -= covered
+        pending.uncovered.difference_update(covered)
+        self.uncovered -= covered
 
 
-def _bindings(claim: Claim) -> tuple[dict[str, Value], ...]:
+def _claim_bindings(claim: Claim) -> tuple[dict[str, Value], ...]:
     """Return every binding of the claim's parameters."""
-    every = bindings(claim.function.parameters, Env({}, {}))
+    every = enumerate_bindings(claim.function.parameters, Env({}, {}))
     return tuple(dict(each) for each in every if not isinstance(each, DomainError))

@@ -46,7 +46,7 @@ class Codec:
 
     classes: tuple[type, ...]
     """The Python classes of the values; a union has several."""
-    mutable: bool
+    is_mutable: bool
     freeze: Freezer
     thaw: Thaw
 
@@ -56,18 +56,20 @@ class Codecs:
     """A program's codecs, one per type, so that values of a type share their intern tables."""
 
     classes: Mapping[str, type]
-    _made: dict[Type, Codec] = field(default_factory=dict[Type, Codec])
+    _cache: dict[Type, Codec] = field(default_factory=dict[Type, Codec])
 
-    def of(self, type_: Type) -> Codec:
+    def for_type(self, type_: Type) -> Codec:
         """Return the codec of a field's type.
 
         Raises: `InternalError` for a type that no field can have.
         """
-        if type_ not in self._made:
-            self._made[type_] = self._immutable(type_) or self._container(type_)
-        return self._made[type_]
+        if type_ not in self._cache:
+            self._cache[type_] = self._build_immutable_codec(type_) or self._build_container_codec(
+                type_
+            )
+        return self._cache[type_]
 
-    def _immutable(self, type_: Type) -> Codec | None:
+    def _build_immutable_codec(self, type_: Type) -> Codec | None:
         match type_:
             case BoolType():
                 return _immutable_codec(bool, freezing.leaf_freezer(bool, type_))
@@ -80,50 +82,50 @@ class Codecs:
                 return _immutable_codec(cls, freezing.leaf_freezer(cls, type_))
             case RecordType(name, fields):
                 cls = tuple if is_tuple(name) else self.classes[name]
-                field_freezers = tuple(self.of(each).freeze for _, each in fields)
+                field_freezers = tuple(self.for_type(each).freeze for _, each in fields)
                 return _immutable_codec(cls, freezing.record_freezer(cls, field_freezers, type_))
             case SetType(element, frozen=True):
-                inner = self.of(element).freeze
+                inner = self.for_type(element).freeze
                 return _immutable_codec(frozenset, freezing.frozen_set_freezer(inner, type_))
             case MapType(key, item, frozen=True):
-                keys, items = self.of(key).freeze, self.of(item).freeze
+                keys, items = self.for_type(key).freeze, self.for_type(item).freeze
                 return _immutable_codec(Map, freezing.frozen_map_freezer(keys, items, type_))
             case _:
                 return None
 
-    def _container(self, type_: Type) -> Codec:
+    def _build_container_codec(self, type_: Type) -> Codec:
         match type_:
             case SetType(element):
                 is_sort = isinstance(element, SortType)
-                freeze = freezing.set_freezer(self.of(element).freeze, type_, is_sort=is_sort)
-                return Codec((set,), mutable=True, freeze=freeze, thaw=set)
+                freeze = freezing.set_freezer(self.for_type(element).freeze, type_, is_sort=is_sort)
+                return Codec((set,), is_mutable=True, freeze=freeze, thaw=set)
             case ListType(element, bound):
-                inner = self.of(element)
+                inner = self.for_type(element)
                 freeze = freezing.list_freezer(inner.freeze, bound, type_)
-                return Codec((list,), mutable=True, freeze=freeze, thaw=_list_of(inner))
+                return Codec((list,), is_mutable=True, freeze=freeze, thaw=_list_thawer(inner))
             case MapType(key, item):
-                keys, items = self.of(key), self.of(item)
+                keys, items = self.for_type(key), self.for_type(item)
                 is_sort = isinstance(key, SortType)
                 freeze = freezing.map_freezer(keys.freeze, items.freeze, type_, is_sort=is_sort)
-                return Codec((dict,), mutable=True, freeze=freeze, thaw=_dict_of(items))
+                return Codec((dict,), is_mutable=True, freeze=freeze, thaw=_dict_thawer(items))
             case BagType(element, bound):
-                freeze = freezing.bag_freezer(self.of(element).freeze, bound, type_)
-                return Codec((Counter,), mutable=True, freeze=freeze, thaw=_counter)
+                freeze = freezing.bag_freezer(self.for_type(element).freeze, bound, type_)
+                return Codec((Counter,), is_mutable=True, freeze=freeze, thaw=_thaw_counter)
             case UnionType(members):
-                return self._union(type_, tuple(map(self.of, members)))
+                return self._build_union_codec(type_, tuple(map(self.for_type, members)))
             case _:
                 message = f"no field can have the type {show_type(type_)}"
                 raise InternalError(message)
 
-    def _union(self, type_: UnionType, members: tuple[Codec, ...]) -> Codec:
+    def _build_union_codec(self, type_: UnionType, members: tuple[Codec, ...]) -> Codec:
         freezers = [(member.classes, member.freeze) for member in members]
         classes = tuple(cls for member in members for cls in member.classes)
-        if not any(member.mutable for member in members):
+        if not any(member.is_mutable for member in members):
             freeze = freezing.plain_union_freezer(freezers, type_)
-            return Codec(classes, mutable=False, freeze=freeze, thaw=_identity)
+            return Codec(classes, is_mutable=False, freeze=freeze, thaw=_identity)
         thawers = [member.thaw for member in members]
         freeze = freezing.union_freezer(freezers, type_)
-        return Codec(classes, mutable=True, freeze=freeze, thaw=_option_of(thawers))
+        return Codec(classes, is_mutable=True, freeze=freeze, thaw=_union_thawer(thawers))
 
 
 def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: str) -> str:
@@ -132,29 +134,29 @@ def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: 
         violation = bounds_violation(to_value(obj), type_, place)
     except TypeError:
         violation = None
-    class_name, text = type(error.thing).__name__, format_object(error.thing)
+    class_name, text = type(error.obj).__name__, format_object(error.obj)
     described = text if text == f"a {class_name}" else f"the {class_name} {text}"
     # # Values do not distinguish `set` from `frozenset`, so fall back to the object.
     return violation or f"{place} holds {described}, not of type {show_type(error.type)}"
 
 
 def _immutable_codec(cls: type, freeze: Freezer) -> Codec:
-    return Codec((cls,), mutable=False, freeze=freeze, thaw=_identity)
+    return Codec((cls,), is_mutable=False, freeze=freeze, thaw=_identity)
 
 
 def _identity(frozen: PyObject) -> PyObject:
     return frozen
 
 
-def _counter(frozen: PyObject) -> PyObject:
+def _thaw_counter(frozen: PyObject) -> PyObject:
     counter: Counter[Frozen] = Counter()
     # `Counter.update` would add, one by one.
     super(Counter, counter).update(zip(*frozen, strict=True))
     return counter
 
 
-def _list_of(inner: Codec) -> Thaw:
-    if not inner.mutable:
+def _list_thawer(inner: Codec) -> Thaw:
+    if not inner.is_mutable:
         return list
     thaw = inner.thaw
 
@@ -164,7 +166,7 @@ def _list_of(inner: Codec) -> Thaw:
     return thaw_value
 
 
-def _dict_of(items: Codec) -> Thaw:
+def _dict_thawer(items: Codec) -> Thaw:
     thaw = items.thaw
 
     def thaw_flat(frozen: PyObject) -> PyObject:
@@ -173,10 +175,10 @@ def _dict_of(items: Codec) -> Thaw:
     def thaw_nested(frozen: PyObject) -> PyObject:
         return dict(zip(frozen[0], map(thaw, frozen[1]), strict=True))
 
-    return thaw_nested if items.mutable else thaw_flat
+    return thaw_nested if items.is_mutable else thaw_flat
 
 
-def _option_of(thawers: list[Thaw]) -> Thaw:
+def _union_thawer(thawers: list[Thaw]) -> Thaw:
     def thaw_value(frozen: PyObject) -> PyObject:
         tag: int = frozen[0]
         return thawers[tag](frozen[1])

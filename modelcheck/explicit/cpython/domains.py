@@ -27,7 +27,7 @@ class DomainError:
     error: Exception
 
 
-Bindings: TypeAlias = Callable[[PyObject], Sequence[Arguments | DomainError]]
+BindingEnumerator: TypeAlias = Callable[[PyObject], Sequence[Arguments | DomainError]]
 """Returns an action's bindings in the state of the given instance."""
 
 
@@ -36,21 +36,21 @@ def all_bindings(function: Function, classes: Mapping[str, type]) -> list[Argume
 
     Requires: every parameter's type is enumerable.
     """
-    return list(product(*(_members(each.type, classes) for each in function.parameters)))
+    return list(product(*(_enumerate_objects(each.type, classes) for each in function.parameters)))
 
 
 def binding_enumerator(
     function: Function,
     domains: Mapping[tuple[str, str], Domain],
     classes: Mapping[str, type],
-) -> Bindings:
+) -> BindingEnumerator:
     """Return a function from a state to the bindings of the action `function`."""
     parameter_domains = [domains.get((function.name, each.name)) for each in function.parameters]
     if not any(parameter_domains):
         fixed = all_bindings(function, classes)
         return lambda _: fixed
     ranges = [
-        _static_domain(_members(each.type, classes))
+        _static_domain(_enumerate_objects(each.type, classes))
         if domain is None
         else _dynamic_domain(each, domain, classes)
         for each, domain in zip(function.parameters, parameter_domains, strict=True)
@@ -70,15 +70,17 @@ def binding_enumerator(
     return lambda instance: list(extend_binding(instance, ()))
 
 
-_Range: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | DomainError]
+_DomainFunction: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | DomainError]
 
 
-def _static_domain(values: list[PyObject]) -> _Range:
+def _static_domain(values: list[PyObject]) -> _DomainFunction:
     return lambda _, __: values
 
 
-def _dynamic_domain(parameter: Parameter, domain: Domain, classes: Mapping[str, type]) -> _Range:
-    accepted_classes = Codecs(classes).of(parameter.type).classes
+def _dynamic_domain(
+    parameter: Parameter, domain: Domain, classes: Mapping[str, type]
+) -> _DomainFunction:
+    accepted_classes = Codecs(classes).for_type(parameter.type).classes
 
     sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # # sorting dominates the cost
 
@@ -98,7 +100,7 @@ def _dynamic_domain(parameter: Parameter, domain: Domain, classes: Mapping[str, 
     return sorted_members
 
 
-def _members(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
+def _enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
     if isinstance(type_, (SortType, EnumType)):
         elements: PyObject = classes[type_.name]
         return list(elements)

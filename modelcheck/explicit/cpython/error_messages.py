@@ -13,10 +13,10 @@ from modelcheck.lang.running import Failure
 def describe_exception(error: Exception, body: PyObject) -> str:
     """Format an exception raised by the spec's function `body`, with its line number."""
     line = _innermost_spec_line(error, unwrap(body).__code__)
-    return f"{_message(error)} (line {line})" if line else _message(error)
+    return f"{_format_exception(error)} (line {line})" if line else _format_exception(error)
 
 
-def _message(error: Exception) -> str:
+def _format_exception(error: Exception) -> str:
     match error:
         case Failure():
             return str(error)

@@ -15,10 +15,10 @@ from modelcheck.explicit.cpython.codec import Codecs, describe_type_error
 from modelcheck.explicit.cpython.freezers import TypeMismatch
 from modelcheck.explicit.cpython.state_proxies import (
     InternTable,
+    build_object_layout,
+    lookalike_subclass,
     make_proxy_class,
-    shape_of,
-    subclass,
-    told,
+    repr_attributes,
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.lang import Disabled
@@ -48,54 +48,56 @@ class InstanceFactory:
         self._codecs = Codecs(program.classes)
         self._program = program
         self._fields = [
-            InternTable(each.name, each.type, self._codecs.of(each.type))
+            InternTable(each.name, each.type, self._codecs.for_type(each.type))
             for each in program.module.fields
         ]
-        self._shape = shape_of(self._fields, program.components)
+        self._shape = build_object_layout(self._fields, program.components)
         self._proxy_class: PyObject = make_proxy_class(
             program.spec_class, self._shape, program.components
         )
-        self._blank_class: PyObject = subclass(program.spec_class, told(self._shape))
+        self._blank_class: PyObject = lookalike_subclass(
+            program.spec_class, repr_attributes(self._shape)
+        )
 
-    def over(self, state: InternedState) -> PyObject:
+    def instance_over(self, state: InternedState) -> PyObject:
         """Return a new instance whose fields are those of the state."""
         instance: PyObject = object.__new__(self._proxy_class)
         instance.modelcheck_state = state
         return instance
 
-    def blank(self) -> PyObject:
+    def blank_instance(self) -> PyObject:
         """Return a new instance without any fields."""
         return object.__new__(self._blank_class)
 
-    def changed(self, state: InternedState, instance: PyObject) -> InternedState:
+    def state_after_action(self, state: InternedState, instance: PyObject) -> InternedState:
         """Return the state of an instance over `state` after an action has run on it.
 
         Raises: `OutOfBounds`, naming the field that is outside its type.
         """
         value_ids = list(state)
         try:
-            for field, table, obj in self._shape.held(instance):
-                value_ids[field] = table.number(obj)
+            for field, table, obj in self._shape.touched_fields(instance):
+                value_ids[field] = table.intern(obj)
         except TypeMismatch:
-            raise self._left(instance) from None
+            raise self._out_of_bounds_error(instance) from None
         return tuple(value_ids)
 
-    def begun(self, instance: PyObject) -> InternedState:
+    def state_after_init(self, instance: PyObject) -> InternedState:
         """Return the state of a blank instance after `@init` has run on it.
 
         Raises: `OutOfBounds`, naming the field that is unset or outside its type.
         """
-        fields = {table.name: obj for _, table, obj in self._shape.held(instance)}
+        fields = {table.name: obj for _, table, obj in self._shape.touched_fields(instance)}
         for each in self._fields:
             if each.name not in fields:
                 message = f"{each.name} is not set"
                 raise OutOfBounds(message)
         try:
-            return tuple(each.number(fields[each.name]) for each in self._fields)
+            return tuple(each.intern(fields[each.name]) for each in self._fields)
         except TypeMismatch:
-            raise self._left(instance) from None
+            raise self._out_of_bounds_error(instance) from None
 
-    def _left(self, instance: PyObject) -> OutOfBounds:
+    def _out_of_bounds_error(self, instance: PyObject) -> OutOfBounds:
         """Return the error for the first field that is outside its type."""
         for each in self._fields:
             obj = attrgetter(each.name)(instance)
@@ -106,28 +108,28 @@ class InstanceFactory:
         message = "a type mismatch does not recur when the fields are frozen again"
         raise InternalError(message)
 
-    def state(self, state: InternedState) -> State:
+    def to_values(self, state: InternedState) -> State:
         """Convert an interned state to values."""
         return tuple(
             each.value(value_id) for each, value_id in zip(self._fields, state, strict=True)
         )
 
-    def value(self, field: int, value_id: int) -> Value:
+    def field_value(self, field: int, value_id: int) -> Value:
         """Return the value that has this id in the field with this index."""
         return self._fields[field].value(value_id)
 
-    def packed(self, state: State) -> InternedState:
+    def intern_values(self, state: State) -> InternedState:
         """Intern a state that is given as values.
 
         Raises: `TypeError` or `TypeMismatch` if a value is not of its field's type.
         """
         classes = self._program.classes
         return tuple(
-            each.number(to_object(value, each.type, classes))
+            each.intern(to_object(value, each.type, classes))
             for each, value in zip(self._fields, state, strict=True)
         )
 
-    def values_left(self, instance: PyObject) -> State | None:
+    def unchecked_values(self, instance: PyObject) -> State | None:
         """Return an instance's fields without checking bounds; `None` if one is not a value."""
         try:
             return tuple(to_value(attrgetter(each.name)(instance)) for each in self._fields)
@@ -150,25 +152,25 @@ class ChoiceEnumerator:
         self._position = 0
         self.previous: PyObject = None
         """An instance over the source of the step that is being checked."""
-        self.is_still = False
+        self.is_stuttering = False
         """Whether the position has a previous state but no step: it is initial or stuttering."""
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Clear the script, before running another method."""
         self._script.clear()
         self._forced_values = self._forced_indexes = ()
 
-    def follow(self, choices: Sequence[Value]) -> None:
+    def force_values(self, choices: Sequence[Value]) -> None:
         """Force these choices, by value.  The method is disabled if it does not offer one."""
-        self.forget()
+        self.reset()
         self._forced_values = tuple(choices)
 
-    def follow_places(self, indexes: Sequence[int]) -> None:
+    def force_indexes(self, indexes: Sequence[int]) -> None:
         """Force the options with these indexes in canonical order."""
-        self.forget()
+        self.reset()
         self._forced_indexes = tuple(indexes)
 
-    def begin(self) -> None:
+    def rewind(self) -> None:
         """Rewind the script, before running the method again."""
         self._position = 0
 
@@ -178,16 +180,16 @@ class ChoiceEnumerator:
         self._position += 1
         if position == len(self._script):
             ordered = sorted(options, key=place_of) if len(options) > 1 else list(options)
-            self._script.append((ordered, self._wanted_place(position, ordered)))
+            self._script.append((ordered, self._forced_index(position, ordered)))
         offered, chosen = self._script[position]
         return offered[chosen]
 
     @property
-    def is_followed(self) -> bool:
+    def is_forced_by_value(self) -> bool:
         """Whether choices are forced by value, so that the method runs only once."""
         return bool(self._forced_values)
 
-    def _wanted_place(self, position: int, options: list[PyObject]) -> int:
+    def _forced_index(self, position: int, options: list[PyObject]) -> int:
         if position < len(self._forced_indexes):
             return self._forced_indexes[position]
         if position >= len(self._forced_values):
@@ -228,8 +230,8 @@ class ChoiceEnumerator:
         if self.previous is None:
             message = "happened(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
-        if action is None or self.is_still:
-            return not self.is_still
+        if action is None or self.is_stuttering:
+            return not self.is_stuttering
         return self._predicates.happened(self.previous, action, first)
 
     def possible(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:

@@ -75,7 +75,7 @@ class FairnessEvaluator:
             if each.name in self.kinds
         }
 
-    def only(self, kinds: Mapping[str, FairKind]) -> FairnessEvaluator:
+    def restricted_to(self, kinds: Mapping[str, FairKind]) -> FairnessEvaluator:
         """Return an evaluator for only these methods and actions."""
         return FairnessEvaluator(self._system, self._predicates, kinds)
 
@@ -84,11 +84,11 @@ class FairnessEvaluator:
         kinds = {name: kind for name, kind in self.kinds.items() if name not in self._faults}
         return FairnessEvaluator(self._system, self._predicates, kinds, excludes_faults=True)
 
-    def like(self, constraint: FairnessConstraint) -> list[FairnessConstraint]:
+    def with_siblings(self, constraint: FairnessConstraint) -> list[FairnessConstraint]:
         """Return the constraint with its siblings if they are few; they are often violated too."""
-        return self.few(constraint.name) or [constraint]
+        return self.constraints_if_few(constraint.name) or [constraint]
 
-    def few(self, name: str) -> list[FairnessConstraint]:
+    def constraints_if_few(self, name: str) -> list[FairnessConstraint]:
         """Return all sets of a method or action if they are few, otherwise none."""
         method = self._methods.get(name)
         function = method[0] if method else self._system.program.module.action(name).function
@@ -96,21 +96,22 @@ class FairnessEvaluator:
         if count > _BATCH_SIZE or any(each.domain is not None for each in function.parameters):
             return []
         return [
-            FairnessConstraint(name, each, self.kinds[name]) for each in self._bindings(function)
+            FairnessConstraint(name, each, self.kinds[name])
+            for each in self._parameter_bindings(function)
         ]
 
-    def of(self, name: str) -> list[FairnessConstraint]:
+    def method_constraints(self, name: str) -> list[FairnessConstraint]:
         """Return all constraints of a `@fair` method, or none if it is not selected."""
         if name not in self.kinds:
             return []
-        bindings = self._bindings(self._methods[name][0])
+        bindings = self._parameter_bindings(self._methods[name][0])
         return [FairnessConstraint(name, each, self.kinds[name]) for each in bindings]
 
-    def named(self, names: AbstractSet[str]) -> tuple[tuple[str, FairKind], ...]:
+    def kinds_by_name(self, names: AbstractSet[str]) -> tuple[tuple[str, FairKind], ...]:
         """Return the fairness kind of each of these methods and actions."""
         return tuple((name, kind) for name, kind in self.kinds.items() if name in names)
 
-    def has(
+    def contains_step(
         self, constraint: FairnessConstraint, before: InternedState, after: InternedState
     ) -> bool:
         """Return whether a step between two different states belongs to the constraint.
@@ -119,12 +120,12 @@ class FairnessEvaluator:
         """
         method = self._methods.get(constraint.name)
         if method is None:
-            return (constraint.arguments, after) in self._predicates.of(before).get(
+            return (constraint.arguments, after) in self._predicates.steps_by_action(before).get(
                 constraint.name, ()
             )
-        if self.excludes_faults and self._is_fault(before, after):
+        if self.excludes_faults and self._is_fault_only_step(before, after):
             return False
-        context, over = self._system.run, self._system.instances.over
+        context, over = self._system.context, self._system.instances.instance_over
         context.previous = over(before)
         try:
             return bool(method[1](over(after), *constraint.arguments))
@@ -136,32 +137,52 @@ class FairnessEvaluator:
         finally:
             context.previous = None
 
-    def _is_fault(self, before: InternedState, after: InternedState) -> bool:
+    def _is_fault_only_step(self, before: InternedState, after: InternedState) -> bool:
         others = (
-            each for name, each in self._predicates.of(before).items() if name not in self._faults
+            each
+            for name, each in self._predicates.steps_by_action(before).items()
+            if name not in self._faults
         )
         return not any(target == after for steps in others for _, target in steps)
 
-    def is_possible(self, constraint: FairnessConstraint, state: InternedState) -> bool:
+    def is_enabled(self, constraint: FairnessConstraint, state: InternedState) -> bool:
         """Return whether some step of the constraint is enabled in the state."""
-        return any(self.has(constraint, state, target) for target in self.ends(state))
+        return any(
+            self.contains_step(constraint, state, target)
+            for target in self.proper_successors(state)
+        )
 
-    def first(self, state: InternedState) -> str | None:
+    def first_enabled_name(self, state: InternedState) -> str | None:
         """Return the first fair action or method that is enabled in the state.
 
         If there is none, a fair behaviour may stutter there forever.
         """
         for name in self._actions:
-            if any(target != state for _, target in self._predicates.of(state).get(name, ())):
+            if any(
+                target != state
+                for _, target in self._predicates.steps_by_action(state).get(name, ())
+            ):
                 return name
-        return next((each.name for each in self._in_methods(state, self.ends(state))), None)
+        return next(
+            (
+                each.name
+                for each in self._method_constraints_taken(state, self.proper_successors(state))
+            ),
+            None,
+        )
 
-    def ends(self, state: InternedState) -> list[InternedState]:
+    def proper_successors(self, state: InternedState) -> list[InternedState]:
         """Return the distinct successors other than `state`, including excluded ones."""
-        targets = (target for steps in self._predicates.of(state).values() for _, target in steps)
+        targets = (
+            target
+            for steps in self._predicates.steps_by_action(state).values()
+            for _, target in steps
+        )
         return [target for target in dict.fromkeys(targets) if target != state]
 
-    def objections(self, lasso: Sequence[InternedState], loop: int) -> list[FairnessConstraint]:
+    def violated_constraints(
+        self, lasso: Sequence[InternedState], loop: int
+    ) -> list[FairnessConstraint]:
         """Return the constraints violated by the lasso whose cycle starts at index `loop`.
 
         A behaviour that ends in stuttering has its last state as the cycle.
@@ -170,49 +191,55 @@ class FairnessEvaluator:
         cycle_steps = [*pairwise(states)]
         if len(states) > 1:
             cycle_steps.append((states[-1], states[0]))
-        return [each for each in self.beginning(states) if self._objects(each, states, cycle_steps)]
+        return [
+            each
+            for each in self.enabled_constraints(states)
+            if self._is_violated_on_cycle(each, states, cycle_steps)
+        ]
 
-    def _objects(
+    def _is_violated_on_cycle(
         self,
         constraint: FairnessConstraint,
         states: Sequence[InternedState],
         cycle_steps: list[tuple[InternedState, InternedState]],
     ) -> bool:
-        if any(self.has(constraint, *each) for each in cycle_steps):
+        if any(self.contains_step(constraint, *each) for each in cycle_steps):
             return False
         # # The caller passes only constraints that are enabled somewhere on the cycle.
         return constraint.kind == "strong" or all(
-            self.is_possible(constraint, each) for each in states
+            self.is_enabled(constraint, each) for each in states
         )
 
-    def beginning(self, states: Iterable[InternedState]) -> Iterator[FairnessConstraint]:
+    def enabled_constraints(self, states: Iterable[InternedState]) -> Iterator[FairnessConstraint]:
         """Yield each constraint that is enabled in one of the states, once."""
         seen: set[FairnessConstraint] = set()
         for state in states:
-            for constraint in self._beginning(state):
+            for constraint in self._enabled_in_state(state):
                 if constraint not in seen:
                     seen.add(constraint)
                     yield constraint
 
-    def _beginning(self, state: InternedState) -> Iterator[FairnessConstraint]:
+    def _enabled_in_state(self, state: InternedState) -> Iterator[FairnessConstraint]:
         for name in self._actions:
-            for arguments, target in self._predicates.of(state).get(name, ()):
+            for arguments, target in self._predicates.steps_by_action(state).get(name, ()):
                 if target != state:
                     yield FairnessConstraint(name, arguments, self.kinds[name])
-        yield from dict.fromkeys(self._in_methods(state, self.ends(state)))
+        yield from dict.fromkeys(
+            self._method_constraints_taken(state, self.proper_successors(state))
+        )
 
-    def _in_methods(
+    def _method_constraints_taken(
         self, state: InternedState, targets: list[InternedState]
     ) -> Iterator[FairnessConstraint]:
         """Yield the constraints of `@fair` methods that contain the steps to `targets`."""
         for target in targets:
             for name, (function, _) in self._methods.items():
-                for arguments in self._bindings(function):
+                for arguments in self._parameter_bindings(function):
                     constraint = FairnessConstraint(name, arguments, self.kinds[name])
-                    if self.has(constraint, state, target):
+                    if self.contains_step(constraint, state, target):
                         yield constraint
 
-    def _bindings(self, function: Function) -> Iterator[Arguments]:
+    def _parameter_bindings(self, function: Function) -> Iterator[Arguments]:
         classes = self._system.program.classes
         domains = [
             [to_object(value, each.type, classes) for value in enumerate_type(each.type)]

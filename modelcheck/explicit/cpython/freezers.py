@@ -26,7 +26,7 @@ class TypeMismatch(Exception):
     def __init__(self, obj: PyObject, type_: Type) -> None:
         """Record the object and the expected type."""
         super().__init__(obj, type_)
-        self.thing = obj
+        self.obj = obj
         self.type = type_
 
 
@@ -207,7 +207,7 @@ UnionMember: TypeAlias = tuple[tuple[type, ...], Freezer]
 
 def union_freezer(members: Sequence[UnionMember], type_: Type) -> Freezer:
     """Return a freezer from a union to the pair of its member's index and frozen value."""
-    by_class = _by_class(members)
+    by_class = _members_by_class(members)
 
     def freeze(obj: PyObject) -> Frozen:
         member = by_class.get(class_of(obj))
@@ -221,7 +221,7 @@ def union_freezer(members: Sequence[UnionMember], type_: Type) -> Freezer:
 
 def plain_union_freezer(members: Sequence[UnionMember], type_: Type) -> Freezer:
     """Return a freezer for a union of immutable types, whose values need no tag."""
-    by_class = {cls: freeze for cls, (_, freeze) in _by_class(members).items()}
+    by_class = {cls: freeze for cls, (_, freeze) in _members_by_class(members).items()}
 
     def freeze(obj: PyObject) -> Frozen:
         freeze_member = by_class.get(class_of(obj))
@@ -232,19 +232,21 @@ def plain_union_freezer(members: Sequence[UnionMember], type_: Type) -> Freezer:
     return freeze
 
 
-def _by_class(members: Sequence[UnionMember]) -> dict[type, tuple[int, Freezer]]:
+def _members_by_class(members: Sequence[UnionMember]) -> dict[type, tuple[int, Freezer]]:
     """Map each class to its member's index and freezer; `int` ranges share the first index."""
     by_class: dict[type, tuple[int, Freezer]] = {}
     for index, (classes, freeze) in enumerate(members):
         for cls in classes:
             earlier = by_class.get(cls)
             by_class[cls] = (
-                (index, freeze) if earlier is None else (earlier[0], _or(earlier[1], freeze))
+                (index, freeze)
+                if earlier is None
+                else (earlier[0], _try_both_freezers(earlier[1], freeze))
             )
     return by_class
 
 
-def _or(first: Freezer, second: Freezer) -> Freezer:
+def _try_both_freezers(first: Freezer, second: Freezer) -> Freezer:
     def freeze(obj: PyObject) -> Frozen:
         try:
             return first(obj)

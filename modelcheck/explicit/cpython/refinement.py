@@ -58,47 +58,49 @@ class RefinementChecker:
         abstract = program.abstract[refinement.name]
         self.name = refinement.name
         self._method: PyObject = program.method(refinement.name)
-        self._instance_over = instances.over
+        self._instance_over = instances.instance_over
         self.abstract = TransitionSystem(abstract)
         self._images: dict[InternedState, InternedState | MappingError] = {}
         self._successors: dict[InternedState | None, _AbstractSuccessors] = {}
         self._taken: set[int] = set()
 
-    def of_start(self, after: InternedState) -> list[Hit]:
+    def check_initial_state(self, after: InternedState) -> list[Hit]:
         """Return a hit unless the state maps to an abstract initial state."""
-        return self._of_image(None, after)
+        return self._check_from_image(None, after)
 
-    def of_step(self, before: InternedState, after: InternedState) -> list[Hit]:
+    def check_step(self, before: InternedState, after: InternedState) -> list[Hit]:
         """Return a hit unless the step maps to an abstract step or to stuttering.
 
         An error in mapping `before` was reported when that state was reached.
         """
-        image = self.image(before)
-        return [] if isinstance(image, MappingError) else self._of_image(image, after)
+        image = self.abstract_state(before)
+        return [] if isinstance(image, MappingError) else self._check_from_image(image, after)
 
-    def _of_image(self, image: InternedState | None, after: InternedState) -> list[Hit]:
-        target = self.image(after)
+    def _check_from_image(self, image: InternedState | None, after: InternedState) -> list[Hit]:
+        target = self.abstract_state(after)
         if isinstance(target, MappingError):
             return [Hit("evaluation", ClaimKind.EVALUATION, (), target.message, self.name)]
-        if self.allows(image, target):
+        if self.allows_abstract_step(image, target):
             return []
-        return [Hit(self.name, ClaimKind.REFINEMENT, unmatched=self.unmatched(image, target))]
+        return [
+            Hit(self.name, ClaimKind.REFINEMENT, unmatched=self.describe_violation(image, target))
+        ]
 
-    def image(self, state: InternedState) -> InternedState | MappingError:
+    def abstract_state(self, state: InternedState) -> InternedState | MappingError:
         """Return the abstract state that a state maps to."""
         image = self._images.get(state)
         if image is None:
             if len(self._images) == _IMAGE_CACHE_SIZE:
                 self._images.clear()
-            image = self._images[state] = self._mapped(state)
+            image = self._images[state] = self._run_mapping(state)
         return image
 
-    def _mapped(self, state: InternedState) -> InternedState | MappingError:
+    def _run_mapping(self, state: InternedState) -> InternedState | MappingError:
         instances = self.abstract.instances
-        blank = instances.blank()
+        blank = instances.blank_instance()
         try:
             self._method(self._instance_over(state), blank)
-            return instances.begun(blank)
+            return instances.state_after_init(blank)
         except MemoryError:
             raise
         except OutOfBounds as error:
@@ -106,26 +108,26 @@ class RefinementChecker:
         except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
             return MappingError(f"{self.name} raises {describe_exception(error, self._method)}")
 
-    def allows(self, before: InternedState | None, after: InternedState) -> bool:
+    def allows_abstract_step(self, before: InternedState | None, after: InternedState) -> bool:
         """Return whether the abstract spec has this step; `before` is `None` for an initial state.
 
         Records the actions that take it.
         """
         if before == after:
             return True
-        actions = self._from(before).get(after)
+        actions = self._abstract_successors(before).get(after)
         if actions is None:
             return False
         self._taken.update(actions)
         return True
 
-    def _from(self, before: InternedState | None) -> _AbstractSuccessors:
+    def _abstract_successors(self, before: InternedState | None) -> _AbstractSuccessors:
         cached = self._successors.get(before)
         if cached is not None:
             return cached
         successors: _AbstractSuccessors = {}
-        with use_context(self.abstract.run):
-            for index, _, _, after in self._taken_from(before):
+        with use_context(self.abstract.context):
+            for index, _, _, after in self._abstract_transitions(before):
                 if not isinstance(after, StepError):
                     actions = successors.setdefault(after, [])
                     if index not in actions:
@@ -133,15 +135,25 @@ class RefinementChecker:
         self._successors[before] = successors  # # stored only when complete, in case of Ctrl-C
         return successors
 
-    def _taken_from(self, before: InternedState | None) -> Iterator[Transition]:
-        return self.abstract.initial() if before is None else self.abstract.steps(before)
+    def _abstract_transitions(self, before: InternedState | None) -> Iterator[Transition]:
+        return (
+            self.abstract.initial_transitions()
+            if before is None
+            else self.abstract.successors(before)
+        )
 
-    def unmatched(self, before: InternedState | None, after: InternedState) -> RefinementViolation:
+    def describe_violation(
+        self, before: InternedState | None, after: InternedState
+    ) -> RefinementViolation:
         """Return the violation, with the steps that the abstract spec can take instead."""
-        state = self.abstract.instances.state
+        state = self.abstract.instances.to_values
         module = self.abstract.program.module
-        names = {INIT_ACTION: module.init.name} if before is None else dict(self._names())
-        successors = self._from(before)
+        names = (
+            {INIT_ACTION: module.init.name}
+            if before is None
+            else dict(self._abstract_action_names())
+        )
+        successors = self._abstract_successors(before)
         return RefinementViolation(
             None if before is None else state(before),
             state(after),
@@ -154,17 +166,19 @@ class RefinementChecker:
             ),
         )
 
-    def _names(self) -> Iterator[tuple[int, str]]:
+    def _abstract_action_names(self) -> Iterator[tuple[int, str]]:
         for index, action in enumerate(self.abstract.program.module.actions):
             yield index, action.name
 
-    def matched(self, seen: Container[tuple[str, str]] = ()) -> AbstractActionCoverage:
+    def abstract_action_coverage(
+        self, seen: Container[tuple[str, str]] = ()
+    ) -> AbstractActionCoverage:
         """Return which abstract actions were exercised, in source order.
 
         `seen` adds the (mapping, action) pairs that another engine has observed.
         """
         taken, missed = list[str](), list[str]()
-        for index, name in self._names():
+        for index, name in self._abstract_action_names():
             is_taken = index in self._taken or (self.name, name) in seen
             (taken if is_taken else missed).append(name)
         return AbstractActionCoverage(

@@ -57,11 +57,11 @@ class SpecModel(Model):
 
     def initial_transitions(self) -> Iterator[Transition]:
         """Yield the outcomes of `@init`."""
-        return self.system.initial()
+        return self.system.initial_transitions()
 
     def successors(self, state: InternedState, /) -> Iterator[Transition]:
         """Yield the transitions ordered by action, arguments and choices."""
-        return self.system.steps(state)
+        return self.system.successors(state)
 
     def claims(self, names: frozenset[str] | None, /) -> ClaimEvaluator:
         """Return an evaluator that calls the spec's claim methods."""
@@ -69,11 +69,11 @@ class SpecModel(Model):
 
     def to_step(self, transition: Transition, /) -> Step:
         """Convert Python objects and an interned state to values."""
-        return self.system.step(transition)
+        return self.system.to_step(transition)
 
     def activate(self) -> AbstractContextManager[None]:
         """Route `oneof`, `old` and the like to this model."""
-        return use_context(self.system.run)
+        return use_context(self.system.context)
 
     def fresh_copy(self) -> SpecModel:
         """Return a model of the same program with empty intern tables."""
@@ -81,7 +81,7 @@ class SpecModel(Model):
 
     def action_successors(self, action: int, state: InternedState, /) -> Iterator[Transition]:
         """Run only this action."""
-        return self.system.steps_by(action, state)
+        return self.system.action_successors(action, state)
 
     def find_transition(
         self,
@@ -92,7 +92,7 @@ class SpecModel(Model):
         /,
     ) -> Transition | None:
         """Run the action once, with its choices forced."""
-        return self.system.following(action, arguments, choices, state)
+        return self.system.find_transition(action, arguments, choices, state)
 
     def actor(self, transition: Transition, /) -> object:
         """Return the argument that the action's `by` names, or else its fixed actor."""

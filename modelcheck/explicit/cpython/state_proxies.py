@@ -17,13 +17,13 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
 
-_LINE = 100
+_MAX_REPR_WIDTH = 100
 """The longest `repr` that stays on one line."""
 
 STATE_ATTRIBUTE = "modelcheck_state"
 """The instance attribute that holds a proxy's interned state."""
 
-PATH = "modelcheck_path"
+PATH_ATTRIBUTE = "modelcheck_path"
 """The class attribute that holds a component's dotted path; empty for the spec itself."""
 
 
@@ -35,28 +35,28 @@ class InternTable:
         self.name = name
         self.type = type_
         self.codec = codec
-        self.numbers: dict[Frozen, int] = {}
+        self.ids: dict[Frozen, int] = {}
         self.values: list[Frozen] = []
-        self._told: dict[int, Value] = {}
+        self._decoded: dict[int, Value] = {}
 
-    def number(self, obj: PyObject) -> int:
+    def intern(self, obj: PyObject) -> int:
         """Freeze an object and return the id of its value.
 
         Raises: `TypeMismatch` if it is not of the field's type.
         """
         frozen = self.codec.freeze(obj)
-        value_id = self.numbers.get(frozen)
+        value_id = self.ids.get(frozen)
         if value_id is None:
             value_id = len(self.values)
             self.values.append(frozen)  # # first, so that Ctrl-C leaves no dangling id
-            self.numbers[frozen] = value_id
+            self.ids[frozen] = value_id
         return value_id
 
     def value(self, value_id: int) -> Value:
         """Return the value with this id."""
-        if value_id not in self._told:
-            self._told[value_id] = to_value(self.codec.thaw(self.values[value_id]))
-        return self._told[value_id]
+        if value_id not in self._decoded:
+            self._decoded[value_id] = to_value(self.codec.thaw(self.values[value_id]))
+        return self._decoded[value_id]
 
 
 @dataclass(frozen=True)
@@ -66,33 +66,33 @@ class ObjectLayout:
     fields: dict[str, tuple[int, InternTable]] = field(
         default_factory=dict[str, tuple[int, InternTable]]
     )
-    parts: dict[str, ObjectLayout] = field(default_factory=dict[str, "ObjectLayout"])
+    components: dict[str, ObjectLayout] = field(default_factory=dict[str, "ObjectLayout"])
 
-    def at(self, path: str) -> ObjectLayout:
+    def component_at(self, path: str) -> ObjectLayout:
         """Return the layout of the component at `path`, creating it if necessary."""
         layout = self
         for name in path.split(".") if path else ():
-            layout = layout.parts.setdefault(name, ObjectLayout())
+            layout = layout.components.setdefault(name, ObjectLayout())
         return layout
 
-    def held(self, obj: PyObject) -> Iterator[tuple[int, InternTable, PyObject]]:
+    def touched_fields(self, obj: PyObject) -> Iterator[tuple[int, InternTable, PyObject]]:
         """Yield the fields in the `__dict__` of an object and its components, with their values."""
         for name, value in obj.__dict__.items():
             entry = self.fields.get(name)
             if entry is not None:
                 yield *entry, value
-            elif name in self.parts:
-                yield from self.parts[name].held(value)
+            elif name in self.components:
+                yield from self.components[name].touched_fields(value)
 
 
-def shape_of(tables: list[InternTable], components: tuple[Wiring, ...]) -> ObjectLayout:
+def build_object_layout(tables: list[InternTable], components: tuple[Wiring, ...]) -> ObjectLayout:
     """Return the layout of a spec whose fields, in state order, have these intern tables."""
     root = ObjectLayout()
     for each in components:
-        root.at(each.path)
+        root.component_at(each.path)
     for index, table in enumerate(tables):
         path, _, name = table.name.rpartition(".")
-        root.at(path).fields[name] = (index, table)
+        root.component_at(path).fields[name] = (index, table)
     return root
 
 
@@ -104,22 +104,31 @@ def make_proxy_class(
     `path` leads from the spec to the instances, and `layout` is theirs.
     """
     namespace: dict[str, object] = {
-        name: _reader(table, index, name) for name, (index, table) in layout.fields.items()
+        name: _field_descriptor(table, index, name)
+        for name, (index, table) in layout.fields.items()
     }
     for each in components:
         owner, _, name = each.path.rpartition(".")
         if owner == path:
-            proxy_class = make_proxy_class(each.cls, layout.parts[name], components, each.path)
-            namespace[name] = _LazyField(_made(name, proxy_class, each))
-    return subclass(cls, {"__slots__": (STATE_ATTRIBUTE,), PATH: path, **namespace, **told(layout)})
+            proxy_class = make_proxy_class(each.cls, layout.components[name], components, each.path)
+            namespace[name] = _LazyField(_component_builder(name, proxy_class, each))
+    return lookalike_subclass(
+        cls,
+        {
+            "__slots__": (STATE_ATTRIBUTE,),
+            PATH_ATTRIBUTE: path,
+            **namespace,
+            **repr_attributes(layout),
+        },
+    )
 
 
-def told(layout: ObjectLayout) -> dict[str, object]:
+def repr_attributes(layout: ObjectLayout) -> dict[str, object]:
     """Return the class attributes that give instances a `repr` listing their fields."""
-    return {"__repr__": _make_repr((*layout.fields, *layout.parts))}
+    return {"__repr__": _make_repr((*layout.fields, *layout.components))}
 
 
-def _made(
+def _component_builder(
     name: str, proxy_class: type[Component], wiring: Wiring
 ) -> Callable[[PyObject], PyObject]:
     def build_component(owner: PyObject) -> PyObject:
@@ -134,7 +143,7 @@ def _made(
     return build_component
 
 
-def subclass(spec_class: type, namespace: dict[str, object]) -> type:
+def lookalike_subclass(spec_class: type, namespace: dict[str, object]) -> type:
     """Return a subclass with the name, module and docstring of `spec_class`."""
     names = ("__module__", "__qualname__", "__doc__")
     return type(
@@ -144,7 +153,7 @@ def subclass(spec_class: type, namespace: dict[str, object]) -> type:
     )
 
 
-def _shown(obj: PyObject) -> str:
+def _format_attribute(obj: PyObject) -> str:
     return repr(obj) if isinstance(obj, Component) else format_object(obj)
 
 
@@ -153,10 +162,12 @@ def _make_repr(names: tuple[str, ...]) -> Callable[[PyObject], str]:
 
     def format_instance(instance: PyObject) -> str:
         parts = [
-            f"{name}={_shown(getattr(instance, name))}" for name in names if hasattr(instance, name)
+            f"{name}={_format_attribute(getattr(instance, name))}"
+            for name in names
+            if hasattr(instance, name)
         ]
         line = f"{type(instance).__name__}({', '.join(parts)})"
-        if len(line) <= _LINE:
+        if len(line) <= _MAX_REPR_WIDTH:
             return line
         return "\n  ".join([f"{type(instance).__name__}(", *(f"{each}," for each in parts)]) + "\n)"
 
@@ -178,7 +189,7 @@ class _LazyField:
         return self._read(instance)
 
 
-def _reader(table: InternTable, index: int, name: str) -> _LazyField:
+def _field_descriptor(table: InternTable, index: int, name: str) -> _LazyField:
     values, thaw = table.values, table.codec.thaw
 
     def read_shared(instance: PyObject) -> PyObject:
@@ -188,4 +199,4 @@ def _reader(table: InternTable, index: int, name: str) -> _LazyField:
         obj = instance.__dict__[name] = thaw(values[instance.modelcheck_state[index]])
         return obj
 
-    return _LazyField(thaw_and_keep if table.codec.mutable else read_shared)
+    return _LazyField(thaw_and_keep if table.codec.is_mutable else read_shared)

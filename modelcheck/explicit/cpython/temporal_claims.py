@@ -17,7 +17,7 @@ from modelcheck.semantics.ltl.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.ltl.grounding import ground, holds_at
+from modelcheck.semantics.ltl.grounding import atom_holds_at, ground_claim
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.ir.temporal import Temporal
 
-_JOINED: Final = {"all_of": Conjunction, "any_of": Disjunction}
+_CONNECTIVES: Final = {"all_of": Conjunction, "any_of": Disjunction}
 
 
 class PropositionError(Exception):
@@ -62,16 +62,16 @@ class TemporalInstance:
         self.arguments = arguments
         self._system = system
         self._method: PyObject = system.program.method(claim.name)
-        expression = self._method(system.instances.over(start), *arguments)
+        expression = self._method(system.instances.instance_over(start), *arguments)
         self.formula = _number_propositions(expression, [])
 
-    def truths(self, before: InternedState, after: InternedState) -> int:
+    def evaluate_propositions(self, before: InternedState, after: InternedState) -> int:
         """Return a bit for each proposition that is true after a step; equal states mean none.
 
         Raises: `PropositionError`.
         """
-        over, context = self._system.instances.over, self._system.run
-        context.previous, context.is_still = over(before), before == after
+        over, context = self._system.instances.instance_over, self._system.context
+        context.previous, context.is_stuttering = over(before), before == after
         conditions: list[PyObject] = []
         try:
             _number_propositions(self._method(over(after), *self.arguments), conditions)
@@ -82,7 +82,7 @@ class TemporalInstance:
             message = f"{self.name} raises {describe_exception(error, self._method)}"
             raise PropositionError(self.name, before, after, message) from None
         finally:
-            context.previous, context.is_still = None, False
+            context.previous, context.is_stuttering = None, False
 
 
 class WitnessQuery(TemporalInstance):
@@ -95,10 +95,10 @@ class WitnessQuery(TemporalInstance):
         self.name, self.premise, self.arguments = claim.name, premise, arguments
         self._system = system
         binding = system.binding(claim.parameters, arguments)
-        self._ground = ground(witness_claim(claim, premise), binding)
+        self._ground = ground_claim(witness_claim(claim, premise), binding)
         self.formula = self._ground.formula
 
-    def truths(self, before: InternedState, after: InternedState) -> int:
+    def evaluate_propositions(self, before: InternedState, after: InternedState) -> int:
         """Return a bit for each proposition that is true after a step.
 
         Raises: `PropositionError`.
@@ -106,10 +106,10 @@ class WitnessQuery(TemporalInstance):
         conditions = self._ground.conditions
         if not conditions:
             return 0
-        module, state = self._system.program.module, self._system.instances.state
+        module, state = self._system.program.module, self._system.instances.to_values
         step = None if before == after else state(before), state(after)
         try:
-            return sum(holds_at(module, each, *step) << n for n, each in enumerate(conditions))
+            return sum(atom_holds_at(module, each, *step) << n for n, each in enumerate(conditions))
         except EvaluationError as error:
             raise PropositionError(self.name, before, after, str(error)) from None
 
@@ -128,4 +128,4 @@ def _number_propositions(claim: PyObject, conditions: list[Callable[[], bool]]) 
         case "implies":
             return Implies(operands[0], operands[1])
         case "all_of" | "any_of":
-            return _JOINED[claim.word](tuple(operands))
+            return _CONNECTIVES[claim.word](tuple(operands))

@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.domains import (
     Arguments,
-    Bindings,
+    BindingEnumerator,
     DomainError,
     binding_enumerator,
 )
@@ -32,7 +32,12 @@ Outcome: TypeAlias = InternedState | StepError
 Transition: TypeAlias = tuple[int, Arguments, Arguments, Outcome]
 """A `model.Transition` over interned states."""
 
-_NO_START: Final[Transition] = (INIT_ACTION, (), (), StepError(str(NO_INITIAL_STATE.error), None))
+_NO_INITIAL_TRANSITION: Final[Transition] = (
+    INIT_ACTION,
+    (),
+    (),
+    StepError(str(NO_INITIAL_STATE.error), None),
+)
 
 
 class TransitionSystem:
@@ -47,10 +52,10 @@ class TransitionSystem:
         module = program.module
         self.program = program
         self.instances = instances or InstanceFactory(program)
-        self.ways = ActionPredicates(program, self.instances)
-        self.run = ChoiceEnumerator(self.ways)
+        self.predicates = ActionPredicates(program, self.instances)
+        self.context = ChoiceEnumerator(self.predicates)
         self._init: PyObject = program.method(module.init.name)
-        self._actions: list[tuple[int, PyObject, Bindings]] = [
+        self._actions: list[tuple[int, PyObject, BindingEnumerator]] = [
             (
                 index,
                 program.method(each.name),
@@ -59,50 +64,52 @@ class TransitionSystem:
             for index, each in enumerate(module.actions)
         ]
 
-    def initial(self) -> Iterator[Transition]:
+    def initial_transitions(self) -> Iterator[Transition]:
         """Yield an outcome of `@init` for each sequence of choices.
 
         If a guard fails for all of them, yields one evaluation error.
         """
-        self.run.forget()
+        self.context.reset()
         is_empty = True
-        for transition in self._outcomes(INIT_ACTION, self._init, (), None):
+        for transition in self._run_all_choices(INIT_ACTION, self._init, (), None):
             is_empty = False
             yield transition
         if is_empty:
-            yield _NO_START
+            yield _NO_INITIAL_TRANSITION
 
-    def initial_within(self, max_runs: int) -> list[Transition] | None:
+    def initial_transitions_if_few(self, max_runs: int) -> list[Transition] | None:
         """Return the initial transitions, or `None` if `@init` must run over `max_runs` times."""
-        self.run.forget()
+        self.context.reset()
         transitions: list[Transition] = []
         for _ in range(max_runs):
-            transition = self._outcome(INIT_ACTION, self._init, (), None)
+            transition = self._run_once(INIT_ACTION, self._init, (), None)
             if transition is not None:
                 transitions.append(transition)
-            if not self.run.advance():
-                return transitions or [_NO_START]
+            if not self.context.advance():
+                return transitions or [_NO_INITIAL_TRANSITION]
         return None
 
-    def start_by(self, option_indexes: Sequence[int]) -> Transition | None:
+    def initial_transition_for(self, option_indexes: Sequence[int]) -> Transition | None:
         """Run `@init` once, choosing the options with these indexes."""
-        self.run.follow_places(option_indexes)
-        return self._outcome(INIT_ACTION, self._init, (), None)
+        self.context.force_indexes(option_indexes)
+        return self._run_once(INIT_ACTION, self._init, (), None)
 
-    def steps(self, state: InternedState) -> Iterator[Transition]:
+    def successors(self, state: InternedState) -> Iterator[Transition]:
         """Yield every transition from a state, ordered by action, binding and choices."""
-        view = self.instances.over(state)
-        self.run.forget()
+        view = self.instances.instance_over(state)
+        self.context.reset()
         for action in self._actions:
-            yield from self._of_action(action, view, state)
+            yield from self._run_all_bindings(action, view, state)
 
-    def steps_by(self, index: int, state: InternedState) -> Iterator[Transition]:
+    def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         """Yield the transitions of the action with this index."""
-        self.run.forget()
-        yield from self._of_action(self._actions[index], self.instances.over(state), state)
+        self.context.reset()
+        yield from self._run_all_bindings(
+            self._actions[index], self.instances.instance_over(state), state
+        )
 
-    def _of_action(
-        self, action: tuple[int, PyObject, Bindings], view: PyObject, state: InternedState
+    def _run_all_bindings(
+        self, action: tuple[int, PyObject, BindingEnumerator], view: PyObject, state: InternedState
     ) -> Iterator[Transition]:
         index, body, enumerate_bindings = action
         for arguments in enumerate_bindings(view):
@@ -110,9 +117,9 @@ class TransitionSystem:
                 raised = StepError(describe_exception(arguments.error, arguments.domain), None)
                 yield index, arguments.arguments, (), raised
             else:
-                yield from self._outcomes(index, body, arguments, state)
+                yield from self._run_all_choices(index, body, arguments, state)
 
-    def following(
+    def find_transition(
         self,
         index: int,
         argument_values: tuple[Value, ...],
@@ -124,16 +131,16 @@ class TransitionSystem:
         For `@init`, `index` is `INIT_ACTION` and `state` is `None`.
         """
         if state is None:
-            return self._followed(INIT_ACTION, self._init, (), choices, None)
+            return self._run_with_choices(INIT_ACTION, self._init, (), choices, None)
         _, body, enumerate_bindings = self._actions[index]
-        for arguments in enumerate_bindings(self.instances.over(state)):
+        for arguments in enumerate_bindings(self.instances.instance_over(state)):
             if isinstance(arguments, DomainError):
                 return None
             if tuple(map(to_value, arguments)) == argument_values:
-                return self._followed(index, body, arguments, choices, state)
+                return self._run_with_choices(index, body, arguments, choices, state)
         return None
 
-    def _followed(
+    def _run_with_choices(
         self,
         index: int,
         body: PyObject,
@@ -141,40 +148,42 @@ class TransitionSystem:
         choices: tuple[Value, ...],
         state: InternedState | None,
     ) -> Transition | None:
-        self.run.follow(choices)
-        return next(self._outcomes(index, body, arguments, state), None)
+        self.context.force_values(choices)
+        return next(self._run_all_choices(index, body, arguments, state), None)
 
-    def _outcomes(
+    def _run_all_choices(
         self, index: int, body: PyObject, arguments: Arguments, state: InternedState | None
     ) -> Iterator[Transition]:
-        context = self.run
+        context = self.context
         while True:
-            transition = self._outcome(index, body, arguments, state)
+            transition = self._run_once(index, body, arguments, state)
             if transition is not None:
                 yield transition
-            elif context.is_followed:
+            elif context.is_forced_by_value:
                 return
             if not context.advance():
                 return
 
-    def _outcome(
+    def _run_once(
         self, index: int, body: PyObject, arguments: Arguments, state: InternedState | None
     ) -> Transition | None:
         """Run a method once with the current script; return `None` if it is disabled."""
-        instances, context = self.instances, self.run
-        instance = instances.blank() if state is None else instances.over(state)
-        context.begin()
+        instances, context = self.instances, self.context
+        instance = instances.blank_instance() if state is None else instances.instance_over(state)
+        context.rewind()
         try:
             body(instance, *arguments)
             after = (
-                instances.begun(instance) if state is None else instances.changed(state, instance)
+                instances.state_after_init(instance)
+                if state is None
+                else instances.state_after_action(state, instance)
             )
         except Disabled:
             return None
         except MemoryError:
             raise
         except OutOfBounds as error:
-            unchecked = instances.values_left(instance)
+            unchecked = instances.unchecked_values(instance)
             return index, arguments, context.choices, StepError(str(error), unchecked)
         except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
             return (
@@ -189,7 +198,7 @@ class TransitionSystem:
         """Return whether a transition is one of a fault action."""
         return transition[0] != INIT_ACTION and self.program.module.actions[transition[0]].fault
 
-    def step(self, transition: Transition) -> Step:
+    def to_step(self, transition: Transition) -> Step:
         """Convert a transition to the values of a trace."""
         index, arguments, choices, outcome = transition
         actions = self.program.module.actions
@@ -202,7 +211,7 @@ class TransitionSystem:
         action = None if index == INIT_ACTION else actions[index].name
         if isinstance(outcome, StepError):
             return Step(action, binding, choice_values, outcome.state, outcome.message)
-        return Step(action, binding, choice_values, self.instances.state(outcome))
+        return Step(action, binding, choice_values, self.instances.to_values(outcome))
 
     @staticmethod
     def binding(parameters: tuple[PyObject, ...], arguments: Arguments) -> Binding:
@@ -214,8 +223,8 @@ class TransitionSystem:
 def initial_states(program: Program) -> list[Step]:
     """Return the initial states, one step for each sequence of choices of `@init`."""
     system = TransitionSystem(program)
-    with use_context(system.run):
-        return [system.step(each) for each in system.initial()]
+    with use_context(system.context):
+        return [system.to_step(each) for each in system.initial_transitions()]
 
 
 def successors(program: Program, state: State) -> list[Step]:
@@ -224,5 +233,8 @@ def successors(program: Program, state: State) -> list[Step]:
     Raises: `TypeError` or `TypeMismatch` if `state` is not one of the program's.
     """
     system = TransitionSystem(program)
-    with use_context(system.run):
-        return [system.step(each) for each in system.steps(system.instances.packed(state))]
+    with use_context(system.context):
+        return [
+            system.to_step(each)
+            for each in system.successors(system.instances.intern_values(state))
+        ]

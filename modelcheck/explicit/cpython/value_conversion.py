@@ -30,7 +30,7 @@ from modelcheck.ir.values import (
     Value,
     format_value,
     is_tuple,
-    tuple_of,
+    make_tuple_value,
 )
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a
@@ -50,14 +50,14 @@ def to_value(obj: PyObject) -> Value:
         return Atom(type(obj).__name__, repr(obj), obj.index)
     if isinstance(obj, Enum):
         return Atom(type(obj).__name__, obj.name, list(type(obj)).index(obj))
-    return _container(obj)
+    return _container_to_value(obj)
 
 
-def _container(obj: PyObject) -> Value:
+def _container_to_value(obj: PyObject) -> Value:
     if is_a(obj, tuple) and hasattr(obj, "_fields"):
         return Record(type(obj).__name__, obj._fields, tuple(map(to_value, obj)))
     if is_a(obj, tuple):
-        return tuple_of(tuple(map(to_value, obj)))
+        return make_tuple_value(tuple(map(to_value, obj)))
     if is_a(obj, list):
         return tuple(map(to_value, obj))
     if (names := field_names(class_of(obj))) is not None:
@@ -99,7 +99,7 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             named = zip((field for field, _ in fields), parts, strict=True)
             return parts if is_tuple(name) else classes[name](**dict(named))
         case UnionType(options), _:
-            return _option_of(value, options, classes)
+            return _union_to_object(value, options, classes)
         case SetType(element, frozen), frozenset():
             members = (to_object(each, element, classes) for each in value)
             return frozenset(members) if frozen else set(members)
@@ -115,7 +115,9 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             raise TypeError(message)
 
 
-def _option_of(value: Value, options: tuple[Type, ...], classes: Mapping[str, type]) -> PyObject:
+def _union_to_object(
+    value: Value, options: tuple[Type, ...], classes: Mapping[str, type]
+) -> PyObject:
     for option in options:
         try:
             return to_object(value, option, classes)

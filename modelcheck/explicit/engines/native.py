@@ -23,7 +23,7 @@ from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.jit.options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Observer
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.liveness.native.checker import (
     CompleteSearch,
     ReducedSearch,
@@ -32,7 +32,7 @@ from modelcheck.explicit.liveness.native.checker import (
 from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
 from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, merge_results
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck
 from modelcheck.explicit.search.initial_states import InitialStates, enumerate_initial_states
@@ -42,20 +42,20 @@ from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
-from modelcheck.ir.digest import digest_of
+from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
 if TYPE_CHECKING:
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
 
-EVERY_STATE: Final = (
+SYMMETRY_UNSOUND_NOTE: Final = (
     "symmetry reduction is off: in some state a step or a claim raises, has an empty choice inside "
     "`any`, `all` or `in`, or exceeds the limits of compiled code, and which does so first may "
     "depend on the elements' names"
 )
 
-LARGE_SETS: Final = (
+SPARSE_SETS_NOTE: Final = (
     "symmetry reduction is off: a set has so many possible members that it is stored as a sorted "
     "array"
 )
@@ -67,7 +67,7 @@ def explore(
     program: Program,
     options: Options,
     native: NativeOptions,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     liveness_memo: LivenessMemo | None = None,
 ) -> Result:
     """Model-check `program` with compiled code; the verdicts are those of `reference.explore`.
@@ -80,19 +80,19 @@ def explore(
     program = replace(program, module=spec_to_compile(program.module, options.properties))
     module, monitor, group = program.module, LimitMonitor(options.limits, observer), TRIVIAL_GROUP
     if native.is_symmetric:
-        group = monitor.bounded(lambda: symmetry_group(module))
+        group = monitor.run_with_limits(lambda: symmetry_group(module))
     check = _NativeCheck(program, module, group, options, native, monitor)
     try:
         return check.run(liveness_memo)
     except SymmetryUnsound:
         result = replace(check, group=TRIVIAL_GROUP).run()
-        return replace(result, note=f"{module.name}: {EVERY_STATE}")
+        return replace(result, note=f"{module.name}: {SYMMETRY_UNSOUND_NOTE}")
     except Unsupported:
         result = explore_with_sparse_sets(program, options, native, monitor)
         if result is None:
             raise
         if group.order > 1:
-            result = replace(result, note=result.note or f"{module.name}: {LARGE_SETS}")
+            result = replace(result, note=result.note or f"{module.name}: {SPARSE_SETS_NOTE}")
         return result
 
 
@@ -143,70 +143,72 @@ class _NativeCheck:
         """Compile, search, build the traces, and check liveness."""
         liveness = None if memo is None else memo.get(self._memo_key())
         code, liveness_code = self._compile(with_liveness=liveness is None)
-        system = self.monitor.bounded(lambda: TransitionSystem(self.program))
-        with use_context(system.run):
+        system = self.monitor.run_with_limits(lambda: TransitionSystem(self.program))
+        with use_context(system.context):
             safety = self._search(code, system)
             result = self._build_traces(safety)
             if liveness_code is not None:
                 liveness = self._check_liveness(safety, liveness_code, result.stopped)
                 if memo is not None and result.stopped is None and _is_reproducible(liveness):
-                    states = liveness.states or result.figures.distinct
+                    states = liveness.states or result.statistics.distinct
                     memo[self._memo_key()] = replace(liveness, states=states)
         if any(field.ghost for field in self.module.fields):
             unread = wasteful_ghosts(self.module, lambda: _field_values(safety.result, code.layout))
-            result = replace(result, unread=unread)
+            result = replace(result, unused_ghosts=unread)
         if liveness is not None:
             result = merge_results(result, liveness)
-        if (unsupported := safety.initial_states.left) is not None:
+        if (unsupported := safety.initial_states.fallback_reason) is not None:
             note = f"{self.module.name}: {_SLOW_INITIAL_STATES_NOTE}"
-            result = replace(result, note=result.note or f"{note}: {unsupported.advised}")
+            result = replace(result, note=result.note or f"{note}: {unsupported.message_with_hint}")
         if _is_shared_bit_set(safety) and result.stopped not in NONDETERMINISTIC_STOPS:
             return self._resolve_shared_bit(code, result)
         return result
 
     def _memo_key(self) -> tuple[str, Options]:
-        return digest_of(self.module), self.options
+        return module_digest(self.module), self.options
 
     def _compile(self, *, with_liveness: bool) -> tuple[CompiledSpec, LivenessCode | None]:
         """Compile the spec, and start compiling its liveness code, if any, in the background."""
         native = self.native
         max_bytes = max_budget_bytes(self.options.limits.memory_bytes)
         precompiler = LivenessPrecompiler(self.module, self.options, native.cache)
-        interleaved = (precompiler.write,) if with_liveness else ()
-        code = self.monitor.bounded(
+        interleaved = (precompiler.generate,) if with_liveness else ()
+        code = self.monitor.run_with_limits(
             lambda: compile_spec(
-                self.module, self.group, native.cache, max_bytes, native.care, *interleaved
+                self.module, self.group, native.cache, max_bytes, native.opt_level, *interleaved
             )
         )
-        precompiler.begin()
+        precompiler.start_compiling()
         return code, precompiler.code
 
     def _search(self, code: CompiledSpec, system: TransitionSystem) -> _SafetySearch:
         """Run the BFS that checks safety claims, covers and deadlock."""
         module, names, monitor = self.module, self.options.properties, self.monitor
-        fallback = monitor.bounded(
+        fallback = monitor.run_with_limits(
             lambda: ReferenceFallback(
                 system,
                 code.layout,
                 code.bits,
                 names,
                 is_symmetric=self.group.order > 1,
-                canonical=code.canonical,
+                canonical=code.canonicalise,
                 compiled=module,
             )
         )
-        refinement = InitialRefinementCheck(fallback, code) if fallback.judge_of.refined else None
-        initial = monitor.bounded(lambda: enumerate_initial_states(fallback, self.native.cache))
+        refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
+        initial = monitor.run_with_limits(
+            lambda: enumerate_initial_states(fallback, self.native.cache)
+        )
         batches: list[bytes] = []
         masking = sum(1 << action for action in masking_actions(module))
-        result = search(
+        result = parallel_bfs(
             code.kernel,
-            code.bits.meaning(names),
+            code.bits.masks(names),
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
             search_config(module, self.options, self.native, code, masking),
             monitor,
-            code.better,
+            code.compile_optimised,
             lambda: refinement is not None and refinement.has_violation,
         )
         return _SafetySearch(result, code, fallback, initial, batches, refinement)
@@ -226,12 +228,14 @@ class _NativeCheck:
         builder = ResultBuilder(
             self.module, names, safety.code.bits, self.group, safety.result, traces
         )
-        if options.is_read:
+        if options.picks_best_traces:
             with suppress(*STOP_EXCEPTIONS):  # the traces that BFS found are equally short
-                self.monitor.bounded(
-                    lambda: traces.choose(builder.findings(), options, self.native.cache)
+                self.monitor.run_with_limits(
+                    lambda: traces.choose_best_traces(
+                        builder.collect_hits(), options, self.native.cache
+                    )
                 )
-        return builder.result(self.monitor)
+        return builder.build_result(self.monitor)
 
     def _check_liveness(
         self, safety: _SafetySearch, code: LivenessCode, stopped: Reason | None
@@ -243,7 +247,7 @@ class _NativeCheck:
             else ReducedSearch(safety.code, safety.result.generated * order)
         )
         return check_liveness_natively(
-            safety.fallback.machine,
+            safety.fallback.system,
             self.options,
             self.native,
             self.monitor,
@@ -258,7 +262,9 @@ class _NativeCheck:
 
         Searches again, to the same depth, for these claims alone.
         """
-        names = frozenset(each.name for each in code.bits.more_states + code.bits.more_steps)
+        names = frozenset(
+            each.name for each in code.bits.overflow_states + code.bits.overflow_steps
+        )
         refinements = tuple(
             replace(each, compares_fairness=False)
             for each in self.program.module.refinements
@@ -268,7 +274,7 @@ class _NativeCheck:
         module = Typed(replace(claims, temporal=(), fair=(), refinements=refinements))
         limits = self.options.limits
         if result.stopped is Reason.STOPPED:
-            limits = replace(limits, depth=result.figures.depth)
+            limits = replace(limits, depth=result.statistics.depth)
         options = replace(self.options, limits=limits, keep_going=True, properties=names)
         program = replace(self.program, module=module)
         second = replace(self, program=program, module=module, options=options).run()
@@ -295,8 +301,8 @@ def _is_shared_bit_set(safety: _SafetySearch) -> bool:
     """Return whether one of the claims that share a bit is violated."""
     bits, result = safety.code.bits, safety.result
     return bool(
-        (bits.more_states and SHARED_BIT in result.first)
-        or (bits.more_steps and SHARED_BIT in result.steps)
+        (bits.overflow_states and SHARED_BIT in result.first_states)
+        or (bits.overflow_steps and SHARED_BIT in result.first_steps)
     )
 
 
@@ -315,10 +321,10 @@ def _record_initial_states(
 ) -> Iterator[bytes]:
     """Yield the batches of initial states, checking refinement and appending them to `batches`."""
     index, size = 0, layout.words * 8
-    for batch in initial.pieces():
+    for batch in initial.batches():
         if refinement is not None:
             for offset in range(0, len(batch), size):
-                refinement.look(index, batch[offset : offset + size])
+                refinement.check_state(index, batch[offset : offset + size])
                 index += 1
         if batch:
             batches.append(batch)

@@ -22,10 +22,14 @@ from modelcheck.explicit.model import StepError
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck, InitialStateHit
-from modelcheck.explicit.search.initial_states import InitialStates, each_state
+from modelcheck.explicit.search.initial_states import InitialStates, iter_packed_states
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
-from modelcheck.explicit.traces.native_shortest import NativePathOracle, functions_for
-from modelcheck.explicit.traces.shortest import best_shown, memoised_successors, targets
+from modelcheck.explicit.traces.native_shortest import NativePathOracle, compile_sweep_functions
+from modelcheck.explicit.traces.shortest import (
+    best_trace_and_hit,
+    memoised_successors,
+    trace_targets,
+)
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.native_coverage import (
@@ -33,7 +37,7 @@ from modelcheck.explicit.vacuity.native_coverage import (
     uncovered_probes,
 )
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     AbstractActionCoverage,
     AssumptionResult,
@@ -99,14 +103,14 @@ class TraceBuilder:
         self._program = program
         self._code = code
         self._fallback = fallback
-        self._system = fallback.machine
-        self._model = SpecModel(fallback.machine)
+        self._system = fallback.system
+        self._model = SpecModel(fallback.system)
         self._initial_states = initial_states
         self._search = search
         self._initial_hits = (
             dict[tuple[ClaimKind, str], InitialStateHit]()
             if initial_refinement is None
-            else initial_refinement.seen
+            else initial_refinement.hits
         )
         self._concrete_steps: dict[
             tuple[InternedState | None, int], tuple[Transition, InternedState]
@@ -123,169 +127,187 @@ class TraceBuilder:
         """The results of the spec's assumptions."""
         return check_assumptions(self._program)
 
-    def matched(self) -> tuple[AbstractActionCoverage, ...]:
+    def abstract_action_coverage(self) -> tuple[AbstractActionCoverage, ...]:
         """Return which abstract actions each selected refinement has exercised."""
         actions = abstract_actions(self._program.module)
-        first = len(self._fallback.asking.marks.clauses)
+        first = len(self._fallback.coverage.probes.clauses)
         unseen = (
             uncovered_probes(self._search, first + len(actions)) if actions else frozenset[int]()
         )
         seen = {each for position, each in enumerate(actions, first) if position not in unseen}
-        return self._fallback.judge_of.matched(seen)
+        return self._fallback.claims.abstract_action_coverage(seen)
 
-    def untested(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
+    def find_vacuity(self, properties: tuple[PropertyResult, ...]) -> tuple[VacuousPass, ...]:
         """Return the vacuity diagnostics of a complete search, and its hidden deadlock, if any."""
-        coverage, names = self._fallback.asking, self._names
+        coverage, names = self._fallback.coverage, self._names
         coverage.finish()
-        probes = coverage.marks
+        probes = coverage.probes
         gaps = coverage_gaps(self._search, self._code, len(probes.clauses), properties, names)
-        uncovered = gaps.unasked & coverage.unasked
+        uncovered = gaps.uncovered & coverage.uncovered
         diagnostics = vacuity_diagnostics(
             self._program.module, probes, uncovered, gaps.finals, properties
         )
-        if gaps.rest is None:
+        if gaps.hidden_deadlock_path is None:
             return diagnostics
-        transitions_so_far, last = self._run(gaps.rest)
-        enabled = [action for action, _, _, _ in self._system.steps(last)]
+        transitions_so_far, last = self._concretise_path(gaps.hidden_deadlock_path)
+        enabled = [action for action, _, _, _ in self._system.successors(last)]
         return *diagnostics, hidden_deadlock_diagnostic(self._system, transitions_so_far, enabled)
 
-    def others(self) -> Iterator[tuple[Hit, HitLocation]]:
+    def hits_without_bits(self) -> Iterator[tuple[Hit, HitLocation]]:
         """Yield the hits that have no claim bit of their own."""
         for (kind, _), seen in self._initial_hits.items():
             if kind is ClaimKind.REFINEMENT:
                 yield seen.hit, HitLocation((seen.state,))
         evaluation = Hit("evaluation", ClaimKind.EVALUATION)
-        for _, where in sorted(self._raised(), key=itemgetter(0)):
+        for _, where in sorted(self._evaluation_errors(), key=itemgetter(0)):
             yield evaluation, where
         if self._search.stopped in NONDETERMINISTIC_STOPS:
-            yield from self._of_shared()
+            yield from self._shared_bit_hits()
 
-    def _of_shared(self) -> Iterator[tuple[Hit, HitLocation]]:
+    def _shared_bit_hits(self) -> Iterator[tuple[Hit, HitLocation]]:
         """Yield the claims sharing a bit that are violated where that bit was first set."""
-        search, bits, to_interned = self._search, self._code.bits, self._fallback.known
-        claims = self._fallback.judge_of
-        if bits.more_states and SHARED_BIT in search.first:
-            index = search.first[SHARED_BIT]
-            names = {each.name for each in bits.more_states}
-            for hit in claims.of_state(to_interned(search.state(index))):
+        search, bits, to_interned = self._search, self._code.bits, self._fallback.to_interned
+        claims = self._fallback.claims
+        if bits.overflow_states and SHARED_BIT in search.first_states:
+            index = search.first_states[SHARED_BIT]
+            names = {each.name for each in bits.overflow_states}
+            for hit in claims.check_state(to_interned(search.state(index))):
                 if hit.name in names:
                     yield Hit(hit.name, hit.kind), hit_location(search, index)
-        if bits.more_steps and SHARED_BIT in search.steps:
-            before, after = search.steps[SHARED_BIT]
-            names = {each.name for each in bits.more_steps}
-            for hit in claims.of_step(to_interned(search.state(before)), to_interned(after)):
+        if bits.overflow_steps and SHARED_BIT in search.first_steps:
+            before, after = search.first_steps[SHARED_BIT]
+            names = {each.name for each in bits.overflow_steps}
+            for hit in claims.check_step(to_interned(search.state(before)), to_interned(after)):
                 if hit.name in names:
                     yield Hit(hit.name, hit.kind), hit_location(search, before, step_to=after)
 
-    def _raised(self) -> Iterator[tuple[_DiscoveryOrder, HitLocation]]:
+    def _evaluation_errors(self) -> Iterator[tuple[_DiscoveryOrder, HitLocation]]:
         """Yield the first evaluation error of each origin, with its discovery order."""
         search = self._search
-        if RAISED in search.first:
-            *before, index = search.store.path(search.first[RAISED])
+        if RAISED in search.first_states:
+            *before, index = search.store.path_to(search.first_states[RAISED])
             state = search.state(index)
-            order = self._leading(before[-1], state) if before else self._beginning(state)
+            order = (
+                self._successor_order(before[-1], state)
+                if before
+                else self._initial_state_order(state)
+            )
             yield (*order, 1), hit_location(search, index)
-        if RAISED in search.steps:
-            parent, after = search.steps[RAISED]
-            order = self._leading(parent, after)
+        if RAISED in search.first_steps:
+            parent, after = search.first_steps[RAISED]
+            order = self._successor_order(parent, after)
             yield (*order, 0), hit_location(search, parent, step_to=after)
-        if search.raising is not None:
-            order = self._moment(search.raising, lambda _, each: isinstance(each[3], StepError))
-            yield (*order, 0), hit_location(search, search.raising, raises=True)
+        if search.first_step_error is not None:
+            order = self._transition_order(
+                search.first_step_error, lambda _, each: isinstance(each[3], StepError)
+            )
+            yield (*order, 0), hit_location(search, search.first_step_error, raises=True)
         for (kind, _), seen in self._initial_hits.items():
             if kind is ClaimKind.EVALUATION:
-                yield (_NO_PARENT, seen.number, 1), HitLocation((seen.state,))
-        if search.unclear is not None:
-            yield (search.unclear, 0, 0), hit_location(search, search.unclear, is_stuck=True)
+                yield (_NO_PARENT, seen.index, 1), HitLocation((seen.state,))
+        if search.first_final_error is not None:
+            yield (
+                (search.first_final_error, 0, 0),
+                hit_location(search, search.first_final_error, is_stuck=True),
+            )
 
-    def _beginning(self, stored: int) -> tuple[int, int]:
-        return _NO_PARENT, self._start(stored)
+    def _initial_state_order(self, stored: int) -> tuple[int, int]:
+        return _NO_PARENT, self._initial_state_index(stored)
 
-    def _leading(self, parent: int, stored: int) -> tuple[int, int]:
-        return self._moment(parent, lambda before, each: self._leads_to(before, each, stored))
+    def _successor_order(self, parent: int, stored: int) -> tuple[int, int]:
+        return self._transition_order(
+            parent, lambda before, each: self._leads_to(before, each, stored)
+        )
 
-    def _moment(
+    def _transition_order(
         self, parent: int, matches: Callable[[InternedState, Transition], bool]
     ) -> tuple[int, int]:
         """Return `parent` and the index of its first transition that `matches`."""
-        before = self._fallback.known(self._search.state(parent))
-        transitions = self._system.steps(before)
+        before = self._fallback.to_interned(self._search.state(parent))
+        transitions = self._system.successors(before)
         return parent, next(
             position for position, each in enumerate(transitions) if matches(before, each)
         )
 
-    def _start(self, stored: int) -> int:
+    def _initial_state_index(self, stored: int) -> int:
         """Return the index of the first initial state whose canonical form is `stored`."""
         size = self._fallback.layout.words * 8
-        for position, packed in enumerate(each_state(self._initial_states, size)):
-            if self._code.canonical(int.from_bytes(packed, "little")) == stored:
+        for position, packed in enumerate(iter_packed_states(self._initial_states, size)):
+            if self._code.canonicalise(int.from_bytes(packed, "little")) == stored:
                 return position
         message = "a stored initial state is missing from the enumeration"
         raise InternalError(message)
 
-    def choose(self, hits: HitLog[HitLocation], options: Options, cache: Cache) -> None:
+    def choose_best_traces(self, hits: HitLog[HitLocation], options: Options, cache: Cache) -> None:
         """Pick the best of the shortest traces for each hit that is displayed."""
-        if not hits.looked_at(options):
+        if not hits.displayed_keys(options):
             return
 
         search, level_count = self._search, len(self._search.store.level_starts)
-        all_targets = targets(self._model, hits, options, lambda where: where.is_stuck)
+        all_targets = trace_targets(self._model, hits, options, lambda where: where.is_stuck)
         reachable = [
-            target for target in all_targets if level_count > target.depth + target.is_over
+            target for target in all_targets if level_count > target.depth + target.is_terminal
         ]
         if not reachable:
             return
 
-        functions = functions_for(self._code, search.kernels[-1].engine, cache)
+        functions = compile_sweep_functions(self._code, search.kernels[-1].engine, cache)
         successors = memoised_successors(self._model)
         for target in reachable:
             oracle = NativePathOracle(
                 functions, search, self._fallback, successors, self._initial_states, target
             )
-            best = best_shown(self._model, target, oracle)
+            best = best_trace_and_hit(self._model, target, oracle)
             if best is not None:
                 self._best[target.key] = best
 
-    def shown(self, located: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
+    def replay_hit(self, located: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
         """Return the replayed trace of a hit, and the hit at its end."""
         expected = located.hit
         best = self._best.get((expected.kind, expected.name))
         if best is None:
-            return self._shown(expected, located.where)
+            return self._replay_bfs_path(expected, located.where)
         return validate_trace(self._model, *best)
 
-    def _shown(self, expected: Hit, where: HitLocation) -> tuple[Trace, Hit]:
-        transitions_so_far, last = self._run(where.path)
-        for transition in self._ends(where, last):
-            for hit in self._hits(last, transition, where):
-                if (hit.kind, hit.name) == (expected.kind, expected.name) and self._was_asked(hit):
+    def _replay_bfs_path(self, expected: Hit, where: HitLocation) -> tuple[Trace, Hit]:
+        transitions_so_far, last = self._concretise_path(where.path)
+        for transition in self._last_step_candidates(where, last):
+            for hit in self._hits_at_end(last, transition, where):
+                if (hit.kind, hit.name) == (
+                    expected.kind,
+                    expected.name,
+                ) and self._was_seen_by_search(hit):
                     steps = (
                         [*transitions_so_far, transition]
                         if transition is not None
                         else transitions_so_far
                     )
-                    trace = Trace(tuple(map(self._system.step, steps)))
+                    trace = Trace(tuple(map(self._system.to_step, steps)))
                     return validate_trace(self._model, trace, hit)
         message = f"the Python engine does not reproduce the hit of {expected.name}"
         raise InternalError(message)
 
-    def _run(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
+    def _concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
         """Return concrete transitions along a path of canonical states, and the last state."""
         transitions_so_far: list[Transition] = []
         last: InternedState | None = None
         for stored in path:
-            transition, last = self._next(last, stored)
+            transition, last = self._concretise_step(last, stored)
             transitions_so_far.append(transition)
         return transitions_so_far, last or ()
 
-    def _next(self, last: InternedState | None, stored: int) -> tuple[Transition, InternedState]:
+    def _concretise_step(
+        self, last: InternedState | None, stored: int
+    ) -> tuple[Transition, InternedState]:
         """Return the first transition into the orbit of `stored`, and its target; memoised."""
         cached = self._concrete_steps.get((last, stored))
         if cached is None:
             if last is None:
-                transitions = self._initial_states.taken([self._start(stored)])
+                transitions = self._initial_states.transitions_at(
+                    [self._initial_state_index(stored)]
+                )
             else:
-                transitions = self._system.steps(last)
+                transitions = self._system.successors(last)
             transition = next(
                 (each for each in transitions if self._leads_to(last, each, stored)), None
             )
@@ -300,15 +322,19 @@ class TraceBuilder:
         if isinstance(after, StepError):
             return False
         fallback = self._fallback
-        packed = fallback.packed(after) if before is None else fallback.after(before, after)
-        return self._code.canonical(packed) == stored
+        packed = (
+            fallback.to_packed(after) if before is None else fallback.pack_successor(before, after)
+        )
+        return self._code.canonicalise(packed) == stored
 
-    def _ends(self, where: HitLocation, last: InternedState) -> Iterator[Transition | None]:
+    def _last_step_candidates(
+        self, where: HitLocation, last: InternedState
+    ) -> Iterator[Transition | None]:
         """Yield the candidates for the trace's last step; `None` if the hit is in the state."""
         if where.step_to is None and not where.raises:
             yield None
             return
-        for transition in list(self._system.steps(last)):
+        for transition in list(self._system.successors(last)):
             if where.raises:
                 matches = isinstance(transition[3], StepError)
             else:
@@ -318,20 +344,20 @@ class TraceBuilder:
             if matches:
                 yield transition
 
-    def _was_asked(self, hit: Hit) -> bool:
+    def _was_seen_by_search(self, hit: Hit) -> bool:
         """Return whether the search saw this error too; it skips the covers it has reached."""
         return hit.raiser is None or hit.raiser in self._fallback.raisers
 
-    def _hits(
+    def _hits_at_end(
         self, last: InternedState, transition: Transition | None, where: HitLocation
     ) -> list[Hit]:
-        claims = self._fallback.judge_of
+        claims = self._fallback.claims
         if where.is_stuck:
-            return claims.of_stuck(last)
+            return claims.check_deadlock(last)
         if transition is None:
-            hits = claims.outside(last)[1] + claims.of_state(last)
-            return hits if len(where.path) > 1 else hits + claims.of_start(last)
+            hits = claims.check_state_constraints(last)[1] + claims.check_state(last)
+            return hits if len(where.path) > 1 else hits + claims.check_initial_state(last)
         after = transition[3]
         if isinstance(after, StepError):
             return [Hit("evaluation", ClaimKind.EVALUATION, (), after.message)]
-        return claims.of_step(last, after)
+        return claims.check_step(last, after)

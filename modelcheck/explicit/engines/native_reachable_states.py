@@ -11,7 +11,7 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_states import enumerate_initial_states
 from modelcheck.explicit.search.interface import search_config
@@ -38,37 +38,37 @@ def native_reachable_states(
     """
     group = symmetry_group(program.module) if native.is_symmetric else TRIVIAL_GROUP
     try:
-        return _collect(program, limits, native, group)
+        return _search_states(program, limits, native, group)
     except SymmetryUnsound:
-        return _collect(program, limits, native, TRIVIAL_GROUP)
+        return _search_states(program, limits, native, TRIVIAL_GROUP)
 
 
-def _collect(
+def _search_states(
     program: Program, limits: Limits, native: NativeOptions, group: SymmetryGroup
 ) -> PackedStates:
     module, monitor = program.module, LimitMonitor(limits, None)
     max_bytes = max_budget_bytes(limits.memory_bytes)
-    code = compile_spec(module, group, native.cache, max_bytes, native.care)
+    code = compile_spec(module, group, native.cache, max_bytes, native.opt_level)
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
     system = TransitionSystem(program)
-    with use_context(system.run):
+    with use_context(system.context):
         fallback = ReferenceFallback(
             system, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
         )
-        result = search(
+        result = parallel_bfs(
             code.kernel,
-            code.bits.meaning(_NO_CLAIMS),
-            enumerate_initial_states(fallback, native.cache).pieces(),
+            code.bits.masks(_NO_CLAIMS),
+            enumerate_initial_states(fallback, native.cache).batches(),
             fallback,
             search_config(module, options, native, code, 0),
             monitor,
-            code.better,
+            code.compile_optimised,
         )
-    return _to_state_set(result, code.layout)
+    return _to_packed_states(result, code.layout)
 
 
-def _to_state_set(result: SearchResult, layout: Layout) -> PackedStates:
-    states, size = result.store.packed(), layout.words * WORD_BITS // 8
+def _to_packed_states(result: SearchResult, layout: Layout) -> PackedStates:
+    states, size = result.store.to_bytes(), layout.words * WORD_BITS // 8
     return PackedStates(
         len(states) // size, size, states, scalar_fields(layout), is_complete=result.stopped is None
     )

@@ -14,7 +14,7 @@ from modelcheck.explicit.engines.native_counterexamples import (
     hit_location,
 )
 from modelcheck.explicit.hits import Hit, HitLog
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import (
     ActionCount,
@@ -40,58 +40,60 @@ class ResultBuilder:
     names: frozenset[str] | None
     bits: ClaimBits
     group: SymmetryGroup
-    found: SearchResult
-    witness: TraceBuilder
+    search: SearchResult
+    traces: TraceBuilder
 
-    def result(self, monitor: LimitMonitor) -> Result:
+    def build_result(self, monitor: LimitMonitor) -> Result:
         """Return the verdicts, with every trace replayed.
 
         If a limit or an interrupt prevents that, every claim is inconclusive.
         """
         try:
-            return monitor.telling(lambda: self._result(self.findings(), self.found.stopped))
+            return monitor.run_with_grace_period(
+                lambda: self._result_from(self.collect_hits(), self.search.stopped)
+            )
         except STOP_EXCEPTIONS as error:
-            return self._result(HitLog(), reason_of(error))
+            return self._result_from(HitLog(), stop_reason(error))
 
-    def findings(self) -> HitLog[HitLocation]:
+    def collect_hits(self) -> HitLog[HitLocation]:
         """Return the first hit of each claim and cover."""
-        hits: HitLog[HitLocation] = HitLog(raisers=self.witness.raisers)
-        for hit, where in self._said():
+        hits: HitLog[HitLocation] = HitLog(raisers=self.traces.raisers)
+        for hit, where in self._decode_claim_bits():
             hits.add(hit, where.depth, where)
         return hits
 
-    def _result(self, hits: HitLog[HitLocation], stopped: Reason | None) -> Result:
-        search, module, replay_hit = self.found, self.module, self.witness.shown
+    def _result_from(self, hits: HitLog[HitLocation], stopped: Reason | None) -> Result:
+        search, module, replay_hit = self.search, self.module, self.traces.replay_hit
         claims = module_signature(module).claims
-        counts = zip(module.actions, search.taken, strict=True)
-        properties = hits.properties(claims, self.names, stopped, replay_hit)
+        counts = zip(module.actions, search.action_counts, strict=True)
+        properties = hits.claim_results(claims, self.names, stopped, replay_hit)
         return Result(
             method=Method.EXHAUSTIVE,
-            figures=Statistics(search.distinct, search.generated, search.depth),
+            statistics=Statistics(search.distinct, search.generated, search.depth),
             complete=stopped is None,
             stopped=stopped,
             properties=properties,
-            covers=hits.covers(claims, self.names, replay_hit),
+            covers=hits.cover_results(claims, self.names, replay_hit),
             actions=tuple(ActionCount(each.name, count) for each, count in counts),
-            assumptions=self.witness.assumptions,
+            assumptions=self.traces.assumptions,
             engine="native",
             symmetry=Symmetry(self.group.names, self.group.order),
-            matched=self.witness.matched(),
-            outside=search.store.stored - search.store.distinct,
-            untested=self.witness.untested(properties) if stopped is None else (),
+            refinement_coverage=self.traces.abstract_action_coverage(),
+            excluded_states=search.store.stored_count - search.store.distinct_count,
+            untested=self.traces.find_vacuity(properties) if stopped is None else (),
         )
 
-    def _said(self) -> Iterator[tuple[Hit, HitLocation]]:
+    def _decode_claim_bits(self) -> Iterator[tuple[Hit, HitLocation]]:
         """Yield the hit of each claim bit that was set, with where it was first set."""
-        search, bits = self.found, self.bits
+        search, bits = self.search, self.bits
         for bit, claim in enumerate(bits.states):
-            if bit in search.first and claim.kind.is_selectable:
-                yield Hit(claim.name, claim.kind), hit_location(search, search.first[bit])
+            if bit in search.first_states and claim.kind.is_selectable:
+                yield Hit(claim.name, claim.kind), hit_location(search, search.first_states[bit])
         for bit, claim in enumerate(bits.steps):
-            if bit in search.steps and claim.kind.is_selectable:
-                before, after = search.steps[bit]
+            if bit in search.first_steps and claim.kind.is_selectable:
+                before, after = search.first_steps[bit]
                 yield Hit(claim.name, claim.kind), hit_location(search, before, step_to=after)
-        if DEADLOCK in search.first and (self.names is None or "deadlock" in self.names):
-            where = hit_location(search, search.first[DEADLOCK], is_stuck=True)
+        if DEADLOCK in search.first_states and (self.names is None or "deadlock" in self.names):
+            where = hit_location(search, search.first_states[DEADLOCK], is_stuck=True)
             yield Hit("deadlock", ClaimKind.DEADLOCK), where
-        yield from self.witness.others()
+        yield from self.traces.hits_without_bits()

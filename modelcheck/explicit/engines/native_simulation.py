@@ -15,7 +15,7 @@ from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.search.fallback import ReferenceFallback
-from modelcheck.explicit.search.initial_states import each_state, enumerate_initial_states
+from modelcheck.explicit.search.initial_states import enumerate_initial_states, iter_packed_states
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 _MAX_SUCCESSORS: Final = 1 << 12
 """A state with more successors is expanded by the Python engine."""
 
-_FIELDS: Final = 0x7F
+_FIELD_BITS: Final = 0x7F
 """Masks the excluded bit out of a state's last byte; see `layout`."""
 
-_State: TypeAlias = bytes
+_PackedState: TypeAlias = bytes
 """A packed state."""
 
 
@@ -53,7 +53,7 @@ class NativeStepper:
         module = system.program.module
         max_bytes = max_budget_bytes(None)
         self._code = code = compile_spec(
-            module, TRIVIAL_GROUP, native.cache, max_bytes, native.care
+            module, TRIVIAL_GROUP, native.cache, max_bytes, native.opt_level
         )
         self._cache = native.cache
         self._system, self._python_stepper = system, ReferenceStepper(SpecModel(system), names)
@@ -62,56 +62,57 @@ class NativeStepper:
         self._out = (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))()
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
         self._before, self._after = ((ctypes.c_char * self._size)() for _ in range(2))
-        self._expand = self._function("expand", 4)
-        self._check_state = self._function("judge", 1)
-        self._check_step = self._function("judge_step", 2) if code.bits.steps else None
-        self._states = _decode_hits(code.bits.states, names)
-        self._steps = _decode_hits(code.bits.steps, names)
-        more = code.bits.more_states, code.bits.more_steps
+        self._expand = self._load_function("expand", 4)
+        self._check_state = self._load_function("judge", 1)
+        self._check_step = self._load_function("judge_step", 2) if code.bits.steps else None
+        self._states = _hits_by_bit(code.bits.states, names)
+        self._steps = _hits_by_bit(code.bits.steps, names)
+        more = code.bits.overflow_states, code.bits.overflow_steps
         self._slow_path_mask = 1 << RAISED | (1 << SHARED_BIT if any(more) else 0)
         """The claim bits that only the Python engine can decode."""
-        self._outside = code.bits.meaning(names).outside
+        self._outside = code.bits.masks(names).excluded
         step_constraints = (
             n for n, each in enumerate(code.bits.steps) if each.kind is ClaimKind.CONSTRAINT
         )
         self._step_constraint_mask = sum(1 << bit for bit in step_constraints)
-        self._final = code.bits.meaning(names).final
+        self._final = code.bits.masks(names).final
         checks_deadlock = names is None or "deadlock" in names
         self._deadlock = [Hit("deadlock", ClaimKind.DEADLOCK)] if checks_deadlock else []
         self._hits_by_mask: dict[tuple[int, int], list[Hit]] = {}
 
-    def _function(self, name: str, arity: int) -> Callable[..., int]:
+    def _load_function(self, name: str, arity: int) -> Callable[..., int]:
         address = self._code.kernel.engine.get_function_address(name)
         return ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * arity)(address)
 
-    def _known(self, state: _State) -> InternedState:
+    def _to_interned(self, state: _PackedState) -> InternedState:
         values = unpack_state(int.from_bytes(state, "little"), self._code.layout)
-        return self._system.instances.packed(values)
+        return self._system.instances.intern_values(values)
 
-    def _stored(self, successors: Sequence[Successor]) -> list[Successor]:
+    def _pack_successors(self, successors: Sequence[Successor]) -> list[Successor]:
         return [
-            (action, None if after is None else self._packed(after)) for action, after in successors
+            (action, None if after is None else self._pack_state(after))
+            for action, after in successors
         ]
 
-    def _packed(self, state: PyObject) -> _State:
-        values = self._system.instances.state(state)
+    def _pack_state(self, state: PyObject) -> _PackedState:
+        values = self._system.instances.to_values(state)
         return pack_state(values, self._code.layout).to_bytes(self._size, "little")
 
-    def starts(self) -> Sequence[Successor]:
+    def initial_states(self) -> Sequence[Successor]:
         """Return the initial states."""
         fallback = ReferenceFallback(self._system, self._code.layout, self._code.bits, None)
         try:
             initial = enumerate_initial_states(fallback, self._cache)
-            return [(INIT_ACTION, state) for state in each_state(initial, self._size)]
+            return [(INIT_ACTION, state) for state in iter_packed_states(initial, self._size)]
         except Unsupported:  # # An initial state raises; the Python engine reports it.
-            return self._stored(self._python_stepper.starts())
+            return self._pack_successors(self._python_stepper.initial_states())
 
-    def steps(self, state: PyObject, /) -> Sequence[Successor]:
+    def successors(self, state: PyObject, /) -> Sequence[Successor]:
         """Return the successors of a state."""
         self._before.raw = state
         count = self._expand(self._before, self._out, self._actions, _MAX_SUCCESSORS)
         if count < 0:
-            return self._stored(self._python_stepper.steps(self._known(state)))
+            return self._pack_successors(self._python_stepper.successors(self._to_interned(state)))
         size, raw = self._size, ctypes.string_at(self._out, count * self._size)
         successors = [
             (self._actions[index], raw[index * size : (index + 1) * size]) for index in range(count)
@@ -122,7 +123,7 @@ class NativeStepper:
             else successors
         )
 
-    def look(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
+    def check_step(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
         """Return the hits of a step and its target, and whether a constraint excludes either."""
         self._after.raw = after
         state_bits, step_bits = self._check_state(self._after), 0
@@ -130,8 +131,8 @@ class NativeStepper:
             self._before.raw = before
             step_bits = self._check_step(self._before, self._after)
         if (state_bits | step_bits) & self._slow_path_mask:
-            interned = None if before is None else self._known(before)
-            return self._python_stepper.look(interned, self._known(after))
+            interned = None if before is None else self._to_interned(before)
+            return self._python_stepper.check_step(interned, self._to_interned(after))
         hits = self._hits_by_mask.get((step_bits, state_bits))
         if hits is None:
             hits = [hit for n, hit in self._steps if step_bits >> n & 1]
@@ -140,20 +141,20 @@ class NativeStepper:
         is_excluded = bool(step_bits & self._step_constraint_mask) and before != after
         return hits, is_excluded or bool(state_bits & self._outside)
 
-    def stuck(self, state: PyObject, /) -> Sequence[Hit]:
+    def check_deadlock(self, state: PyObject, /) -> Sequence[Hit]:
         """Return the hits of a state without successors."""
         self._after.raw = state
         state_bits = self._check_state(self._after)
         if state_bits >> RAISED & 1:
-            return self._python_stepper.stuck(self._known(state))
+            return self._python_stepper.check_deadlock(self._to_interned(state))
         return [] if state_bits & self._final else self._deadlock
 
 
-def _clear_excluded_bit(state: _State) -> _State:
-    return state[:-1] + bytes((state[-1] & _FIELDS,))
+def _clear_excluded_bit(state: _PackedState) -> _PackedState:
+    return state[:-1] + bytes((state[-1] & _FIELD_BITS,))
 
 
-def _decode_hits(
+def _hits_by_bit(
     claims: Sequence[CheckedItem], names: frozenset[str] | None
 ) -> list[tuple[int, Hit]]:
     """Return the bit and the hit of each selected claim."""

@@ -12,7 +12,7 @@ from typing import Final, Protocol, TypeAlias
 
 from modelcheck.explicit.engines.sequential_bfs import check_safety
 from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.shrinker import Shrinker
@@ -63,22 +63,22 @@ class Stepper(Protocol):
         """The engine's name in reports."""
         ...
 
-    def starts(self) -> Sequence[Successor]:
+    def initial_states(self) -> Sequence[Successor]:
         """Return the initial states, in the model's order."""
         ...
 
-    def steps(self, state: Hashable, /) -> Sequence[Successor]:
+    def successors(self, state: Hashable, /) -> Sequence[Successor]:
         """Return the successors of a state, in the model's order."""
         ...
 
-    def look(self, before: Hashable | None, after: Hashable, /) -> tuple[Sequence[Hit], bool]:
+    def check_step(self, before: Hashable | None, after: Hashable, /) -> tuple[Sequence[Hit], bool]:
         """Return the hits of a step and its target, and whether a constraint excludes either.
 
         `before` is `None` for an initial state.  The hits may lack their bindings.
         """
         ...
 
-    def stuck(self, state: Hashable, /) -> Sequence[Hit]:
+    def check_deadlock(self, state: Hashable, /) -> Sequence[Hit]:
         """Return the hits of a state without successors."""
         ...
 
@@ -93,27 +93,29 @@ class ReferenceStepper:
         self._model = model
         self._claims = model.claims(names)
 
-    def starts(self) -> Sequence[Successor]:
+    def initial_states(self) -> Sequence[Successor]:
         """Return the initial states."""
         return [_to_successor(each) for each in self._model.initial_transitions()]
 
-    def steps(self, state: ModelState, /) -> Sequence[Successor]:
+    def successors(self, state: ModelState, /) -> Sequence[Successor]:
         """Return the successors of a state."""
         return [_to_successor(each) for each in self._model.successors(state)]
 
-    def look(self, before: ModelState, after: ModelState, /) -> tuple[Sequence[Hit], bool]:
+    def check_step(self, before: ModelState, after: ModelState, /) -> tuple[Sequence[Hit], bool]:
         """Return the hits of a step and its target, and whether a constraint excludes either."""
         claims, hits = self._claims, list[Hit]()
         if before is None:
-            hits += claims.of_start(after)
-        elif claims.looks_at_steps:
-            hits += claims.of_step(before, after)
-        errors = claims.outside(after)[1]
-        return hits + errors + claims.of_state(after), claims.leaves(before, after)
+            hits += claims.check_initial_state(after)
+        elif claims.checks_steps:
+            hits += claims.check_step(before, after)
+        errors = claims.check_state_constraints(after)[1]
+        return hits + errors + claims.check_state(after), claims.excludes_step_or_state(
+            before, after
+        )
 
-    def stuck(self, state: ModelState, /) -> Sequence[Hit]:
+    def check_deadlock(self, state: ModelState, /) -> Sequence[Hit]:
         """Return the hits of a state without successors."""
-        return self._claims.of_stuck(state)
+        return self._claims.check_deadlock(state)
 
 
 def _to_successor(transition: Transition) -> Successor:
@@ -162,12 +164,12 @@ class _RandomWalker:
     def run(self) -> Reason:
         """Take all walks; return why the simulation ended."""
         try:
-            return self._monitor.bounded(self._take_all_walks)
+            return self._monitor.run_with_limits(self._take_all_walks)
         except STOP_EXCEPTIONS as error:
-            return reason_of(error)
+            return stop_reason(error)
 
     def _take_all_walks(self) -> Reason:
-        initial = list(enumerate(self._stepper.starts()))
+        initial = list(enumerate(self._stepper.initial_states()))
         for _ in range(self._options.runs):
             reason = self._take_walk(initial)
             if reason is not None:
@@ -184,12 +186,12 @@ class _RandomWalker:
             after = self._check_last_step(walk, before, successor)
             if after is None or len(walk) > self._options.max_length:
                 break
-            successors = self._stepper.steps(after)
+            successors = self._stepper.successors(after)
             if not successors:
-                self._record(self._stepper.stuck(after), walk)
+                self._record(self._stepper.check_deadlock(after), walk)
             candidates = [each for each in enumerate(successors) if each[1][1] != after]
             before = after
-            reason = self._monitor.reached(self._progress)
+            reason = self._monitor.poll(self._progress)
             if reason is not None:
                 return reason
         self._lengths[len(walk) - 1] += 1
@@ -207,7 +209,7 @@ class _RandomWalker:
         self._visited.add(after)
         if action != INIT_ACTION:
             self._action_counts[action] += 1
-        hits, is_excluded = self._stepper.look(before, after)
+        hits, is_excluded = self._stepper.check_step(before, after)
         self._record(hits, walk)
         is_violation = any(hit.kind.has_counterexamples for hit in hits)
         return None if is_excluded or is_violation else after
@@ -230,7 +232,7 @@ class _RandomWalker:
         for claim in nearby.properties:
             if isinstance(claim.verdict, Violated):
                 # A different claim may be the first to raise on this trace.
-                hit = Hit(claim.name, claim.kind, raiser=claim.verdict.raiser)
+                hit = Hit(claim.name, claim.kind, raiser=claim.verdict.raising_claim)
                 self._shrunk[claim.kind, claim.name] = claim.verdict.trace, hit
         for cover in nearby.covers:
             if cover.witness is not None:
@@ -240,18 +242,20 @@ class _RandomWalker:
         for key, located in located_hits.items():
             shortcut = self._shrunk.get(key)
             if shortcut is None or shortcut[0].depth > located.depth:
-                path = shrinker.shortened(self._retrace(located.where), located.hit)
+                path = shrinker.shrink(self._retrace(located.where), located.hit)
                 self._shrunk[key] = Trace(tuple(map(self._model.to_step, path))), located.hit
 
     def build_result(self, stopped: Reason) -> Result:
         """Return the verdicts with every trace replayed, or only statistics if that is cut off."""
         if self._hits.by_name:
             with suppress(*STOP_EXCEPTIONS):  # report the walks unshrunk
-                self._monitor.bounded(self._shrink_traces)
+                self._monitor.run_with_limits(self._shrink_traces)
         try:
-            return self._monitor.telling(lambda: self._result_from(self._hits, stopped))
+            return self._monitor.run_with_grace_period(
+                lambda: self._result_from(self._hits, stopped)
+            )
         except STOP_EXCEPTIONS as error:
-            return self._result_from(HitLog(), reason_of(error))
+            return self._result_from(HitLog(), stop_reason(error))
 
     def _result_from(self, hits: HitLog[_Walk], stopped: Reason) -> Result:
         signature, names = self._model.signature, self._options.properties
@@ -259,11 +263,11 @@ class _RandomWalker:
         longest = max(self._lengths, default=0)
         return Result(
             method=Method.SIMULATION,
-            figures=Statistics(len(self._visited), self._generated, longest),
+            statistics=Statistics(len(self._visited), self._generated, longest),
             complete=False,
             stopped=stopped,
-            properties=hits.properties(signature.claims, names, stopped, self._replay_hit),
-            covers=hits.covers(signature.claims, names, self._replay_hit),
+            properties=hits.claim_results(signature.claims, names, stopped, self._replay_hit),
+            covers=hits.cover_results(signature.claims, names, self._replay_hit),
             actions=tuple(ActionCount(action.name, count) for action, count in counts),
             assumptions=self._model.check_assumptions(),
             engine=self._stepper.engine,

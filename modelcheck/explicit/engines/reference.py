@@ -14,8 +14,8 @@ from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
     LimitMonitor,
-    Observer,
-    reason_of,
+    ProgressObserver,
+    stop_reason,
 )
 from modelcheck.explicit.liveness.checker import check_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
@@ -28,12 +28,12 @@ from modelcheck.explicit.vacuity.hidden_deadlock import (
     HiddenDeadlockDetector,
     has_cycle,
     masking_actions,
-    may_be_hidden,
+    should_check_hidden_deadlock,
 )
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.coverage_instrumentation import instrument_claims
-from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     ActionCount,
     Method,
@@ -47,7 +47,7 @@ from modelcheck.source.diagnostic import InternalError
 
 
 def explore(
-    program: Program, options: Options | None = None, observer: Observer | None = None
+    program: Program, options: Options | None = None, observer: ProgressObserver | None = None
 ) -> Result:
     """Model-check `program` by running its class in CPython.
 
@@ -59,9 +59,9 @@ def explore(
     options = options or Options()
     monitor = LimitMonitor(options.limits, observer)
     try:
-        search = monitor.bounded(lambda: _SpecSearch(spec_model(program), options, monitor))
+        search = monitor.run_with_limits(lambda: _SpecSearch(spec_model(program), options, monitor))
     except STOP_EXCEPTIONS as error:
-        return empty_result(program, options, reason_of(error))
+        return empty_result(program, options, stop_reason(error))
     return search.check_all_claims()
 
 
@@ -71,11 +71,11 @@ def empty_result(program: Program, options: Options, reason: Reason) -> Result:
     hits: HitLog[None] = HitLog()
     return Result(
         method=Method.EXHAUSTIVE,
-        figures=Statistics(0, 0, 0),
+        statistics=Statistics(0, 0, 0),
         complete=False,
         stopped=reason,
-        properties=hits.properties(signature.claims, names, reason, _no_trace),
-        covers=hits.covers(signature.claims, names, _no_trace),
+        properties=hits.claim_results(signature.claims, names, reason, _no_trace),
+        covers=hits.cover_results(signature.claims, names, _no_trace),
         actions=tuple(ActionCount(action.name, 0) for action in signature.actions),
         assumptions=check_assumptions(program),
     )
@@ -95,7 +95,7 @@ class _SpecSearch(SequentialBFS):
         self._system = system = model.system
         self._module = module = system.program.module
         self._coverage = ClauseCoverage(
-            module, instrument_claims(module), options.properties, system.instances.state
+            module, instrument_claims(module), options.properties, system.instances.to_values
         )
         self._unreached_finals = bound_claims(system.program, ClaimKind.FINAL)
         self._deadlock_detector: HiddenDeadlockDetector[InternedState] = HiddenDeadlockDetector(
@@ -109,21 +109,21 @@ class _SpecSearch(SequentialBFS):
             return merge_results(self.build_result(stopped), liveness)
 
     def _checks_steps(self) -> bool:
-        return self._evaluator.looks_at_steps or self._coverage.looks_at_steps
+        return self._evaluator.checks_steps or self._coverage.needs_steps
 
     def _on_state(self, state: InternedState, /) -> None:
         if self._unreached_finals:
-            view = self._system.instances.over(state)
+            view = self._system.instances.instance_over(state)
             self._unreached_finals = [
                 final for final in self._unreached_finals if not final.is_true_in(view)
             ]
 
     def _on_step(self, before: InternedState, after: InternedState, /) -> None:
-        if self._coverage.looks_at_steps:
-            self._coverage.look(after, before)
+        if self._coverage.needs_steps:
+            self._coverage.observe(after, before)
 
     def _on_expanded(self, state: InternedState, edges: list[tuple[int, InternedState]], /) -> None:
-        self._deadlock_detector.look(state, edges, lambda: self._evaluator.is_final(state))
+        self._deadlock_detector.record_state(state, edges, lambda: self._evaluator.is_final(state))
 
     def _on_complete(self) -> None:
         self._coverage.finish(self._states)
@@ -131,9 +131,9 @@ class _SpecSearch(SequentialBFS):
     def _add_details(self, result: Result, /) -> Result:
         return replace(
             result,
-            matched=self._evaluator.matched(),
+            refinement_coverage=self._evaluator.abstract_action_coverage(),
             untested=self._find_vacuity(result.properties) if result.complete else (),
-            unread=wasteful_ghosts(self._module, lambda: self._states),
+            unused_ghosts=wasteful_ghosts(self._module, lambda: self._states),
         )
 
     def _check_liveness(self, stopped: Reason | None) -> LivenessResult:
@@ -142,33 +142,42 @@ class _SpecSearch(SequentialBFS):
         initial_ids = [index for index, parent in enumerate(parents) if parent == INIT_ACTION]
         ids = {state: index for state, index in self._ids.items() if index < self._expanded}
         graph = ReferenceStateGraph(
-            self._states, ids, initial_ids, self._path_to, self._system.ways, self._evaluator.cuts
+            self._states,
+            ids,
+            initial_ids,
+            self._path_to,
+            self._system.predicates,
+            self._evaluator.excludes_step,
         )
         unexpanded = [state for state in self._initial if state not in ids]
         return check_liveness(
             self._system, graph, lambda: unexpanded, self._options, stopped, self._monitor
         )
 
-    def _find_vacuity(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
+    def _find_vacuity(self, properties: tuple[PropertyResult, ...]) -> tuple[VacuousPass, ...]:
         coverage, finals = self._coverage, [final.name for final in self._unreached_finals]
         vacuous = vacuity_diagnostics(
-            self._module, coverage.marks, coverage.unasked, finals, properties
+            self._module, coverage.probes, coverage.uncovered, finals, properties
         )
         return vacuous + self._find_hidden_deadlock(properties)
 
-    def _find_hidden_deadlock(self, properties: tuple[PropertyResult, ...]) -> tuple[Untested, ...]:
+    def _find_hidden_deadlock(
+        self, properties: tuple[PropertyResult, ...]
+    ) -> tuple[VacuousPass, ...]:
         """Return the first hidden deadlock, if deadlock is checked and no plain one was found."""
-        if not may_be_hidden(properties, self._options.properties):
+        if not should_check_hidden_deadlock(properties, self._options.properties):
             return ()
         detector = self._deadlock_detector
-        is_final_reached = len(self._unreached_finals) < len(self._module.of_kind(ClaimKind.FINAL))
-        if not is_final_reached and detector.is_all_always:
+        is_final_reached = len(self._unreached_finals) < len(
+            self._module.claims_of_kind(ClaimKind.FINAL)
+        )
+        if not is_final_reached and detector.are_all_always_enabled:
             return ()
-        deadlocked = detector.found(self._evaluator.is_final)
+        deadlocked = detector.hidden_deadlocks(self._evaluator.is_final)
         if not deadlocked or not (self._evaluator.has_finals or self._has_unmasked_cycle()):
             return ()
         first = min(self._ids[state] for state in deadlocked)
-        enabled = [action for action, _, _, _ in self._system.steps(self._states[first])]
+        enabled = [action for action, _, _, _ in self._system.successors(self._states[first])]
         return (hidden_deadlock_diagnostic(self._system, self._transitions_to(first), enabled),)
 
     def _has_unmasked_cycle(self) -> bool:
@@ -177,9 +186,9 @@ class _SpecSearch(SequentialBFS):
             {
                 state: {
                     after
-                    for action, _, _, after in self._system.steps(state)
+                    for action, _, _, after in self._system.successors(state)
                     if not isinstance(after, StepError)
-                    and self._deadlock_detector.is_other(action, state, after)
+                    and self._deadlock_detector.is_progress_step(action, state, after)
                 }
                 for state in self._states[:CYCLE_SEARCH_LIMIT]
             }

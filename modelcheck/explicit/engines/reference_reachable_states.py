@@ -32,11 +32,11 @@ def reference_reachable_states(program: Program, limits: Limits) -> PackedStates
                 seen[state] = None
                 queue.append(state)
 
-    with use_context(system.run):
-        enqueue(system.initial())
+    with use_context(system.context):
+        enqueue(system.initial_transitions())
         while queue and len(seen) < max_states and time.monotonic() < deadline:
-            enqueue(system.steps(queue.popleft()))
-        states = [pack_state(system.instances.state(each), layout) for each in seen]
+            enqueue(system.successors(queue.popleft()))
+        states = [pack_state(system.instances.to_values(each), layout) for each in seen]
     size = layout.words * WORD_BITS // 8
     packed = b"".join(each.to_bytes(size, "little") for each in states)
     return PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=not queue)

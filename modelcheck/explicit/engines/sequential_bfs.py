@@ -10,13 +10,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, StepError, Transition
 from modelcheck.explicit.traces.shortest import (
     ReferencePathOracle,
-    best_shown,
+    best_trace_and_hit,
     memoised_successors,
-    targets,
+    trace_targets,
 )
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.ir.claims import ClaimKind
@@ -85,11 +85,11 @@ class SequentialBFS:
     def run(self) -> Reason | None:
         """Search level by level; return why the search is incomplete, or `None`."""
         try:
-            return self._monitor.bounded(self._search_levels)
+            return self._monitor.run_with_limits(self._search_levels)
         except _StopSearch as stop:
             return stop.reason
         except STOP_EXCEPTIONS as error:
-            return reason_of(error)
+            return stop_reason(error)
 
     def _search_levels(self) -> Reason | None:
         for transition in self._model.initial_transitions():
@@ -97,7 +97,7 @@ class SequentialBFS:
             self._poll_limits()
         while self._expanded < len(self._states):
             self._level_starts.append(self._expanded)
-            if self._hits.any_violation and not self._options.keep_going:
+            if self._hits.has_violation and not self._options.keep_going:
                 return Reason.STOPPED
             if self._depth == self._options.limits.depth:
                 return Reason.DEPTH
@@ -124,14 +124,14 @@ class SequentialBFS:
                 edges.append((transition[0], after))
                 if self._checks_steps() and after not in checked:
                     checked.add(after)
-                    self._record(self._claims.of_step(state, after), state_id, transition)
+                    self._record(self._claims.check_step(state, after), state_id, transition)
                     self._on_step(state, after)
             self._visit(state_id, transition)
             self._poll_limits()
         if edges:
             self._on_expanded(state, edges)
         if is_stuck:
-            self._record(self._claims.of_stuck(state), state_id, None)
+            self._record(self._claims.check_deadlock(state), state_id, None)
 
     def _visit(self, parent: int, transition: Transition) -> None:
         """Count a transition and, if its target is new, store and check the target."""
@@ -144,13 +144,13 @@ class SequentialBFS:
         self._generated += 1
         if not is_initial:
             self._action_counts[action] += 1
-        is_step_excluded = not is_initial and claims.cuts(self._states[parent], state)
+        is_step_excluded = not is_initial and claims.excludes_step(self._states[parent], state)
         if is_step_excluded:
             if state in self._excluded_by_step:
                 return
         elif state in self._ids or state in self._excluded:
             return
-        is_excluded, errors = claims.outside(state)
+        is_excluded, errors = claims.check_state_constraints(state)
         if is_step_excluded:
             self._excluded_by_step.add(state)
         elif is_excluded:
@@ -163,19 +163,21 @@ class SequentialBFS:
             self._states.append(state)
         if is_initial:
             self._initial.append(state)
-        hits = errors + claims.of_state(state)
+        hits = errors + claims.check_state(state)
         self._on_state(state)
-        self._record(hits + claims.of_start(state) if is_initial else hits, parent, transition)
+        self._record(
+            hits + claims.check_initial_state(state) if is_initial else hits, parent, transition
+        )
 
     def _record(self, hits: list[Hit], state_id: int, transition: Transition | None) -> None:
         for hit in hits:
             depth = self._depth if transition is not None else self._depth - 1
             self._hits.add(hit, depth, (state_id, transition))
             if hit.kind is ClaimKind.COVER:
-                self._claims.drop(hit.name)
+                self._claims.retire_cover(hit.name)
 
     def _poll_limits(self) -> None:
-        reason = self._monitor.reached(self._progress)
+        reason = self._monitor.poll(self._progress)
         if reason is not None:
             raise _StopSearch(reason)
 
@@ -186,7 +188,7 @@ class SequentialBFS:
     # Hooks
 
     def _checks_steps(self) -> bool:
-        return self._claims.looks_at_steps
+        return self._claims.checks_steps
 
     def _on_state(self, _state: ModelState, /) -> None:
         """Observe a new state, which a constraint may exclude."""
@@ -211,13 +213,15 @@ class SequentialBFS:
 
         If a limit or an interrupt prevents that, every claim is inconclusive.
         """
-        if self._options.is_read:
+        if self._options.picks_best_traces:
             with suppress(*STOP_EXCEPTIONS):  # the traces that BFS found are equally short
-                self._monitor.bounded(self._choose_best_traces)
+                self._monitor.run_with_limits(self._choose_best_traces)
         try:
-            return self._monitor.telling(lambda: self._result_from(self._hits, stopped))
+            return self._monitor.run_with_grace_period(
+                lambda: self._result_from(self._hits, stopped)
+            )
         except STOP_EXCEPTIONS as error:
-            return self._result_from(HitLog(), reason_of(error))
+            return self._result_from(HitLog(), stop_reason(error))
 
     def _result_from(self, hits: HitLog[_HitLocation], stopped: Reason | None) -> Result:
         signature, names = self._model.signature, self._options.properties
@@ -227,28 +231,30 @@ class SequentialBFS:
         depth = len(self._path_to(len(self._states) - 1)) - 1 if self._states else 0
         result = Result(
             method=Method.EXHAUSTIVE,
-            figures=Statistics(len(self._states), self._generated, depth),
+            statistics=Statistics(len(self._states), self._generated, depth),
             complete=stopped is None,
             stopped=stopped,
-            properties=hits.properties(signature.claims, names, incomplete, self._replay_hit),
-            covers=hits.covers(signature.claims, names, self._replay_hit),
+            properties=hits.claim_results(signature.claims, names, incomplete, self._replay_hit),
+            covers=hits.cover_results(signature.claims, names, self._replay_hit),
             actions=tuple(ActionCount(action.name, count) for action, count in counts),
             assumptions=self._model.check_assumptions(),
-            outside=len(self._excluded) + len(self._excluded_by_step),
+            excluded_states=len(self._excluded) + len(self._excluded_by_step),
         )
         return self._add_details(result)
 
     def _choose_best_traces(self) -> None:
-        if not self._hits.looked_at(self._options):
+        if not self._hits.displayed_keys(self._options):
             return
         model, starts = self._model, self._level_starts
         successors = memoised_successors(model)
         ends = [*starts[1:], len(self._states)]
         levels = [self._states[start:end] for start, end in zip(starts, ends, strict=False)]
-        for target in targets(model, self._hits, self._options, lambda where: where[1] is None):
-            if len(starts) > target.depth + target.is_over:
+        for target in trace_targets(
+            model, self._hits, self._options, lambda where: where[1] is None
+        ):
+            if len(starts) > target.depth + target.is_terminal:
                 oracle = ReferencePathOracle(model, successors, target, levels)
-                best = best_shown(model, target, oracle)
+                best = best_trace_and_hit(model, target, oracle)
                 if best is not None:
                     self._best_traces[target.key] = best
 

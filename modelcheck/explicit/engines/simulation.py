@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.random_walk import SimulationOptions, run_random_walks
 from modelcheck.explicit.engines.reference import empty_result
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Observer, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver, stop_reason
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Method, Reason, Result
@@ -24,20 +24,22 @@ if TYPE_CHECKING:
 def simulate(
     program: Program,
     options: SimulationOptions,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     make_stepper: Callable[[TransitionSystem], Stepper] | None = None,
 ) -> Result:
     """Apply `run_random_walks` to a spec.  Its liveness claims are inconclusive."""
     monitor = LimitMonitor(options.limits, observer)
     try:
-        model, stepper = monitor.bounded(lambda: spec_model(program)), None
+        model, stepper = monitor.run_with_limits(lambda: spec_model(program)), None
         if make_stepper is not None:
             with model.activate():
-                stepper = monitor.bounded(lambda: make_stepper(model.system))
+                stepper = monitor.run_with_limits(lambda: make_stepper(model.system))
         result = run_random_walks(model, options, monitor, stepper)
     except STOP_EXCEPTIONS as error:
         selection = Options(options.limits, properties=options.properties)
-        return replace(empty_result(program, selection, reason_of(error)), method=Method.SIMULATION)
+        return replace(
+            empty_result(program, selection, stop_reason(error)), method=Method.SIMULATION
+        )
     reason = result.stopped or Reason.SIMULATION
     liveness = inconclusive_liveness(program.module, options.properties, reason)
     return replace(result, properties=result.properties + liveness)

@@ -10,8 +10,8 @@ from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.explanation.delta_debugging import Subtrace, TraceReducer
 from modelcheck.explicit.explanation.oracles import (
+    BadPrefixOracle,
     LivenessOracle,
-    OfPrefixes,
     Oracle,
     SafetyOracle,
 )
@@ -21,7 +21,7 @@ from modelcheck.explicit.explanation.point_of_no_return import (
     find_point_of_no_return,
     find_with_alternatives,
 )
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.results.trace_analysis import NecessaryStep, TraceAnalysis
 from modelcheck.semantics.results.trace_analysis import PointOfNoReturn as Lost
@@ -48,19 +48,19 @@ def explain(
     """
     machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
     max_states = DEFAULT_STATE_LIMIT if limits.states is None else limits.states
-    with use_context(machine.run):
-        oracle = _make_oracle(machine, name, binding, max_states, is_endless=loop is not None)
+    with use_context(machine.context):
+        oracle = _make_oracle(machine, name, binding, max_states, is_lasso=loop is not None)
         reducer = TraceReducer(machine, trace, loop)
-        subtrace = oracle.shown(reducer.whole())
+        subtrace = oracle.witness_prefix(reducer.replay_all())
         if subtrace is None:
             return None
         work = _PartialExplanation(subtrace)
         stopped: Reason | None = None
         try:
-            monitor.bounded(lambda: work.do(machine, reducer, oracle))
+            monitor.run_with_limits(lambda: work.compute(machine, reducer, oracle))
         except STOP_EXCEPTIONS as end:
-            stopped = reason_of(end)
-        return _explained(machine, reducer, oracle, work, stopped)
+            stopped = stop_reason(end)
+        return _build_analysis(machine, reducer, oracle, work, stopped)
 
 
 def first_doomed_step(program: Program, result: PropertyResult, violated: Violated) -> int | None:
@@ -72,18 +72,18 @@ def first_doomed_step(program: Program, result: PropertyResult, violated: Violat
     Requires: the trace replays in CPython.
     """
     machine, loop = TransitionSystem(program), violated.loop
-    with use_context(machine.run):
+    with use_context(machine.context):
         oracle = _make_oracle(
-            machine, result.name, violated.binding, DEFAULT_STATE_LIMIT, is_endless=loop is not None
+            machine, result.name, violated.binding, DEFAULT_STATE_LIMIT, is_lasso=loop is not None
         )
         reducer = TraceReducer(machine, violated.trace, None if loop is None else loop.start)
-        subtrace = oracle.shown(reducer.whole())
-        if subtrace is None or oracle.prospects is None:
+        subtrace = oracle.witness_prefix(reducer.replay_all())
+        if subtrace is None or oracle.viability is None:
             return None
         with suppress(ViabilityUnknown):
-            point = find_point_of_no_return(subtrace.taken, oracle.prospects)
+            point = find_point_of_no_return(subtrace.transitions, oracle.viability)
             return (
-                (0, *subtrace.numbers)[point.place]
+                (0, *subtrace.step_numbers)[point.position]
                 if point is not None and point.is_first
                 else None
             )
@@ -91,15 +91,15 @@ def first_doomed_step(program: Program, result: PropertyResult, violated: Violat
 
 
 def _make_oracle(
-    machine: TransitionSystem, name: str, binding: Binding, max_states: int, *, is_endless: bool
+    machine: TransitionSystem, name: str, binding: Binding, max_states: int, *, is_lasso: bool
 ) -> Oracle:
     module = machine.program.module
-    candidates = (*module.temporal, *(module.refinements if is_endless else ()))
+    candidates = (*module.temporal, *(module.refinements if is_lasso else ()))
     claim = next((each for each in candidates if each.name == name), None)
     if claim is None:
         return SafetyOracle(machine, name, max_states)
-    if isinstance(claim, Temporal) and not is_endless:
-        return OfPrefixes(machine, claim, binding)
+    if isinstance(claim, Temporal) and not is_lasso:
+        return BadPrefixOracle(machine, claim, binding)
     return LivenessOracle(machine, claim, binding, max_states)
 
 
@@ -107,46 +107,51 @@ def _make_oracle(
 class _PartialExplanation:
     """The results so far, kept usable because the time limit can strike at any point."""
 
-    part: Subtrace
+    subtrace: Subtrace
     is_smallest: bool = False
-    turning: PointOfNoReturn | None = None
-    is_told: bool = False
+    point_of_no_return: PointOfNoReturn | None = None
+    is_decided: bool = False
     """Whether the search for the point of no return has finished."""
 
-    def do(self, machine: TransitionSystem, reducer: TraceReducer, oracle: Oracle) -> None:
-        for each in reducer.smaller(self.part, oracle.shown):
-            self.part = each
+    def compute(self, machine: TransitionSystem, reducer: TraceReducer, oracle: Oracle) -> None:
+        for each in reducer.reductions(self.subtrace, oracle.witness_prefix):
+            self.subtrace = each
         self.is_smallest = True
-        if oracle.prospects is None:
-            self.is_told = True
+        if oracle.viability is None:
+            self.is_decided = True
         else:
             with suppress(ViabilityUnknown):
-                self.turning = find_with_alternatives(machine, self.part.taken, oracle.prospects)
-                self.is_told = True
+                self.point_of_no_return = find_with_alternatives(
+                    machine, self.subtrace.transitions, oracle.viability
+                )
+                self.is_decided = True
 
 
-def _explained(
+def _build_analysis(
     machine: TransitionSystem,
     reducer: TraceReducer,
     oracle: Oracle,
     work: _PartialExplanation,
     stopped: Reason | None,
 ) -> TraceAnalysis:
-    subtrace, point = work.part, work.turning
-    numbers = (0, *subtrace.numbers)
+    subtrace, point = work.subtrace, work.point_of_no_return
+    numbers = (0, *subtrace.step_numbers)
     lost = None
     if point is not None:
-        alternatives = tuple(tuple(map(machine.step, path)) for path in point.instead)
-        lost = Lost(numbers[point.place], point.is_first, alternatives)
+        alternatives = tuple(tuple(map(machine.to_step, path)) for path in point.alternatives)
+        lost = Lost(numbers[point.position], point.is_first, alternatives)
     return TraceAnalysis(
-        found=oracle.found(subtrace, Trace(tuple(map(machine.step, subtrace.taken)))),
-        whole=reducer.length,
-        kept=tuple(
-            NecessaryStep(each, reducer.missed(subtrace, each)) for each in subtrace.numbers
+        minimised=oracle.property_result(
+            subtrace, Trace(tuple(map(machine.to_step, subtrace.transitions)))
         ),
-        is_smallest=work.is_smallest,
-        lost=lost,
-        is_told=work.is_told,
-        idle=oracle.idle(subtrace),
+        original_length=reducer.length,
+        necessary_steps=tuple(
+            NecessaryStep(each, reducer.first_dependent_step(subtrace, each))
+            for each in subtrace.step_numbers
+        ),
+        is_minimal=work.is_smallest,
+        point_of_no_return=lost,
+        is_no_return_decided=work.is_decided,
+        starved=oracle.starved_actions(subtrace),
         stopped=stopped,
     )

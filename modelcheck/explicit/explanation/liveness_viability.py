@@ -45,16 +45,16 @@ class LivenessViability:
         self._arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
         self._machine = machine
         self._claim = claim
-        self._left = max_states
-        self._fairness = FairnessEvaluator(machine, machine.ways)
+        self._remaining_states = max_states
+        self._fairness = FairnessEvaluator(machine, machine.predicates)
 
-    def is_open(self, states: Sequence[InternedState]) -> bool:
+    def is_viable(self, states: Sequence[InternedState]) -> bool:
         """Return whether some fair extension of these states satisfies the claim.
 
         Raises: `ViabilityUnknown`.
         """
         machine, fairness = self._machine, self._fairness
-        state_graph = _PrefixGraph(machine, states, self._left)
+        state_graph = _PrefixGraph(machine, states, self._remaining_states)
         context = LivenessContext(
             machine, state_graph, fairness, _ExtensionFinder(machine, state_graph, fairness)
         )
@@ -65,7 +65,7 @@ class LivenessViability:
         except PropositionError:
             raise ViabilityUnknown from None
         finally:
-            self._left -= len(state_graph) - len(states)
+            self._remaining_states -= len(state_graph) - len(states)
 
 
 class _ExtensionFinder(ReferenceLassoFinder):
@@ -75,7 +75,7 @@ class _ExtensionFinder(ReferenceLassoFinder):
         self, machine: TransitionSystem, state_graph: _PrefixGraph, fairness: FairnessEvaluator
     ) -> None:
         super().__init__(machine, state_graph, fairness)
-        self._begun = state_graph
+        self._prefix_graph = state_graph
 
     def find(
         self,
@@ -83,14 +83,17 @@ class _ExtensionFinder(ReferenceLassoFinder):
         constraints: Sequence[FairnessConstraint],
         fairness: FairnessEvaluator,
     ) -> LassoResult:
-        graph = self._begun
+        graph = self._prefix_graph
         labelled = LabelledStateGraph(graph, instance, fairness, constraints)
 
         def may_stutter(state_id: int) -> bool:
-            return state_id >= graph.length and fairness.first(graph.state(state_id)) is None
+            return (
+                state_id >= graph.length
+                and fairness.first_enabled_name(graph.state(state_id)) is None
+            )
 
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
-        lasso = EmptinessCheck(instance.formula, labelled).fair_run(
+        lasso = EmptinessCheck(instance.formula, labelled).find_fair_lasso(
             fairness_masks(kinds, labelled), cache(may_stutter)
         )
         return LassoResult(lasso, frozenset())
@@ -109,9 +112,9 @@ class _PrefixGraph:
         self._machine = machine
         self._states = list(states)
         self.length = len(states) - 1
-        self._most = max_states + len(states)
-        self._numbers = {states[-1]: self.length}
-        self._judge = ClaimEvaluator(machine, frozenset())
+        self._max_states = max_states + len(states)
+        self._ids = {states[-1]: self.length}
+        self._evaluator = ClaimEvaluator(machine, frozenset())
         self._faults = {each.name for each in machine.program.module.actions if each.fault}
 
     def __len__(self) -> int:
@@ -120,22 +123,26 @@ class _PrefixGraph:
     def state(self, state_id: int, /) -> InternedState:
         return self._states[state_id]
 
-    def ways(self, state_id: int, /) -> Sequence[int]:
+    def successors(self, state_id: int, /) -> Sequence[int]:
         if state_id < self.length:
             return [state_id + 1]
         here = self._states[state_id]
-        steps = self._machine.ways.of(here)
+        steps = self._machine.predicates.steps_by_action(here)
         targets = (end for name in steps if name not in self._faults for _, end in steps[name])
         ends = [end for end in dict.fromkeys(targets) if end != here]
-        return [self._number(end) for end in ends if not self._judge.leaves(here, end)]
+        return [
+            self._intern_state(end)
+            for end in ends
+            if not self._evaluator.excludes_step_or_state(here, end)
+        ]
 
     def path(self, state_id: int, /) -> list[int]:
         return [*range(min(state_id, self.length)), state_id]
 
-    def _number(self, state: InternedState) -> int:
-        state_id = self._numbers.setdefault(state, len(self._states))
+    def _intern_state(self, state: InternedState) -> int:
+        state_id = self._ids.setdefault(state, len(self._states))
         if state_id == len(self._states):
-            if state_id == self._most:
+            if state_id == self._max_states:
                 raise ViabilityUnknown
             self._states.append(state)
         return state_id

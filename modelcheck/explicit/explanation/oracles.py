@@ -30,19 +30,19 @@ class Oracle(Protocol):
     """Evaluates a claim or cover on subtraces."""
 
     @property
-    def prospects(self) -> Viability | None:
+    def viability(self) -> Viability | None:
         """The test for the point of no return, or `None` if there can be none."""
         ...
 
-    def shown(self, subtrace: Subtrace, /) -> Subtrace | None:
+    def witness_prefix(self, subtrace: Subtrace, /) -> Subtrace | None:
         """Return the prefix that violates the claim or reaches the cover, or `None`."""
         ...
 
-    def found(self, subtrace: Subtrace, trace: Trace, /) -> PropertyResult:
+    def property_result(self, subtrace: Subtrace, trace: Trace, /) -> PropertyResult:
         """Return the result that a subtrace shows; `trace` has the same steps."""
         ...
 
-    def idle(self, subtrace: Subtrace, /) -> tuple[StarvedAction, ...]:
+    def starved_actions(self, subtrace: Subtrace, /) -> tuple[StarvedAction, ...]:
         """Return the actions that are enabled but never taken in a lasso's cycle."""
         ...
 
@@ -52,64 +52,64 @@ class SafetyOracle:
 
     def __init__(self, machine: TransitionSystem, name: str, max_states: int) -> None:
         """Allow the viability search up to `max_states` states."""
-        self._breaking = SafetyMonitor(machine, name)
-        covers = machine.program.module.of_kind(ClaimKind.COVER)
+        self._monitor = SafetyMonitor(machine, name)
+        covers = machine.program.module.claims_of_kind(ClaimKind.COVER)
         is_cover = any(each.name == name for each in covers)
-        self.prospects = None if is_cover else SafetyViability(machine, self._breaking, max_states)
+        self.viability = None if is_cover else SafetyViability(machine, self._monitor, max_states)
 
-    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+    def witness_prefix(self, subtrace: Subtrace) -> Subtrace | None:
         """Return the shortest prefix that violates the claim or reaches the cover."""
         hits = (
             position
-            for position in range(len(subtrace.taken))
-            if self._hit(subtrace, position) is not None
+            for position in range(len(subtrace.transitions))
+            if self._hit_at(subtrace, position) is not None
         )
         position = next(hits, None)
-        return None if position is None else subtrace.until(position)
+        return None if position is None else subtrace.prefix(position)
 
-    def _hit(self, subtrace: Subtrace, position: int) -> Hit | None:
-        before = subtrace.taken[position - 1][3] if position else None
+    def _hit_at(self, subtrace: Subtrace, position: int) -> Hit | None:
+        before = subtrace.transitions[position - 1][3] if position else None
         return (
             None
             if isinstance(before, StepError)
-            else self._breaking.after(before, subtrace.taken[position][3])
+            else self._monitor.check_step(before, subtrace.transitions[position][3])
         )
 
-    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+    def property_result(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
         """Return the result that the subtrace shows."""
-        hit = self._hit(subtrace, len(subtrace.numbers))
+        hit = self._hit_at(subtrace, len(subtrace.step_numbers))
         if hit is None:
             message = "the subtrace no longer shows its result"
             raise InternalError(message)
         verdict = Violated(trace, hit.binding, hit.message, hit.raiser, hit.unmatched)
         return PropertyResult(hit.name, hit.kind, verdict)
 
-    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
+    def starved_actions(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
         """Return nothing: the trace has no cycle."""
         return ()
 
 
-class OfPrefixes:
+class BadPrefixOracle:
     """The `Oracle` of a temporal claim on finite traces: it looks for a bad prefix."""
 
-    prospects: Viability | None = None
+    viability: Viability | None = None
     """None: a point of no return would depend on the behaviours beyond the cut."""
 
     def __init__(self, machine: TransitionSystem, claim: Temporal, binding: Binding) -> None:
-        self._repeating = LassoEvaluator(machine, claim, binding)
+        self._evaluator = LassoEvaluator(machine, claim, binding)
         self._name, self._binding = claim.name, binding
 
-    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+    def witness_prefix(self, subtrace: Subtrace) -> Subtrace | None:
         """Return the shortest bad prefix of the subtrace, if it has one."""
-        states = [each[3] for each in subtrace.taken if not isinstance(each[3], StepError)]
-        length = self._repeating.bad_prefix_length(states) if states else None
-        return None if length is None else subtrace.until(length)
+        states = [each[3] for each in subtrace.transitions if not isinstance(each[3], StepError)]
+        length = self._evaluator.bad_prefix_length(states) if states else None
+        return None if length is None else subtrace.prefix(length)
 
-    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+    def property_result(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
         """Return the violation that the subtrace shows."""
         return PropertyResult(self._name, ClaimKind.TEMPORAL, Violated(trace, self._binding))
 
-    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
+    def starved_actions(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
         """Return nothing: a prefix has no cycle."""
         return ()
 
@@ -126,42 +126,42 @@ class LivenessOracle:
     ) -> None:
         """Take one binding, and allow the viability search up to `max_states` states."""
         self._machine = machine
-        self._repeating = LassoEvaluator(machine, claim, binding)
+        self._evaluator = LassoEvaluator(machine, claim, binding)
         self._name = claim.name
-        self.prospects: Viability | None = None
+        self.viability: Viability | None = None
         self._kind = ClaimKind.REFINEMENT
         if not isinstance(claim, Refinement):
             self._kind = ClaimKind.TEMPORAL
-            self.prospects = LivenessViability(machine, claim, binding, max_states)
+            self.viability = LivenessViability(machine, claim, binding, max_states)
 
-    def shown(self, subtrace: Subtrace) -> Subtrace | None:
+    def witness_prefix(self, subtrace: Subtrace) -> Subtrace | None:
         """Return the subtrace if it is a fair lasso that violates the claim."""
-        return None if self._broken(subtrace) is None else subtrace
+        return None if self._violation(subtrace) is None else subtrace
 
-    def _broken(self, subtrace: Subtrace) -> Violated | None:
-        states = [each[3] for each in subtrace.taken if not isinstance(each[3], StepError)]
-        if len(states) < len(subtrace.taken) or states[subtrace.stem] != states[-1]:
+    def _violation(self, subtrace: Subtrace) -> Violated | None:
+        states = [each[3] for each in subtrace.transitions if not isinstance(each[3], StepError)]
+        if len(states) < len(subtrace.transitions) or states[subtrace.stem] != states[-1]:
             return None
-        is_stuttering = subtrace.stem == len(subtrace.numbers)
-        return self._repeating.broken(states if is_stuttering else states[:-1], subtrace.stem)
+        is_stuttering = subtrace.stem == len(subtrace.step_numbers)
+        return self._evaluator.violation(states if is_stuttering else states[:-1], subtrace.stem)
 
-    def found(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
+    def property_result(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
         """Return the violation that the subtrace shows."""
-        violation = self._broken(subtrace)
+        violation = self._violation(subtrace)
         if violation is None:
             message = "the subtrace no longer violates the claim"
             raise InternalError(message)
         return PropertyResult(self._name, self._kind, replace(violation, trace=trace))
 
-    def idle(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
+    def starved_actions(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
         """Return the non-fault actions that are enabled but never taken in the cycle."""
-        numbers, machine = (0, *subtrace.numbers), self._machine
-        done = {each[:2] for each in subtrace.taken[subtrace.stem + 1 :]}
-        positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.numbers)))
+        numbers, machine = (0, *subtrace.step_numbers), self._machine
+        done = {each[:2] for each in subtrace.transitions[subtrace.stem + 1 :]}
+        positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.step_numbers)))
         enabled_at: dict[tuple[int, Arguments], set[int]] = {}
         for position in positions:
-            state = subtrace.taken[position][3]
-            for taken in [] if isinstance(state, StepError) else list(machine.steps(state)):
+            state = subtrace.transitions[position][3]
+            for taken in [] if isinstance(state, StepError) else list(machine.successors(state)):
                 is_done = taken[:2] in done or taken[3] == state
                 if not is_done and not machine.is_fault(taken):
                     enabled_at.setdefault(taken[:2], set()).add(numbers[position])

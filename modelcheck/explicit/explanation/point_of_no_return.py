@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.execution import InternedState
     from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 
-Way: TypeAlias = "tuple[Transition, ...]"
+TransitionPath: TypeAlias = "tuple[Transition, ...]"
 
-_FEW = 3
+_MAX_ALTERNATIVES = 3
 """The most alternatives of equal length that are reported."""
 
 
@@ -29,7 +29,7 @@ class ViabilityUnknown(Exception):  # control flow, not an error
 class Viability(Protocol):
     """Decides whether a prefix can still be extended to satisfy the claim."""
 
-    def is_open(self, states: Sequence[InternedState], /) -> bool:
+    def is_viable(self, states: Sequence[InternedState], /) -> bool:
         """Return whether some extension of these states satisfies the claim.
 
         Raises: `ViabilityUnknown`.
@@ -45,9 +45,9 @@ class PointOfNoReturn:
     shortest paths from that prefix after which the step is harmless.
     """
 
-    place: int
+    position: int
     is_first: bool
-    instead: tuple[Way, ...] = ()
+    alternatives: tuple[TransitionPath, ...] = ()
 
 
 def find_with_alternatives(
@@ -60,11 +60,15 @@ def find_with_alternatives(
     Raises: `ViabilityUnknown` like `find_point_of_no_return`.
     """
     point = find_point_of_no_return(transitions, viability)
-    if point is None or not point.is_first or point.place == 0:
+    if point is None or not point.is_first or point.position == 0:
         return point
-    states = [each[3] for each in transitions[: point.place] if not isinstance(each[3], StepError)]
-    alternatives = _AlternativeSearch(machine, viability, transitions[point.place]).ways(states)
-    return replace(point, instead=tuple(alternatives))
+    states = [
+        each[3] for each in transitions[: point.position] if not isinstance(each[3], StepError)
+    ]
+    alternatives = _AlternativeSearch(
+        machine, viability, transitions[point.position]
+    ).shortest_alternatives(states)
+    return replace(point, alternatives=tuple(alternatives))
 
 
 def find_point_of_no_return(
@@ -81,7 +85,7 @@ def find_point_of_no_return(
         if position > len(states):  # the last step raises
             continue
         try:
-            if not viability.is_open(states[:position]):
+            if not viability.is_viable(states[:position]):
                 continue
         except ViabilityUnknown:
             if position == len(transitions):
@@ -96,51 +100,51 @@ class _AlternativeSearch:
 
     def __init__(self, machine: TransitionSystem, viability: Viability, fatal: Transition) -> None:
         self._machine = machine
-        self._prospects = viability
+        self._viability = viability
         self._fatal = fatal
 
-    def ways(self, states: Sequence[InternedState]) -> list[Way]:
+    def shortest_alternatives(self, states: Sequence[InternedState]) -> list[TransitionPath]:
         """Return the shortest such paths, with distinct action sequences.
 
         Return none if the state limit is reached.
         """
         seen = {states[-1]}
-        level: list[tuple[Way, tuple[InternedState, ...]]] = [((), tuple(states))]
+        level: list[tuple[TransitionPath, tuple[InternedState, ...]]] = [((), tuple(states))]
         try:
             while level:
                 level = [
                     ((*path, transition), (*prefix, after))
                     for path, prefix in level
-                    for transition, after in self._steps(prefix, seen)
+                    for transition, after in self._viable_steps(prefix, seen)
                 ]
                 harmless = [path for path, prefix in level if self._is_harmless(prefix)]
                 if harmless:
                     by_actions = {
                         tuple(each[:2] for each in path): path for path in reversed(harmless)
                     }
-                    return list(reversed(by_actions.values()))[:_FEW]
+                    return list(reversed(by_actions.values()))[:_MAX_ALTERNATIVES]
         except ViabilityUnknown:
             pass
         return []
 
-    def _steps(
+    def _viable_steps(
         self, prefix: tuple[InternedState, ...], seen: set[InternedState]
     ) -> Iterator[tuple[Transition, InternedState]]:
         """Yield the steps to new viable states, other than faults and the fatal step."""
-        for transition in list(self._machine.steps(prefix[-1])):
+        for transition in list(self._machine.successors(prefix[-1])):
             after = transition[3]
             if isinstance(after, StepError) or after in seen or transition[:3] == self._fatal[:3]:
                 continue
             if self._machine.is_fault(transition):
                 continue
-            if self._prospects.is_open((*prefix, after)):
+            if self._viability.is_viable((*prefix, after)):
                 seen.add(after)
                 yield transition, after
 
     def _is_harmless(self, prefix: tuple[InternedState, ...]) -> bool:
-        steps = list(self._machine.steps_by(self._fatal[0], prefix[-1]))
+        steps = list(self._machine.action_successors(self._fatal[0], prefix[-1]))
         ends = [each[3] for each in steps if each[:3] == self._fatal[:3]]
         return not ends or any(
-            not isinstance(each, StepError) and self._prospects.is_open((*prefix, each))
+            not isinstance(each, StepError) and self._viability.is_viable((*prefix, each))
             for each in ends
         )

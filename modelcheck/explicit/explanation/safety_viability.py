@@ -32,22 +32,22 @@ _MAX_EAGER_CYCLE: Final = 200
 class _DfsNode:
     """A visited state, with its `index` and `lowlink` on the Tarjan stack."""
 
-    place: int
-    lowest: int
-    possible: frozenset[_ActionInstance]
+    index: int
+    lowlink: int
+    enabled: frozenset[_ActionInstance]
     steps: tuple[tuple[_ActionInstance, InternedState], ...]
     """The steps that do not violate the claim."""
-    left: list[tuple[_ActionInstance, InternedState]]
+    unexplored: list[tuple[_ActionInstance, InternedState]]
     """The steps not yet explored, the next one last."""
 
 
 @dataclass(slots=True)
-class _Search:
+class _TarjanState:
     """The state of one run of Tarjan's algorithm."""
 
-    met: dict[InternedState, _DfsNode] = field(default_factory=dict["InternedState", _DfsNode])
-    open: list[InternedState] = field(default_factory=list["InternedState"])
-    way: list[InternedState] = field(default_factory=list["InternedState"])
+    visited: dict[InternedState, _DfsNode] = field(default_factory=dict["InternedState", _DfsNode])
+    stack: list[InternedState] = field(default_factory=list["InternedState"])
+    path: list[InternedState] = field(default_factory=list["InternedState"])
     moves: list[_ActionInstance] = field(default_factory=list["_ActionInstance"])
     closed: set[InternedState] = field(default_factory=set["InternedState"])
     """The states of completed SCCs, which have no fair extension."""
@@ -62,94 +62,94 @@ class SafetyViability:
     def __init__(self, machine: TransitionSystem, monitor: SafetyMonitor, max_states: int) -> None:
         """Allow up to `max_states` states in all."""
         self._machine = machine
-        self._breaking = monitor
-        self._most = max_states
+        self._monitor = monitor
+        self._max_states = max_states
         self._is_cut = False
-        self.seen = 0
+        self.expanded_count = 0
         """The number of states expanded so far."""
-        self._can: set[InternedState] = set()
-        self._cannot: set[InternedState] = set()
-        self._last: dict[_ActionInstance, int] = {}
+        self._viable: set[InternedState] = set()
+        self._doomed: set[InternedState] = set()
+        self._last_taken: dict[_ActionInstance, int] = {}
         """When each action instance was last taken; the one that has waited longest goes first."""
 
-    def is_open(self, states: Sequence[InternedState]) -> bool:
+    def is_viable(self, states: Sequence[InternedState]) -> bool:
         """Return whether a prefix is viable; only its last step may violate the claim.
 
         Raises: `ViabilityUnknown`.
         """
         *others, last = states
         before = others[-1] if others else None
-        if self._breaking.after(before, last) is not None:
+        if self._monitor.check_step(before, last) is not None:
             return False
-        if self._breaking.leaves(before, last):
+        if self._monitor.excludes_step_or_state(before, last):
             raise ViabilityUnknown
-        return self._can_hold(last)
+        return self._is_state_viable(last)
 
-    def _can_hold(self, start: InternedState) -> bool:
-        if start not in self._can and start not in self._cannot:
+    def _is_state_viable(self, start: InternedState) -> bool:
+        if start not in self._viable and start not in self._doomed:
             self._is_cut = False
-            search = _Search()
-            if self._has_way(search, start):
-                self._can.update(search.open)
+            search = _TarjanState()
+            if self._find_fair_extension(search, start):
+                self._viable.update(search.stack)
             elif self._is_cut:
                 raise ViabilityUnknown
             else:
-                self._cannot |= search.closed
-        return start in self._can
+                self._doomed |= search.closed
+        return start in self._viable
 
-    def _has_way(self, search: _Search, start: InternedState) -> bool:
+    def _find_fair_extension(self, search: _TarjanState, start: InternedState) -> bool:
         """Search depth first for a terminal state or a fair cycle."""
-        self._enter(search, start)
-        while search.way:
-            state = search.way[-1]
-            node = search.met[state]
-            if not node.possible:
+        self._push_state(search, start)
+        while search.path:
+            state = search.path[-1]
+            node = search.visited[state]
+            if not node.enabled:
                 return True
-            if node.left:
-                move, after = node.left.pop()
-                if after in self._can:
+            if node.unexplored:
+                move, after = node.unexplored.pop()
+                if after in self._viable:
                     return True
-                if after in self._cannot or after in search.closed:
+                if after in self._doomed or after in search.closed:
                     continue
-                self._last[move] = self.seen
+                self._last_taken[move] = self.expanded_count
                 search.moves.append(move)
-                if after not in search.met:
-                    self._enter(search, after)
+                if after not in search.visited:
+                    self._push_state(search, after)
                     continue
-                if _is_fair_loop(search, after):
+                if _is_fair_cycle(search, after):
                     return True
                 search.moves.pop()
-                node.lowest = min(node.lowest, search.met[after].place)
+                node.lowlink = min(node.lowlink, search.visited[after].index)
             elif _backtrack(search, node):
                 return True
         return False
 
-    def _enter(self, search: _Search, state: InternedState) -> None:
-        index = len(search.open)
-        enabled, steps = self._steps(state)
-        unexplored = sorted(steps, key=lambda each: self._last.get(each[0], -1), reverse=True)
-        search.met[state] = _DfsNode(index, index, enabled, steps, unexplored)
-        search.open.append(state)
-        search.way.append(state)
+    def _push_state(self, search: _TarjanState, state: InternedState) -> None:
+        index = len(search.stack)
+        enabled, steps = self._safe_steps(state)
+        unexplored = sorted(steps, key=lambda each: self._last_taken.get(each[0], -1), reverse=True)
+        search.visited[state] = _DfsNode(index, index, enabled, steps, unexplored)
+        search.stack.append(state)
+        search.path.append(state)
 
-    def _steps(
+    def _safe_steps(
         self, state: InternedState
     ) -> tuple[frozenset[_ActionInstance], tuple[tuple[_ActionInstance, InternedState], ...]]:
         """Return the enabled action instances, and the steps that do not violate the claim."""
-        self.seen += 1
-        if self.seen > self._most:
+        self.expanded_count += 1
+        if self.expanded_count > self._max_states:
             raise ViabilityUnknown
         enabled: set[_ActionInstance] = set()
         safe_steps: dict[InternedState, _ActionInstance] = {}
-        for taken in list(self._machine.steps(state)):
+        for taken in list(self._machine.successors(state)):
             action_id, arguments, _, after = taken
             if after == state or self._machine.is_fault(taken):
                 continue
             move = action_id, arguments
             enabled.add(move)
-            if isinstance(after, StepError) or self._breaking.after(state, after) is not None:
+            if isinstance(after, StepError) or self._monitor.check_step(state, after) is not None:
                 continue
-            if self._breaking.leaves(state, after):
+            if self._monitor.excludes_step_or_state(state, after):
                 self._is_cut = True
             else:
                 safe_steps.setdefault(after, move)
@@ -158,30 +158,30 @@ class SafetyViability:
         )
 
 
-def _backtrack(search: _Search, node: _DfsNode) -> bool:
+def _backtrack(search: _TarjanState, node: _DfsNode) -> bool:
     """Pop a fully explored state; return whether that completes an SCC with a fair cycle."""
-    search.way.pop()
-    if search.way:
+    search.path.pop()
+    if search.path:
         search.moves.pop()
-        parent = search.met[search.way[-1]]
-        parent.lowest = min(parent.lowest, node.lowest)
-    if node.lowest < node.place:
+        parent = search.visited[search.path[-1]]
+        parent.lowlink = min(parent.lowlink, node.lowlink)
+    if node.lowlink < node.index:
         return False
-    scc = search.open[node.place :]
+    scc = search.stack[node.index :]
     if len(scc) > 1 and _is_fair_scc(search, scc):
         return True
-    del search.open[node.place :]
+    del search.stack[node.index :]
     search.closed.update(scc)
     return False
 
 
-def _is_fair_loop(search: _Search, first: InternedState) -> bool:
+def _is_fair_cycle(search: _TarjanState, first: InternedState) -> bool:
     """Return whether the cycle from `first` along the DFS path is weakly fair."""
     taken: set[_ActionInstance] = set()
     always: frozenset[_ActionInstance] | None = None
-    pairs = zip(reversed(search.way[-_MAX_EAGER_CYCLE:]), reversed(search.moves), strict=False)
+    pairs = zip(reversed(search.path[-_MAX_EAGER_CYCLE:]), reversed(search.moves), strict=False)
     for state, move in pairs:
-        enabled = search.met[state].possible
+        enabled = search.visited[state].enabled
         always = enabled if always is None else always & enabled
         taken.add(move)
         if state == first:
@@ -189,9 +189,11 @@ def _is_fair_loop(search: _Search, first: InternedState) -> bool:
     return False  # not on the path, or too far back
 
 
-def _is_fair_scc(search: _Search, scc: list[InternedState]) -> bool:
+def _is_fair_scc(search: _TarjanState, scc: list[InternedState]) -> bool:
     """Return whether a cycle through the whole SCC is weakly fair."""
     inside = set(scc)
-    always = frozenset[_ActionInstance].intersection(*(search.met[each].possible for each in scc))
-    taken = {move for each in scc for move, after in search.met[each].steps if after in inside}
+    always = frozenset[_ActionInstance].intersection(
+        *(search.visited[each].enabled for each in scc)
+    )
+    taken = {move for each in scc for move, after in search.visited[each].steps if after in inside}
     return always <= taken

@@ -25,10 +25,10 @@ from typing import Final
 
 from platformdirs import user_cache_path
 
-from modelcheck.explicit.jit.cache_eviction import evict_stale, touch
+from modelcheck.explicit.jit.cache_eviction import evict_stale, touch_entry
 
-_DIGEST: Final = hashlib.sha256().digest_size
-_ONLY_OWN: Final = 0o700
+_DIGEST_BYTES: Final = hashlib.sha256().digest_size
+_OWNER_ONLY_MODE: Final = 0o700
 CACHE_DIR_ENV: Final = "MODELCHECK_CACHE"
 """The environment variable that overrides the cache directory. Empty or `off` disables caching."""
 _OFF: Final = ("", "off")
@@ -52,10 +52,10 @@ class Cache:
                 entry = file.read()
         except OSError:
             return None
-        digest, code = entry[:_DIGEST], entry[_DIGEST:]
-        if _digest(key, code) != digest:
+        digest, code = entry[:_DIGEST_BYTES], entry[_DIGEST_BYTES:]
+        if _entry_checksum(key, code) != digest:
             return None
-        touch(self.folder / key, status.st_mtime)
+        touch_entry(self.folder / key, status.st_mtime)
         return code
 
     def store(self, key: str, code: bytes) -> None:
@@ -63,12 +63,12 @@ class Cache:
         if self.folder is None:
             return
         with suppress(OSError):
-            self.folder.mkdir(mode=_ONLY_OWN, parents=True, exist_ok=True)
-            self._put(self.folder, key, _digest(key, code) + code)
+            self.folder.mkdir(mode=_OWNER_ONLY_MODE, parents=True, exist_ok=True)
+            self._write_atomically(self.folder, key, _entry_checksum(key, code) + code)
             evict_stale(self.folder)
 
     @staticmethod
-    def _put(folder: Path, key: str, entry: bytes) -> None:
+    def _write_atomically(folder: Path, key: str, entry: bytes) -> None:
 
         handle, name = mkstemp(dir=folder, prefix=f".{key[:16]}-")
         try:
@@ -94,7 +94,7 @@ def _is_trusted_file(file: os.stat_result) -> bool:
     return file.st_uid == os.geteuid() and not file.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 
 
-def _digest(key: str, code: bytes) -> bytes:
+def _entry_checksum(key: str, code: bytes) -> bytes:
     return hashlib.sha256(key.encode() + code).digest()
 
 

@@ -17,12 +17,12 @@ _MAX_AGE_S: Final = 14 * _DAY_S
 """An entry that is unused for this long is deleted."""
 _STAMP_FILE: Final = ".pruned"
 """Its mtime is the time of the last eviction."""
-_NAME: Final = 64
+_KEY_LENGTH: Final = 64
 """The length of an entry's name, a hexadecimal digest."""
-_DIGITS: Final = frozenset("0123456789abcdef")
+_HEX_DIGITS: Final = frozenset("0123456789abcdef")
 
 
-def touch(entry: Path, mtime: float) -> None:
+def touch_entry(entry: Path, mtime: float) -> None:
     """Record a use of an entry, unless its `mtime` is less than a day old."""
     if time.time() - mtime > _DAY_S:
         with suppress(OSError):
@@ -48,9 +48,9 @@ def evict_stale(folder: Path) -> None:
 
 def _is_stale(file: os.DirEntry[str], now: float) -> bool:
     """Return whether a file is a long-unused entry or an abandoned temporary file."""
-    is_entry = len(file.name) == _NAME and _DIGITS.issuperset(file.name)
+    is_entry = len(file.name) == _KEY_LENGTH and _HEX_DIGITS.issuperset(file.name)
     is_temporary = (
-        file.name[:1] == "." and _DIGITS.issuperset(file.name[1:17]) and file.name[17:18] == "-"
+        file.name[:1] == "." and _HEX_DIGITS.issuperset(file.name[1:17]) and file.name[17:18] == "-"
     )
     if not (is_entry or is_temporary):
         return False

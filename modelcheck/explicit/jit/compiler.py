@@ -17,7 +17,7 @@ from modelcheck.explicit.codegen.llvm.binding import LLVMObject, binding
 
 _EMPTY: Final = ""
 
-Call = Callable[[int, int], int]
+KernelFunction = Callable[[int, int], int]
 """A kernel function that takes the addresses of the search and worker contexts."""
 
 
@@ -26,11 +26,11 @@ class Kernel:
     """The loaded BFS kernel of one spec; see `kernel.entry_points`."""
 
     words: int
-    indexes: StateIdFormat
-    explore: Call
-    follow: Call
-    admit: Call
-    refill: Callable[[int, int, int], int]
+    id_format: StateIdFormat
+    explore: KernelFunction
+    insert_successors: KernelFunction
+    insert_evaluated: KernelFunction
+    rehash: Callable[[int, int, int], int]
     engine: LLVMObject  # the llvmlite engine that owns the code
     canonical: Callable[[int], None] | None
     """Canonicalises the state at an address in place; `None` without symmetry reduction."""
@@ -39,19 +39,19 @@ class Kernel:
 class OptLevel(Enum):
     """The optimisation level."""
 
-    QUICK = "quick"
+    NONE = "quick"
     """Compiles in a fifth of the time; runs at a third to a seventh of the speed."""
-    PLAIN = "plain"
+    LIGHT = "plain"
     """Compiles in half the time; runs at full speed if there is little to optimise."""
     FULL = "full"
 
     @property
-    def level(self) -> int:
+    def llvm_level(self) -> int:
         """LLVM's code generation level."""
         match self:
-            case OptLevel.FULL | OptLevel.PLAIN:
+            case OptLevel.FULL | OptLevel.LIGHT:
                 return 2
-            case OptLevel.QUICK:
+            case OptLevel.NONE:
                 return 0
             case _:
                 assert_never(self)
@@ -67,16 +67,16 @@ def compile_module(text: str, opt_level: OptLevel = OptLevel.FULL) -> bytes:
 
     Raises: `RuntimeError` if the module is malformed.
     """
-    _initialise()
+    _initialise_llvm()
     parsed = binding.parse_assembly(text)
     parsed.verify()
     machine = _target_machine(opt_level)
     tuning = binding.create_pipeline_tuning_options(speed_level=2)
     passes = binding.create_pass_builder(machine, tuning)
     match opt_level:
-        case OptLevel.QUICK:
+        case OptLevel.NONE:
             pass
-        case OptLevel.PLAIN:
+        case OptLevel.LIGHT:
             _run_passes(_LIGHT_PASSES, parsed, passes)
         case OptLevel.FULL:
             _run_passes(_INLINING, parsed, passes)
@@ -128,8 +128,8 @@ def load_objects(objects: Iterable[bytes]) -> LLVMObject:
 
     Requires: symbols that they do not define are registered with LLVM.
     """
-    _initialise()
-    machine = _target_machine(OptLevel.QUICK)  # there is nothing to compile
+    _initialise_llvm()
+    machine = _target_machine(OptLevel.NONE)  # there is nothing to compile
     engine: LLVMObject = binding.create_mcjit_compiler(binding.parse_assembly(_EMPTY), machine)
     for code in objects:
         engine.add_object_file(binding.ObjectFileRef.from_data(code))
@@ -144,15 +144,15 @@ def _sched_yield_address() -> int:
             function = getattr(ctypes.CDLL(library), name)
         except (OSError, AttributeError, TypeError):  # not on this platform
             continue
-        return _address(function)
-    return _address(ctypes.pythonapi.Py_IsInitialized)
+        return _function_address(function)
+    return _function_address(ctypes.pythonapi.Py_IsInitialized)
 
 
-def _address(function: LLVMObject) -> int:
+def _function_address(function: LLVMObject) -> int:
     return ctypes.cast(function, ctypes.c_void_p).value or 0
 
 
-def _initialise() -> None:
+def _initialise_llvm() -> None:
     binding.initialize_native_target()
     binding.initialize_native_asmprinter()
 
@@ -161,7 +161,7 @@ def _target_machine(opt_level: OptLevel) -> LLVMObject:
     return binding.Target.from_default_triple().create_target_machine(
         cpu=binding.get_host_cpu_name(),
         features=binding.get_host_cpu_features().flatten(),
-        opt=opt_level.level,
+        opt=opt_level.llvm_level,
         codemodel="jitdefault",
         jit=True,
     )

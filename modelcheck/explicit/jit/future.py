@@ -27,16 +27,16 @@ class Future(Generic[_T]):
         self._running = Lock()
         self._running.acquire()
         try:
-            start_daemon_thread(self._work())
+            start_daemon_thread(self._thread_main())
         except RuntimeError:  # out of threads
             self._running.release()
 
-    def _work(self) -> Generator[None]:
-        self._make()
+    def _thread_main(self) -> Generator[None]:
+        self._call_once()
         self._running.release()
         yield
 
-    def _make(self) -> None:
+    def _call_once(self) -> None:
         if self._call is not None:
             try:
                 self._result = self._call()
@@ -49,7 +49,7 @@ class Future(Generic[_T]):
         while not self._running.acquire(timeout=POLL_INTERVAL_S):
             pass
         self._running.release()
-        self._make()
+        self._call_once()
         if self._error is not None:
             raise self._error
         return cast("_T", self._result)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.layout import layout_of
+from modelcheck.explicit.abi.layout import state_layout
 from modelcheck.explicit.codegen.entry_points import compile_actions, compile_claims
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.kernel.entry_points import kernel_module
@@ -23,7 +23,7 @@ def actions_ir(module: Module, group: SymmetryGroup) -> str:
     """
     compiled = compile_actions(module, is_thorough=group.order > 1)
     if group.order > 1:
-        emit_canonical(compiled, layout_of(module), group)
+        emit_canonical(compiled, state_layout(module), group)
     return str(compiled)
 
 

@@ -22,4 +22,4 @@ class NativeOptions:
     workers: int = 1
     is_symmetric: bool = True
     cache: Cache = field(default_factory=lambda: Cache(None))
-    care: OptLevel | None = None
+    opt_level: OptLevel | None = None

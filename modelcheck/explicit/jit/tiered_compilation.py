@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from modelcheck.explicit.abi.claim_bits import ClaimBits, assign_claim_bits
-from modelcheck.explicit.abi.layout import WORD_BITS, Layout, layout_of
+from modelcheck.explicit.abi.layout import WORD_BITS, Layout, state_layout
 from modelcheck.explicit.abi.state_ids import StateIdFormat, state_id_format
 from modelcheck.explicit.codegen.llvm.binding import binding, compiler_version
 from modelcheck.explicit.jit import ir_modules
@@ -20,7 +20,7 @@ from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.host.build_id import build_id
-from modelcheck.ir.digest import digest_of
+from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Module
 
 _TIER_UP_S_PER_BYTE: Final = 3.5e-6
@@ -37,17 +37,17 @@ class CompiledSpec:
     """
 
     kernel: Kernel
-    better: Callable[[], Kernel] | None
-    patience: float
+    compile_optimised: Callable[[], Kernel] | None
+    tier_up_after_s: float
     layout: Layout
     bits: ClaimBits
 
-    def canonical(self, state: int) -> int:
+    def canonicalise(self, state: int) -> int:
         """Return the representative of a packed state's orbit."""
         if self.kernel.canonical is None:
             return state
         words = self.layout.words
-        array = (ctypes.c_uint64 * words)(*_words(state, words))
+        array = (ctypes.c_uint64 * words)(*_split_into_words(state, words))
         self.kernel.canonical(ctypes.addressof(array))
         return sum(word << WORD_BITS * index for index, word in enumerate(array))
 
@@ -71,9 +71,9 @@ def compile_spec(
 
     Raises: `Unsupported` if the spec cannot be compiled.
     """
-    layout, bits, digest = layout_of(module), assign_claim_bits(module), digest_of(module)
+    layout, bits, digest = state_layout(module), assign_claim_bits(module), module_digest(module)
     compiler = _CachingCompiler(cache, toolchain_key(cache), opt_level)
-    id_format = state_id_format(layout.words, layout.used, max_bytes)
+    id_format = state_id_format(layout.words, layout.used_bits, max_bytes)
     config = KernelConfig(layout.words, id_format, group.order > 1, bool(bits.steps))
 
     @once
@@ -93,16 +93,16 @@ def compile_spec(
 
     # The kernel comes first: its IR is quick to generate, and compiles while the rest is generated.
     ir_units = (
-        _IRModule((repr(config),), kernel_text, OptLevel.PLAIN),
+        _IRModule((repr(config),), kernel_text, OptLevel.LIGHT),
         _IRModule((digest, repr(group), "actions"), actions_text, OptLevel.FULL),
         _IRModule((digest, repr(group), "claims"), claims_text, OptLevel.FULL),
     )
-    first_tier = compiler.soonest(ir_units, background(layout.words, id_format))
+    first_tier = compiler.compile_first_tier(ir_units, background(layout.words, id_format))
 
     def compile_optimised() -> Kernel:
         pairs = zip(ir_units, first_tier, strict=True)
         best = [
-            code if level is ir_unit.best else compiler.best(ir_unit)
+            code if level is ir_unit.top_level else compiler.compile_optimised(ir_unit)
             for ir_unit, (code, level) in pairs
         ]
         return load_kernel(best, layout.words, id_format)
@@ -111,7 +111,7 @@ def compile_spec(
     # interrupts, so it does not call LLVM.
     objects = [code for code, _ in first_tier]
     kernel = Future(lambda: load_kernel(objects, layout.words, id_format)).result()
-    unoptimised_bytes = sum(len(code) for code, level in first_tier if level is OptLevel.QUICK)
+    unoptimised_bytes = sum(len(code) for code, level in first_tier if level is OptLevel.NONE)
     return CompiledSpec(
         kernel,
         compile_optimised if unoptimised_bytes else None,
@@ -127,13 +127,13 @@ class _IRModule:
 
     name: tuple[str, ...]
     text: Callable[[], str]
-    best: OptLevel
+    top_level: OptLevel
 
-    def cares(self, requested: OptLevel | None) -> tuple[OptLevel, ...]:
+    def acceptable_levels(self, requested: OptLevel | None) -> tuple[OptLevel, ...]:
         """Return the acceptable optimisation levels, the highest first."""
         if requested is None:
-            return (self.best, OptLevel.QUICK)
-        return (OptLevel.QUICK if requested is OptLevel.QUICK else self.best,)
+            return (self.top_level, OptLevel.NONE)
+        return (OptLevel.NONE if requested is OptLevel.NONE else self.top_level,)
 
 
 @dataclass(frozen=True)
@@ -146,10 +146,10 @@ class _CachingCompiler:
     """
 
     cache: Cache
-    surroundings: tuple[str, ...]
-    care: OptLevel | None
+    toolchain: tuple[str, ...]
+    opt_level: OptLevel | None
 
-    def soonest(
+    def compile_first_tier(
         self, ir_units: tuple[_IRModule, ...], background: Iterator[None]
     ) -> list[tuple[bytes, OptLevel]]:
         """Return the quickest-to-obtain code of each module, with its optimisation level.
@@ -158,46 +158,48 @@ class _CachingCompiler:
         """
         results: list[tuple[bytes | Callable[[], bytes], OptLevel]] = []
         for ir_unit in ir_units:
-            results.append(self._known(ir_unit) or self._begun(ir_unit))
+            results.append(self._best_cached(ir_unit) or self._start_compiling(ir_unit))
             next(background, None)
         return [(code() if callable(code) else code, opt_level) for code, opt_level in results]
 
-    def _known(self, ir_unit: _IRModule) -> tuple[bytes, OptLevel] | None:
+    def _best_cached(self, ir_unit: _IRModule) -> tuple[bytes, OptLevel] | None:
         """Return the most optimised cached code, if any."""
-        for opt_level in ir_unit.cares(self.care):
-            cached = self._kept(ir_unit, opt_level)
+        for opt_level in ir_unit.acceptable_levels(self.opt_level):
+            cached = self._load_cached(ir_unit, opt_level)
             if cached is not None:
                 return cached, opt_level
         return None
 
-    def _begun(self, ir_unit: _IRModule) -> tuple[Callable[[], bytes], OptLevel]:
+    def _start_compiling(self, ir_unit: _IRModule) -> tuple[Callable[[], bytes], OptLevel]:
         """Generate the module's IR and start compiling it; return a function that waits."""
-        opt_level = ir_unit.cares(self.care)[-1]
-        return Future(partial(self._compiled, ir_unit, ir_unit.text(), opt_level)).result, opt_level
+        opt_level = ir_unit.acceptable_levels(self.opt_level)[-1]
+        return Future(
+            partial(self._compile_and_store, ir_unit, ir_unit.text(), opt_level)
+        ).result, opt_level
 
-    def best(self, ir_unit: _IRModule) -> bytes:
-        return self._kept(ir_unit, ir_unit.best) or self._compiled(
-            ir_unit, ir_unit.text(), ir_unit.best
+    def compile_optimised(self, ir_unit: _IRModule) -> bytes:
+        return self._load_cached(ir_unit, ir_unit.top_level) or self._compile_and_store(
+            ir_unit, ir_unit.text(), ir_unit.top_level
         )
 
-    def _kept(self, ir_unit: _IRModule, opt_level: OptLevel) -> bytes | None:
-        name = self.cache.load(self._key(ir_unit, opt_level))
+    def _load_cached(self, ir_unit: _IRModule, opt_level: OptLevel) -> bytes | None:
+        name = self.cache.load(self._identity_key(ir_unit, opt_level))
         return None if name is None else self.cache.load(name.decode())
 
-    def _compiled(self, ir_unit: _IRModule, text: str, opt_level: OptLevel) -> bytes:
-        name = cache_key((opt_level.value, text, *self.surroundings))
+    def _compile_and_store(self, ir_unit: _IRModule, text: str, opt_level: OptLevel) -> bytes:
+        name = cache_key((opt_level.value, text, *self.toolchain))
         code = self.cache.load(name)
         if code is None:
             code = compile_module(text, opt_level)
             self.cache.store(name, code)
-        self.cache.store(self._key(ir_unit, opt_level), name.encode())
+        self.cache.store(self._identity_key(ir_unit, opt_level), name.encode())
         return code
 
-    def _key(self, ir_unit: _IRModule, opt_level: OptLevel) -> str:
-        return cache_key((opt_level.value, *ir_unit.name, *self.surroundings))
+    def _identity_key(self, ir_unit: _IRModule, opt_level: OptLevel) -> str:
+        return cache_key((opt_level.value, *ir_unit.name, *self.toolchain))
 
 
-def object_code(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
+def compile_cached(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
     """Compile textual LLVM IR to object code, through the cache."""
     key = cache_key((opt_level.value, text, *toolchain_key(cache)))
     cached = cache.load(key)
@@ -225,5 +227,5 @@ def toolchain_key(cache: Cache) -> tuple[str, ...]:
     )
 
 
-def _words(state: int, count: int) -> Iterator[int]:
+def _split_into_words(state: int, count: int) -> Iterator[int]:
     return (state >> WORD_BITS * index & ((1 << WORD_BITS) - 1) for index in range(count))

@@ -16,6 +16,6 @@ class KernelConfig:
     """
 
     words: int
-    indexes: StateIdFormat
+    id_format: StateIdFormat
     has_canonical: bool = False
     has_judge_step: bool = False

@@ -17,9 +17,9 @@ from functools import partial
 from typing import Final
 
 from modelcheck.explicit.abi.search_context import (
-    ACTION,
+    ACTION_ID_BITS,
     DEADLOCK,
-    POSITION,
+    POSITION_BITS,
     RAISED,
     SearchField,
     Status,
@@ -32,8 +32,8 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     Array,
     FunctionBuilder,
     Variable,
-    declare,
-    define,
+    declare_function,
+    define_function,
 )
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.commit import define_commit, record_first_hits
@@ -42,9 +42,9 @@ from modelcheck.explicit.kernel.expansion import define_expand_batch, define_fil
 from modelcheck.explicit.kernel.hash_table import define_find, define_rehash
 from modelcheck.explicit.kernel.state_vector import hash_state
 
-_NONE: Final = 0
-_NO_ROOM: Final = (1 << 64) - 1
-_SLOW: Final = (1 << 64) - 2
+_NO_SUCCESSORS: Final = 0
+_BUFFER_FULL: Final = (1 << 64) - 1
+_BAILED_OUT: Final = (1 << 64) - 2
 _SPIN_LIMIT: Final = 63
 """A waiting worker yields the CPU whenever its spin count has none of these bits set."""
 
@@ -52,17 +52,17 @@ _SPIN_LIMIT: Final = 63
 def kernel_module(config: KernelConfig) -> LLVMObject:
     """Return a module that defines the kernel and declares the spec's functions."""
     module = llvm.Module("kernel")
-    declare(module, "expand", (64, 64, ACTION, 0))
-    declare(module, "judge", (64,))
+    declare_function(module, "expand", (64, 64, ACTION_ID_BITS, 0))
+    declare_function(module, "judge", (64,))
     if config.has_judge_step:
-        declare(module, "judge_step", (64, 64))
+        declare_function(module, "judge_step", (64, 64))
     if config.has_canonical:
-        declare(module, "canonical", (64,))
-    add_kernel(module, config.words, config.indexes)
+        declare_function(module, "canonical", (64,))
+    define_kernel(module, config.words, config.id_format)
     return module
 
 
-def add_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+def define_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
     """Define the kernel for states of `words` words in a module.
 
     Requires: the module has `expand` and `judge`. `judge_step` and `canonical` are used if present.
@@ -72,60 +72,63 @@ def add_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> None
     define_expand_batch(module, words, id_format)
     define_filter_visited(module, words, id_format)
     define_commit(module, words, id_format)
-    define(module, "follow", (64, 64), _define_insert, is_public=True)
-    define(
+    define_function(module, "follow", (64, 64), _define_insert, is_public=True)
+    define_function(
         module,
         "admit",
         (64, 64),
         partial(_define_insert_evaluated, words),
         is_public=True,
     )
-    define(
+    define_function(
         module,
         "explore",
         (64, 64),
-        partial(_explore, words),
+        partial(_define_explore, words),
         is_public=True,
     )
 
 
 def _define_insert(code: FunctionBuilder, search: Array, worker: Array) -> None:
-    worker[WorkerField.IS_JUDGED] = 0
+    worker[WorkerField.IS_PRE_EVALUATED] = 0
     code.call("kernel.sift", search, worker)
-    with code.when(search.acquire(SearchField.HALT).differs(0)):
-        code.give(Status.DONE)
-    code.give(code.call("kernel.commit", search, worker))
+    with code.when(search.load_acquire(SearchField.HALT).differs(0)):
+        code.ret(Status.DONE)
+    code.ret(code.call("kernel.commit", search, worker))
 
 
 def _define_insert_evaluated(
     words: int, code: FunctionBuilder, search: Array, worker: Array
 ) -> None:
-    hashes, candidates = worker.array(WorkerField.HASHES), worker.array(WorkerField.KEPT, POSITION)
-    hashes[0] = hash_state(code, words, worker.array(WorkerField.OUT))
+    hashes, candidates = (
+        worker.load_array(WorkerField.HASHES),
+        worker.load_array(WorkerField.CANDIDATES, POSITION_BITS),
+    )
+    hashes[0] = hash_state(code, words, worker.load_array(WorkerField.SUCCESSORS))
     candidates[0] = 0
-    worker[WorkerField.KEPT_COUNT] = 1
-    worker[WorkerField.IS_JUDGED] = 1
-    code.give(code.call("kernel.commit", search, worker))
+    worker[WorkerField.CANDIDATE_COUNT] = 1
+    worker[WorkerField.IS_PRE_EVALUATED] = 1
+    code.ret(code.call("kernel.commit", search, worker))
 
 
-def _explore(words: int, code: FunctionBuilder, search: Array, worker: Array) -> None:
-    base, until = search[SearchField.BASE], search[SearchField.UNTIL]
-    chunk = search[SearchField.CHUNK]
-    worker[WorkerField.IS_JUDGED] = 0
+def _define_explore(words: int, code: FunctionBuilder, search: Array, worker: Array) -> None:
+    base, until = search[SearchField.RANGE_START], search[SearchField.RANGE_STOP]
+    chunk = search[SearchField.CHUNK_SIZE]
+    worker[WorkerField.IS_PRE_EVALUATED] = 0
     with code.loop() as chunks:
-        ticket = search.draw(SearchField.TICKET)
+        ticket = search.fetch_and_increment(SearchField.TICKET)
         start = base + ticket * chunk
-        chunks.leave_if(start >= until)
+        chunks.break_if(start >= until)
         remaining = until - start
-        stop = start + code.either(remaining < chunk, remaining, chunk)
+        stop = start + code.select(remaining < chunk, remaining, chunk)
         cursor = code.variable(start)
         with code.loop() as batches:
             _process_chunk(code, words, search, worker, cursor, stop, ticket)
-            with code.when(search[SearchField.GENERATED] >= search[SearchField.PAUSE_AT]):
-                _halt_workers(code, search, worker, Status.PAUSE, cursor.get())
-            batches.leave_if(cursor.get() >= stop)
-        search.release(SearchField.TURN, ticket + 1)
-    code.give(Status.DONE)
+            with code.when(search[SearchField.GENERATED_COUNT] >= search[SearchField.PAUSE_AT]):
+                _halt_workers(code, search, worker, Status.PAUSED, cursor.get())
+            batches.break_if(cursor.get() >= stop)
+        search.store_release(SearchField.TURN, ticket + 1)
+    code.ret(Status.DONE)
 
 
 def _process_chunk(
@@ -138,10 +141,10 @@ def _process_chunk(
     ticket: U64,
 ) -> None:
     """Expand states from `cursor` until the buffer is full, wait for the turn, and commit."""
-    first, last_result = cursor.get(), code.scratch(1)
+    first, last_result = cursor.get(), code.alloca_array(1)
     next_ = code.call("kernel.gather", search, worker, first, stop, last_result)
-    is_first = first.equals(search[SearchField.BASE])
-    worker[WorkerField.START] = code.either(is_first, search[SearchField.SKIP], 0)
+    is_first = first.equals(search[SearchField.RANGE_START])
+    worker[WorkerField.START] = code.select(is_first, search[SearchField.RESUME_POSITION], 0)
     code.call("kernel.sift", search, worker)
     _wait_for_turn(code, search, ticket)
     status = code.call("kernel.commit", search, worker)
@@ -149,17 +152,17 @@ def _process_chunk(
         _halt_workers(code, search, worker, status, first)
     cursor.set(next_)
     result = last_result[0]
-    with code.when(result.equals(_SLOW)):
-        _halt_workers(code, search, worker, Status.SLOW, next_)
-    with code.when(result.equals(_NO_ROOM) & worker[WorkerField.COUNT].equals(0)):
-        _halt_workers(code, search, worker, Status.ROOM, next_)
-    with code.when(result.equals(_NONE)):
-        state = search.array(SearchField.STORE).from_(next_ * words)
+    with code.when(result.equals(_BAILED_OUT)):
+        _halt_workers(code, search, worker, Status.EXPAND_BAILOUT, next_)
+    with code.when(result.equals(_BUFFER_FULL) & worker[WorkerField.COUNT].equals(0)):
+        _halt_workers(code, search, worker, Status.BUFFER_FULL, next_)
+    with code.when(result.equals(_NO_SUCCESSORS)):
+        state = search.load_array(SearchField.STORE).offset(next_ * words)
         bits = code.call("judge", state)
         with code.when((bits & (1 << RAISED)).differs(0)):
-            _halt_workers(code, search, worker, Status.STUCK, next_)
+            _halt_workers(code, search, worker, Status.FINAL_BAILOUT, next_)
         with code.when((bits & search[SearchField.FINAL_MASK]).equals(0)):
-            record_first_hits(code, search, code.number(1 << DEADLOCK), next_)
+            record_first_hits(code, search, code.u64(1 << DEADLOCK), next_)
         cursor.set(next_ + 1)
 
 
@@ -167,12 +170,12 @@ def _wait_for_turn(code: FunctionBuilder, search: Array, ticket: U64) -> None:
     """Spin until all earlier chunks are committed; return from the call on a halt."""
     spins = code.variable(0)
     with code.loop() as loop:
-        with code.when(search.acquire(SearchField.HALT).differs(0)):
-            code.give(Status.DONE)
-        loop.leave_if(search.acquire(SearchField.TURN).equals(ticket))
+        with code.when(search.load_acquire(SearchField.HALT).differs(0)):
+            code.ret(Status.DONE)
+        loop.break_if(search.load_acquire(SearchField.TURN).equals(ticket))
         spins.set(spins.get() + 1)
         with code.when((spins.get() & _SPIN_LIMIT).equals(0)):
-            code.let_others_run()
+            code.yield_thread()
 
 
 def _halt_workers(
@@ -180,7 +183,7 @@ def _halt_workers(
 ) -> None:
     """Return `status` to the driver, and stop the other workers."""
     search[SearchField.STATUS] = status
-    search[SearchField.AT] = state
-    search[SearchField.WORKER] = worker[WorkerField.NUMBER]
-    search.release(SearchField.HALT, 1)
-    code.give(status)
+    search[SearchField.CURRENT_STATE] = state
+    search[SearchField.WORKER] = worker[WorkerField.WORKER_ID]
+    search.store_release(SearchField.HALT, 1)
+    code.ret(status)

@@ -10,27 +10,33 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 from modelcheck.explicit.abi.search_context import (
-    ACTION,
-    POSITION,
+    ACTION_ID_BITS,
+    POSITION_BITS,
     RAISED,
     SearchField,
     WorkerField,
 )
 from modelcheck.explicit.abi.state_ids import StateIdFormat
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define, has_function
+from modelcheck.explicit.codegen.llvm.dsl import (
+    U64,
+    Array,
+    FunctionBuilder,
+    define_function,
+    has_function,
+)
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import (
     NOT_FOUND,
     bucket_at,
-    bucket_of,
-    count_in,
-    index_in,
+    home_bucket_index,
+    load_entry_count,
+    load_state_id,
     match_tags,
 )
 from modelcheck.explicit.kernel.hidden_deadlock import flag_deadlock_candidate
 from modelcheck.explicit.kernel.state_vector import hash_state
 
-_LARGEST = (1 << 63) - 1
+_INT64_MAX = (1 << 63) - 1
 
 
 def define_expand_batch(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -49,36 +55,39 @@ def define_expand_batch(module: LLVMObject, words: int, id_format: StateIdFormat
         last_result: Array,
     ) -> None:
         store, stored_parents = (
-            search.array(SearchField.STORE),
-            search.array(SearchField.PARENTS, id_format.bits),
+            search.load_array(SearchField.STORE),
+            search.load_array(SearchField.PARENTS, id_format.bits),
         )
-        out, actions = worker.array(WorkerField.OUT), worker.array(WorkerField.ACTIONS, ACTION)
+        out, actions = (
+            worker.load_array(WorkerField.SUCCESSORS),
+            worker.load_array(WorkerField.ACTIONS, ACTION_ID_BITS),
+        )
         parents, capacity = (
-            worker.array(WorkerField.PARENTS, id_format.bits),
-            worker[WorkerField.ROOM],
+            worker.load_array(WorkerField.PARENTS, id_format.bits),
+            worker[WorkerField.CAPACITY],
         )
         cursor, count, result = code.variable(start), code.variable(0), code.variable(1)
         with code.loop() as loop:
             state = cursor.get()
-            loop.leave_if(state >= until)
-            with code.when(stored_parents[state] < id_format.outside):
+            loop.break_if(state >= until)
+            with code.when(stored_parents[state] < id_format.excluded_flag):
                 before = count.get()
                 successor_count = code.call(
                     "expand",
-                    store.from_(state * words),
-                    out.from_(before * words),
-                    actions.from_(before),
+                    store.offset(state * words),
+                    out.offset(before * words),
+                    actions.offset(before),
                     capacity - before,
                 )
                 result.set(successor_count)
-                loop.leave_if((successor_count - 1) >= _LARGEST)
+                loop.break_if((successor_count - 1) >= _INT64_MAX)
                 after = before + successor_count
-                with code.span(before, after) as position:
+                with code.for_range(before, after) as position:
                     parents[position] = state
                 with code.when(
-                    (search[SearchField.FINAL_MASK] | search[SearchField.ALWAYS]).differs(0)
+                    (search[SearchField.FINAL_MASK] | search[SearchField.ALWAYS_ENABLED]).differs(0)
                 ):
-                    state_words = store.from_(state * words)
+                    state_words = store.offset(state * words)
                     flag_deadlock_candidate(
                         code, words, search, worker, state_words, state, before, after
                     )
@@ -87,9 +96,9 @@ def define_expand_batch(module: LLVMObject, words: int, id_format: StateIdFormat
             cursor.set(state + 1)
         worker[WorkerField.COUNT] = count.get()
         last_result[0] = result.get()
-        code.give(cursor.get())
+        code.ret(cursor.get())
 
-    define(module, "kernel.gather", (64, 64, 0, 0, 64), emit_body)
+    define_function(module, "kernel.gather", (64, 64, 0, 0, 64), emit_body)
 
 
 def define_filter_visited(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -99,29 +108,29 @@ def define_filter_visited(module: LLVMObject, words: int, id_format: StateIdForm
     """
 
     def emit_body(code: FunctionBuilder, search: Array, worker: Array) -> None:
-        _hash_all(code, words, id_format, search, worker)
+        _hash_successors(code, words, id_format, search, worker)
         _prefetch_states(code, words, id_format, search, worker)
-        _keep_new(code, words, search, worker)
-        code.give(0)
+        _select_new_candidates(code, words, search, worker)
+        code.ret(0)
 
-    define(module, "kernel.sift", (64, 64), emit_body)
+    define_function(module, "kernel.sift", (64, 64), emit_body)
 
 
-def _hash_all(
+def _hash_successors(
     code: FunctionBuilder, words: int, id_format: StateIdFormat, search: Array, worker: Array
 ) -> None:
-    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-    out, hashes = worker.array(WorkerField.OUT), worker.array(WorkerField.HASHES)
+    table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    out, hashes = worker.load_array(WorkerField.SUCCESSORS), worker.load_array(WorkerField.HASHES)
     with _loop_until_halted(code, search, worker) as position:
-        state = out.from_(position * words)
+        state = out.offset(position * words)
         if has_function(code.module, "judge_step"):
             _eval_step_claims(code, words, id_format, search, worker, position)
         if has_function(code.module, "canonical"):
-            with code.when(search[SearchField.EVERY].equals(0)):
+            with code.when(search[SearchField.NO_SYMMETRY].equals(0)):
                 code.call("canonical", state)
         hash_ = hash_state(code, words, state)
         hashes[position] = hash_
-        bucket_at(table, bucket_of(hash_, buckets)).fetch()
+        bucket_at(table, home_bucket_index(hash_, buckets)).prefetch()
 
 
 @contextmanager
@@ -130,7 +139,7 @@ def _loop_until_halted(code: FunctionBuilder, search: Array, worker: Array) -> G
     cursor, end = code.variable(worker[WorkerField.START]), worker[WorkerField.COUNT]
     with code.loop() as loop:
         position = cursor.get()
-        loop.leave_if((position >= end) | search.acquire(SearchField.HALT).differs(0))
+        loop.break_if((position >= end) | search.load_acquire(SearchField.HALT).differs(0))
         yield position
         cursor.set(position + 1)
 
@@ -143,15 +152,15 @@ def _eval_step_claims(
     worker: Array,
     position: U64,
 ) -> None:
-    store, out = search.array(SearchField.STORE), worker.array(WorkerField.OUT)
+    store, out = search.load_array(SearchField.STORE), worker.load_array(WorkerField.SUCCESSORS)
     parent, bits = (
-        worker.array(WorkerField.PARENTS, id_format.bits)[position],
-        worker.array(WorkerField.STEP_BITS),
+        worker.load_array(WorkerField.PARENTS, id_format.bits)[position],
+        worker.load_array(WorkerField.STEP_BITS),
     )
     bits[position] = 0
     with code.when(parent.differs(id_format.no_parent)):
         bits[position] = code.call(
-            "judge_step", store.from_(parent * words), out.from_(position * words)
+            "judge_step", store.offset(parent * words), out.offset(position * words)
         )
 
 
@@ -159,38 +168,38 @@ def _prefetch_states(
     code: FunctionBuilder, words: int, id_format: StateIdFormat, search: Array, worker: Array
 ) -> None:
     """Prefetch the stored states with which the successors will be compared."""
-    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-    store, hashes = search.array(SearchField.STORE), worker.array(WorkerField.HASHES)
-    with code.span(worker[WorkerField.START], worker[WorkerField.COUNT]) as position:
+    table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    store, hashes = search.load_array(SearchField.STORE), worker.load_array(WorkerField.HASHES)
+    with code.for_range(worker[WorkerField.START], worker[WorkerField.COUNT]) as position:
         hash_ = hashes[position]
-        bucket = bucket_at(table, bucket_of(hash_, buckets))
-        matches = match_tags(bucket, hash_, count_in(bucket))
+        bucket = bucket_at(table, home_bucket_index(hash_, buckets))
+        matches = match_tags(bucket, hash_, load_entry_count(bucket))
         # If no tag matches, any slot will do: a useless prefetch is cheap.
-        slot = (matches | (1 << id_format.slots - 1)).lowest()
-        state_id = index_in(bucket, id_format, slot)
-        store.from_(state_id * words).fetch()
+        slot = (matches | (1 << id_format.slots - 1)).trailing_zeros()
+        state_id = load_state_id(bucket, id_format, slot)
+        store.offset(state_id * words).prefetch()
 
 
-def _keep_new(code: FunctionBuilder, words: int, search: Array, worker: Array) -> None:
-    table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-    store, out = search.array(SearchField.STORE), worker.array(WorkerField.OUT)
-    hashes, bits = worker.array(WorkerField.HASHES), worker.array(WorkerField.BITS)
-    candidates, count = worker.array(WorkerField.KEPT, POSITION), code.variable(0)
-    free_bucket = code.scratch(1)
+def _select_new_candidates(code: FunctionBuilder, words: int, search: Array, worker: Array) -> None:
+    table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    store, out = search.load_array(SearchField.STORE), worker.load_array(WorkerField.SUCCESSORS)
+    hashes, bits = worker.load_array(WorkerField.HASHES), worker.load_array(WorkerField.STATE_BITS)
+    candidates, count = worker.load_array(WorkerField.CANDIDATES, POSITION_BITS), code.variable(0)
+    free_bucket = code.alloca_array(1)
     # A bailout may hide other bits, so it counts as new however often it has occurred.
-    unseen_bits = search[SearchField.STEPS_SEEN].inverted() | 1 << RAISED
+    unseen_bits = search[SearchField.STEP_BITS_HIT].inverted() | 1 << RAISED
     with _loop_until_halted(code, search, worker) as position:
-        state = out.from_(position * words)
+        state = out.offset(position * words)
         existing = code.call(
             "kernel.find", table, buckets, store, hashes[position], state, free_bucket
         )
         is_candidate = existing.equals(NOT_FOUND)
         if has_function(code.module, "judge_step"):
             is_candidate = is_candidate | (
-                worker.array(WorkerField.STEP_BITS)[position] & unseen_bits
+                worker.load_array(WorkerField.STEP_BITS)[position] & unseen_bits
             ).differs(0)
         with code.when(is_candidate):
             bits[position] = code.call("judge", state)
             candidates[count.get()] = position
             count.set(count.get() + 1)
-    worker[WorkerField.KEPT_COUNT] = count.get()
+    worker[WorkerField.CANDIDATE_COUNT] = count.get()

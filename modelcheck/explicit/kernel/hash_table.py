@@ -14,49 +14,49 @@ from typing import Final
 
 from modelcheck.explicit.abi.search_context import SearchField
 from modelcheck.explicit.abi.state_ids import BUCKET_BYTES, StateIdFormat
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.state_vector import hash_state, states_differ
 
 NOT_FOUND: Final = (1 << 64) - 1
-_COUNT: Final = 12
+_COUNT_OFFSET: Final = 12
 """The byte offset of a bucket's entry count, after the tags."""
 
-_TAG: Final = 255
-_BATCH: Final = 64
+_TAG_MASK: Final = 255
+_REHASH_BATCH: Final = 64
 
 
-def bucket_of(hash_: U64, buckets: U64) -> U64:
+def home_bucket_index(hash_: U64, buckets: U64) -> U64:
     """Map a hash to a bucket index, by multiply-shift."""
     return hash_.high_product(buckets)
 
 
 def bucket_at(table: Array, bucket_index: U64) -> Array:
     """Return a bucket as a byte array."""
-    return table.from_(bucket_index * BUCKET_BYTES)
+    return table.offset(bucket_index * BUCKET_BYTES)
 
 
 def match_tags(bucket: Array, hash_: U64, count: U64) -> U64:
     """Return a mask of the bucket's entries whose tag matches the hash."""
     code = hash_.code
-    occupied = (code.number(1) << count) - 1
-    return bucket.which_equal(hash_ & _TAG) & occupied
+    occupied = (code.u64(1) << count) - 1
+    return bucket.match_bytes(hash_ & _TAG_MASK) & occupied
 
 
-def index_in(bucket: Array, id_format: StateIdFormat, slot: U64) -> U64:
-    return bucket.as_(id_format.bits)[slot + id_format.first_slot]
+def load_state_id(bucket: Array, id_format: StateIdFormat, slot: U64) -> U64:
+    return bucket.with_width(id_format.bits)[slot + id_format.first_slot]
 
 
-def count_in(bucket: Array) -> U64:
-    return bucket.acquire(_COUNT)
+def load_entry_count(bucket: Array) -> U64:
+    return bucket.load_acquire(_COUNT_OFFSET)
 
 
 def insert_into_bucket(bucket: Array, id_format: StateIdFormat, hash_: U64, state_id: U64) -> None:
     """Add a state id to a bucket that is not full. The state must be stored already."""
-    count = bucket[_COUNT]
-    bucket[count] = hash_ & _TAG
-    bucket.as_(id_format.bits)[count + id_format.first_slot] = state_id
-    bucket.release(_COUNT, count + 1)
+    count = bucket[_COUNT_OFFSET]
+    bucket[count] = hash_ & _TAG_MASK
+    bucket.with_width(id_format.bits)[count + id_format.first_slot] = state_id
+    bucket.store_release(_COUNT_OFFSET, count + 1)
 
 
 def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -75,29 +75,29 @@ def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> Non
         state: Array,
         free_bucket: Array,
     ) -> None:
-        bucket_index = code.variable(bucket_of(hash_, buckets))
+        bucket_index = code.variable(home_bucket_index(hash_, buckets))
         with code.loop():
             bucket = bucket_at(table, bucket_index.get())
-            count = count_in(bucket)
+            count = load_entry_count(bucket)
             matches = code.variable(match_tags(bucket, hash_, count))
             with code.loop() as loop:
-                loop.leave_if(matches.get().equals(0))
-                state_id = index_in(bucket, id_format, matches.get().lowest())
-                other = store.from_(state_id * words)
+                loop.break_if(matches.get().equals(0))
+                state_id = load_state_id(bucket, id_format, matches.get().trailing_zeros())
+                other = store.offset(state_id * words)
                 with code.when(states_differ(code, words, other, state).equals(0)):
-                    code.give(state_id)
+                    code.ret(state_id)
                 matches.set(matches.get() & (matches.get() - 1))
             with code.when(count.differs(id_format.slots)):
                 free_bucket[0] = bucket_index.get()
-                code.give(NOT_FOUND)
+                code.ret(NOT_FOUND)
             bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))
 
-    define(module, "kernel.find", (8, 0, 64, 0, 64, 64), emit_body, is_inlined=True)
+    define_function(module, "kernel.find", (8, 0, 64, 0, 64, 64), emit_body, is_inlined=True)
 
 
 def _next_bucket(code: FunctionBuilder, bucket_index: U64, buckets: U64) -> U64:
     after = bucket_index + 1
-    return code.either(after.equals(buckets), 0, after)
+    return code.select(after.equals(buckets), 0, after)
 
 
 def define_rehash(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -107,25 +107,25 @@ def define_rehash(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
     """
 
     def emit_body(code: FunctionBuilder, search: Array, start: U64, until: U64) -> None:
-        table = search.array(SearchField.TABLE, 8)
-        store, buckets = search.array(SearchField.STORE), search[SearchField.BUCKETS]
-        hashes = code.scratch(_BATCH)
+        table = search.load_array(SearchField.TABLE, 8)
+        store, buckets = search.load_array(SearchField.STORE), search[SearchField.BUCKETS]
+        hashes = code.alloca_array(_REHASH_BATCH)
         begin = code.variable(start)
         with code.loop() as loop:
             first = begin.get()
-            loop.leave_if(first >= until)
+            loop.break_if(first >= until)
             remaining = until - first
-            count = code.either(remaining < _BATCH, remaining, _BATCH)
-            with code.span(0, count) as offset:
-                hash_ = hash_state(code, words, store.from_((first + offset) * words))
+            count = code.select(remaining < _REHASH_BATCH, remaining, _REHASH_BATCH)
+            with code.for_range(0, count) as offset:
+                hash_ = hash_state(code, words, store.offset((first + offset) * words))
                 hashes[offset] = hash_
-                bucket_at(table, bucket_of(hash_, buckets)).fetch()
-            with code.span(0, count) as offset:
+                bucket_at(table, home_bucket_index(hash_, buckets)).prefetch()
+            with code.for_range(0, count) as offset:
                 _probe_and_insert(code, id_format, table, buckets, hashes[offset], first + offset)
             begin.set(first + count)
-        code.give(0)
+        code.ret(0)
 
-    define(module, "refill", (64, 0, 0), emit_body, is_public=True)
+    define_function(module, "refill", (64, 0, 0), emit_body, is_public=True)
 
 
 def _probe_and_insert(
@@ -136,8 +136,8 @@ def _probe_and_insert(
     hash_: U64,
     state_id: U64,
 ) -> None:
-    bucket_index = code.variable(bucket_of(hash_, buckets))
+    bucket_index = code.variable(home_bucket_index(hash_, buckets))
     with code.loop() as loop:
-        loop.leave_if(bucket_at(table, bucket_index.get())[_COUNT] < id_format.slots)
+        loop.break_if(bucket_at(table, bucket_index.get())[_COUNT_OFFSET] < id_format.slots)
         bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))
     insert_into_bucket(bucket_at(table, bucket_index.get()), id_format, hash_, state_id)

@@ -8,7 +8,7 @@ it.
 from __future__ import annotations
 
 from modelcheck.explicit.abi.search_context import (
-    ACTION,
+    ACTION_ID_BITS,
     MAX_TRACKED_ACTIONS,
     RAISED,
     SearchField,
@@ -32,24 +32,27 @@ def flag_deadlock_candidate(
 
     The always-enabled mask is updated first.
     """
-    actions = worker.array(WorkerField.ACTIONS, ACTION)
-    always = search[SearchField.ALWAYS]
+    actions = worker.load_array(WorkerField.ACTIONS, ACTION_ID_BITS)
+    always = search[SearchField.ALWAYS_ENABLED]
     with code.when(always.differs(0)):
         _update_always_enabled(code, search, actions, state_words, start, stop)
     has_finals = search[SearchField.FINAL_MASK].differs(0)
-    always_enabled, out = search[SearchField.ALWAYS], worker.array(WorkerField.OUT)
+    always_enabled, out = (
+        search[SearchField.ALWAYS_ENABLED],
+        worker.load_array(WorkerField.SUCCESSORS),
+    )
     cursor = code.variable(start)
     with code.loop() as loop:
         position = cursor.get()
         with code.when(position >= stop):
-            search.array(SearchField.RESTING, 8)[state_id] = 1
-        loop.leave_if(position >= stop)
-        is_always = (always_enabled & _bit(code, actions[position])).differs(0)
+            search.load_array(SearchField.DEADLOCK_CANDIDATES, 8)[state_id] = 1
+        loop.break_if(position >= stop)
+        is_always = (always_enabled & _action_bit(code, actions[position])).differs(0)
         is_self_loop = (
-            states_differ(code, words, out.from_(position * words), state_words).equals(0)
+            states_differ(code, words, out.offset(position * words), state_words).equals(0)
             & has_finals
         )
-        loop.leave_if((is_always | is_self_loop).number().equals(0))
+        loop.break_if((is_always | is_self_loop).as_u64().equals(0))
         cursor.set(position + 1)
 
 
@@ -58,17 +61,17 @@ def _update_always_enabled(
 ) -> None:
     """Intersect the always-enabled mask with this state's enabled actions, unless it is final."""
     enabled = code.variable(0)
-    with code.span(start, stop) as position:
-        enabled.set(enabled.get() | _bit(code, actions[position]))
-    with code.when((search[SearchField.ALWAYS] & enabled.get().inverted()).differs(0)):
+    with code.for_range(start, stop) as position:
+        enabled.set(enabled.get() | _action_bit(code, actions[position]))
+    with code.when((search[SearchField.ALWAYS_ENABLED] & enabled.get().inverted()).differs(0)):
         bits = code.call("judge", state_words)
         is_final = (bits & search[SearchField.FINAL_MASK]).differs(0)
         is_clear = (bits & 1 << RAISED).equals(0)
-        with code.when((is_final & is_clear).number().equals(0)):
-            search.keep(SearchField.ALWAYS, enabled.get())
+        with code.when((is_final & is_clear).as_u64().equals(0)):
+            search.atomic_and(SearchField.ALWAYS_ENABLED, enabled.get())
 
 
-def _bit(code: FunctionBuilder, action: U64) -> U64:
-    return code.either(
-        action < MAX_TRACKED_ACTIONS, code.number(1) << (action & MAX_TRACKED_ACTIONS - 1), 0
+def _action_bit(code: FunctionBuilder, action: U64) -> U64:
+    return code.select(
+        action < MAX_TRACKED_ACTIONS, code.u64(1) << (action & MAX_TRACKED_ACTIONS - 1), 0
     )

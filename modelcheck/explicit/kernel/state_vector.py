@@ -17,7 +17,7 @@ def copy_state(code: FunctionBuilder, words: int, source: Array, target: Array) 
         for word in range(words):
             target[word] = source[word]
         return
-    with code.span(0, words) as index:
+    with code.for_range(0, words) as index:
         target[index] = source[index]
 
 
@@ -31,9 +31,9 @@ def states_differ(code: FunctionBuilder, words: int, one: Array, other: Array) -
     word_difference, index = code.variable(0), code.variable(0)
     with code.loop() as loop:
         word_difference.set(one[index.get()] ^ other[index.get()])
-        loop.leave_if(word_difference.get().differs(0))
+        loop.break_if(word_difference.get().differs(0))
         index.set(index.get() + 1)
-        loop.leave_if(index.get() >= words)
+        loop.break_if(index.get() >= words)
     return word_difference.get()
 
 
@@ -48,6 +48,6 @@ def hash_state(code: FunctionBuilder, words: int, state: Array) -> U64:
         for word in range(words):
             total.set((total.get() ^ state[word]).product_folded(_FACTOR))
     else:
-        with code.span(0, words) as index:
+        with code.for_range(0, words) as index:
             total.set((total.get() ^ state[index]).product_folded(_FACTOR))
     return total.get().product_folded(_FINAL_MULTIPLIER)

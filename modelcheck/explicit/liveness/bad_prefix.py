@@ -24,7 +24,7 @@ def is_bad_prefix(instance: TemporalInstance, states: Sequence[InternedState]) -
     A trace on which a condition raises is not a bad prefix.
     """
     with suppress(PropositionError):
-        labels = [instance.truths(*step) for step in pairwise((states[0], *states))]
+        labels = [instance.evaluate_propositions(*step) for step in pairwise((states[0], *states))]
         return is_refuted(instance.formula, labels)
     return False
 
@@ -44,8 +44,11 @@ def shortest_bad_prefix(
     stem = context.finder.bad_prefix(instance)
     if stem is None:
         return None
-    states = [context.reached.state(each) for each in stem]
-    for candidate in (states, *([*states, end] for end in context.fairness.ends(states[-1]))):
+    states = [context.graph.state(each) for each in stem]
+    for candidate in (
+        states,
+        *([*states, end] for end in context.fairness.proper_successors(states[-1])),
+    ):
         if is_bad_prefix(instance, candidate):
             return candidate
     message = f"the spec's class does not confirm a bad prefix of {instance.name}"

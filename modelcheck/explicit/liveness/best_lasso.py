@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.liveness.lasso_trace import lasso_counterexample
-from modelcheck.explicit.liveness.lasso_validation import violates
+from modelcheck.explicit.liveness.lasso_validation import lasso_violates
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.shortest import BEAM_WIDTH, NextStep, best_trace
 from modelcheck.source.diagnostic import InternalError
@@ -35,36 +35,38 @@ if TYPE_CHECKING:
 class LivenessViolation:
     """A fair lasso that violates one binding of a claim."""
 
-    asked: TemporalInstance
-    run: StateLasso
+    instance: TemporalInstance
+    lasso: StateLasso
     binding: Binding
 
-    def told(self, context: LivenessContext) -> Violated:
+    def counterexample(self, context: LivenessContext) -> Violated:
         """Return the counterexample for the lasso as it was found."""
-        states = [context.reached.state(each) for each in self.run.states]
+        states = [context.graph.state(each) for each in self.lasso.states]
         return lasso_counterexample(
-            context.machine, context.fairness, states, self.run.loop, self.binding
+            context.machine, context.fairness, states, self.lasso.loop, self.binding
         )
 
-    def best(self, context: LivenessContext) -> Violated:
+    def best_counterexample(self, context: LivenessContext) -> Violated:
         """Return the best counterexample with an equally short stem and the same cycle.
 
         A lasso that stutters may end in another state of the same depth.
 
         Raises: `InternalError` if the reference semantics rejects it.
         """
-        machine, fairness, loop = context.machine, context.fairness, self.run.loop
+        machine, fairness, loop = context.machine, context.fairness, self.lasso.loop
         oracle = _LassoPathOracle(
-            machine, context.reached, self.run, context.finder.way_in(self.run)
+            machine, context.graph, self.lasso, context.finder.stem_dag(self.lasso)
         )
-        steps = best_trace(SpecModel(machine), len(self.run.states) - self.run.has_ended, oracle)
+        steps = best_trace(
+            SpecModel(machine), len(self.lasso.states) - self.lasso.is_stuttering, oracle
+        )
         if steps is None:  # its initial state is beyond the beam
-            return self.told(context)
-        taken = steps[: len(self.run.states)]  # without the step that closes the cycle
+            return self.counterexample(context)
+        taken = steps[: len(self.lasso.states)]  # without the step that closes the cycle
         states = [each[3] for each in taken if not isinstance(each[3], StepError)]
-        is_violation = violates(self.asked, states, loop, fairness)
-        if not is_violation or fairness.objections(states, loop):
-            message = f"the best lasso is not a fair counterexample to {self.asked.name}"
+        is_violation = lasso_violates(self.instance, states, loop, fairness)
+        if not is_violation or fairness.violated_constraints(states, loop):
+            message = f"the best lasso is not a fair counterexample to {self.instance.name}"
             raise InternalError(message)
         return lasso_counterexample(machine, fairness, states, loop, self.binding, steps)
 
@@ -78,29 +80,31 @@ class _LassoPathOracle:
     def __init__(
         self, machine: TransitionSystem, graph: StateGraph, lasso: StateLasso, stems: StemDag
     ) -> None:
-        self._machine, self._reached, self._way_in = machine, graph, stems
+        self._machine, self._graph, self._stems = machine, graph, stems
         self._loop = lasso.loop
         self._states = [graph.state(each) for each in (*lasso.states, lasso.states[lasso.loop])]
 
     def next_steps(self, number: int, at: PyObject) -> Sequence[NextStep]:
         if number > self._loop:
             before, after = self._states[number - 1 : number + 1]
-            steps = enumerate(list(self._machine.steps(before)))
+            steps = enumerate(list(self._machine.successors(before)))
             return [
                 NextStep(index, taken, number, 0) for index, taken in steps if taken[3] == after
             ]
         nodes: dict[InternedState, list[int]] = {}
-        for node in self._way_in.on(number, at):
-            nodes.setdefault(self._state(node), []).append(node)
+        for node in self._stems.next_nodes(number, at):
+            nodes.setdefault(self._node_state(node), []).append(node)
         transitions = (
-            self._machine.initial() if at is None else self._machine.steps(self._state(at))
+            self._machine.initial_transitions()
+            if at is None
+            else self._machine.successors(self._node_state(at))
         )
         return [
-            NextStep(index, taken, node, self._way_in.left(number, node) or 0)
+            NextStep(index, taken, node, self._stems.remaining_faults(number, node) or 0)
             for index, taken in enumerate(list(islice(transitions, None if number else BEAM_WIDTH)))
             if not isinstance(taken[3], StepError)
             for node in nodes.get(taken[3], ())
         ]
 
-    def _state(self, node: int) -> InternedState:
-        return self._reached.state(self._way_in.nodes.state(node))
+    def _node_state(self, node: int) -> InternedState:
+        return self._graph.state(self._stems.nodes.state(node))

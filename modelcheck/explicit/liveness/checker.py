@@ -17,8 +17,8 @@ from modelcheck.explicit.cpython.temporal_claims import (
     WitnessQuery,
 )
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, reason_of
-from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
+from modelcheck.explicit.liveness.automata.graph import StateLasso, label_lasso
 from modelcheck.explicit.liveness.bad_prefix import shortest_bad_prefix
 from modelcheck.explicit.liveness.best_lasso import LivenessViolation
 from modelcheck.explicit.liveness.fair_refinement import (
@@ -43,7 +43,7 @@ from modelcheck.explicit.liveness.vacuity import empty_fairness_sets, failed_ant
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.ltl.lasso import is_fair, satisfies
-from modelcheck.semantics.results.vacuity import Untested
+from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     Completeness,
     Inconclusive,
@@ -65,7 +65,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.temporal import FairKind
 
 
-_MOST: Final = 40
+_MAX_ACTIVE_CONSTRAINTS: Final = 40
 """The most active constraints that carry over from one binding to the next."""
 
 _WEAK_SAMPLE: Final = 8
@@ -100,18 +100,20 @@ def check_liveness(
     if (stopped is not None and stopped not in PARTIAL_GRAPH_REASONS) or not (
         reached.starts or cut_starts()
     ):
-        return unchecked(module, names, stopped or Reason.EVALUATION)
+        return unchecked_liveness_result(module, names, stopped or Reason.EVALUATION)
     completeness = Completeness(Method.EXHAUSTIVE, stopped)
     results: list[PropertyResult] = []
-    untested: list[Untested] = []
+    untested: list[VacuousPass] = []
     try:
-        fairness = FairnessEvaluator(machine, machine.ways)
+        fairness = FairnessEvaluator(machine, machine.predicates)
         finder = finder or ReferenceLassoFinder(machine, reached, fairness)
         context = LivenessContext(machine, reached, fairness, finder, cut_starts)
         vacuity = _vacuity_check(context, completeness)
 
         def check_all() -> None:
-            for each in _judged(context, claims, options, completeness, vacuity, untested):
+            for each in _check_temporal_claims(
+                context, claims, options, completeness, vacuity, untested
+            ):
                 is_better = bool(results) and results[-1].name == each.name
                 # atomic: an interrupt may come at any point
                 results[len(results) - is_better :] = [each]
@@ -123,30 +125,35 @@ def check_liveness(
                 try:
                     untested.extend(empty_fairness_sets(context))
                 except PropositionError as raised:
-                    results.append(_raising(machine, reached, raised))
+                    results.append(_evaluation_error_result(machine, reached, raised))
 
-        monitor.bounded(check_all)
+        monitor.run_with_limits(check_all)
     except STOP_EXCEPTIONS as end:
         unfinished = [
             each for each in claims if each.name not in {result.name for result in results}
         ]
-        results += [_result(each, Inconclusive(reason_of(end))) for each in unfinished]
+        results += [_temporal_result(each, Inconclusive(stop_reason(end))) for each in unfinished]
         unfinished_refinements = (
             each for each in refinements if each.name not in {result.name for result in results}
         )
         results += [
-            _compared(each, Inconclusive(reason_of(end))) for each in unfinished_refinements
+            _refinement_result(each, Inconclusive(stop_reason(end)))
+            for each in unfinished_refinements
         ]
-        stopped = reason_of(end)
-    return LivenessResult(tuple(results), tuple(untested), cutoff=_limit(stopped))
+        stopped = stop_reason(end)
+    return LivenessResult(tuple(results), tuple(untested), cutoff=_limit_cutoff(stopped))
 
 
-def unchecked(module: Module, names: frozenset[str] | None, reason: Reason) -> LivenessResult:
+def unchecked_liveness_result(
+    module: Module, names: frozenset[str] | None, reason: Reason
+) -> LivenessResult:
     """Return the result of a liveness check that never started."""
-    return LivenessResult(inconclusive_liveness(module, names, reason), cutoff=_limit(reason))
+    return LivenessResult(
+        inconclusive_liveness(module, names, reason), cutoff=_limit_cutoff(reason)
+    )
 
 
-def _limit(reason: Reason | None) -> Reason | None:
+def _limit_cutoff(reason: Reason | None) -> Reason | None:
     return None if reason in {Reason.CONSTRAINT, Reason.EVALUATION} else reason
 
 
@@ -159,18 +166,20 @@ def inconclusive_liveness(
     module: Module, names: frozenset[str] | None, reason: Reason
 ) -> tuple[PropertyResult, ...]:
     """Return an inconclusive verdict for each selected temporal claim and fair refinement."""
-    results = [_result(each, Inconclusive(reason)) for each in liveness_claims(module, names)]
+    results = [
+        _temporal_result(each, Inconclusive(reason)) for each in liveness_claims(module, names)
+    ]
     refinements = fair_refinements(module, names)
-    return (*results, *(_compared(each, Inconclusive(reason)) for each in refinements))
+    return (*results, *(_refinement_result(each, Inconclusive(reason)) for each in refinements))
 
 
-def _judged(
+def _check_temporal_claims(
     context: LivenessContext,
     claims: list[Temporal],
     options: Options,
     completeness: Completeness,
     vacuity: VacuityCheck | None,
-    untested: list[Untested],
+    untested: list[VacuousPass],
 ) -> Iterator[PropertyResult]:
     """Yield the verdicts, and append vacuity notes to `untested`.
 
@@ -179,25 +188,25 @@ def _judged(
     """
     for claim in claims:
         try:
-            outcome = _judgement(context, claim, find_prefix=completeness.cutoff is not None)
+            outcome = _check_claim(context, claim, find_prefix=completeness.cutoff is not None)
             if not isinstance(outcome, NoLasso | Violated):
-                yield _result(claim, outcome.told(context))
-                outcome = outcome.best(context)
+                yield _temporal_result(claim, outcome.counterexample(context))
+                outcome = outcome.best_counterexample(context)
             if options.needs_fairness:
-                outcome = _explained(context, claim, outcome, completeness)
+                outcome = _add_fairness_analysis(context, claim, outcome, completeness)
         except PropositionError as raised:
-            yield _result(claim, Inconclusive(Reason.EVALUATION))
-            yield _raising(context.machine, context.reached, raised)
+            yield _temporal_result(claim, Inconclusive(Reason.EVALUATION))
+            yield _evaluation_error_result(context.machine, context.graph, raised)
         else:
             if isinstance(outcome, NoLasso):
                 is_complete = completeness.cutoff is None
                 notes = [*failed_antecedents(context, claim)] if is_complete else []
                 if vacuity is not None and not notes:
                     why = vacuity.explain(claim, dict(outcome.fair), skip_reachability=is_complete)
-                    notes += [] if why is None else [Untested(claim.name, why)]
+                    notes += [] if why is None else [VacuousPass(claim.name, why)]
                 untested += notes
                 outcome = completeness.verdict(outcome.fair, outcome.needs)
-            yield _result(claim, outcome)
+            yield _temporal_result(claim, outcome)
 
 
 def _check_fair_refinement(
@@ -205,48 +214,50 @@ def _check_fair_refinement(
     refinement: Refinement,
     completeness: Completeness,
     vacuity: VacuityCheck | None,
-    untested: list[Untested],
+    untested: list[VacuousPass],
 ) -> Iterator[PropertyResult]:
     """Check that fair executions map to fair executions of the abstract spec."""
-    context, used_fairness = _in_python(context), set[str]()
+    context, used_fairness = _with_reference_finder(context), set[str]()
     verdict: Verdict = completeness.verdict()
     try:
-        unfair = _unfair_there(context, refinement, used_fairness)
+        unfair = _find_abstract_fairness_violation(context, refinement, used_fairness)
         if unfair is not None:
             instance, lasso = unfair
-            outcome = LivenessViolation(instance, lasso, instance.binding()).best(context)
-            verdict = replace(outcome, message=instance.told(lasso.loop))
+            outcome = LivenessViolation(instance, lasso, instance.binding()).best_counterexample(
+                context
+            )
+            verdict = replace(outcome, message=instance.describe_violation(lasso.loop))
         elif vacuity is not None and used_fairness:
             why = vacuity.explain(refinement, used_fairness)
-            untested += [] if why is None else [Untested(refinement.name, why)]
+            untested += [] if why is None else [VacuousPass(refinement.name, why)]
     except PropositionError:  # already reported as an evaluation error
         verdict = Inconclusive(Reason.EVALUATION)
-    yield _compared(refinement, verdict)
+    yield _refinement_result(refinement, verdict)
 
 
-def _in_python(context: LivenessContext) -> LivenessContext:
+def _with_reference_finder(context: LivenessContext) -> LivenessContext:
     return replace(
-        context, finder=ReferenceLassoFinder(context.machine, context.reached, context.fairness)
+        context, finder=ReferenceLassoFinder(context.machine, context.graph, context.fairness)
     )
 
 
-def _unfair_there(
+def _find_abstract_fairness_violation(
     context: LivenessContext, refinement: Refinement, used_fairness: set[str]
 ) -> tuple[AbstractFairnessClaim, StateLasso] | None:
     """Return a fair lasso that violates the abstract fairness; see `_find_fair_lasso`."""
     constraints: list[FairnessConstraint] = []
-    for instance in AbstractFairness(context.machine, refinement).asked(context.reached):
+    for instance in AbstractFairness(context.machine, refinement).fairness_claims(context.graph):
         lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
         if lasso is not None:
             return instance, lasso
     return None
 
 
-def _compared(refinement: Refinement, verdict: Verdict) -> PropertyResult:
+def _refinement_result(refinement: Refinement, verdict: Verdict) -> PropertyResult:
     return PropertyResult(refinement.name, ClaimKind.REFINEMENT, verdict)
 
 
-def _raising(
+def _evaluation_error_result(
     machine: TransitionSystem, reached: StateGraph, raised: PropositionError
 ) -> PropertyResult:
     """Return the evaluation error, with a trace to where the proposition raises."""
@@ -258,11 +269,11 @@ def _raising(
     return PropertyResult("evaluation", ClaimKind.EVALUATION, verdict)
 
 
-def _result(claim: Temporal, verdict: Verdict) -> PropertyResult:
+def _temporal_result(claim: Temporal, verdict: Verdict) -> PropertyResult:
     return PropertyResult(claim.name, ClaimKind.TEMPORAL, verdict)
 
 
-def _explained(
+def _add_fairness_analysis(
     context: LivenessContext,
     claim: Temporal,
     outcome: Violated | NoLasso,
@@ -271,11 +282,15 @@ def _explained(
     """Add to a verdict the fairness that it relies on, or that would make it hold."""
 
     def check_under(kinds: Mapping[str, FairKind]) -> Violated | NoLasso:
-        other = replace(context, fairness=context.fairness.only(kinds))
+        other = replace(context, fairness=context.fairness.restricted_to(kinds))
         # If a claim holds under some fairness, it has no bad prefix.
         find_prefix = completeness.cutoff is not None and isinstance(outcome, Violated)
-        rechecked = _judgement(other, claim, find_prefix=find_prefix)
-        return rechecked if isinstance(rechecked, NoLasso | Violated) else rechecked.told(other)
+        rechecked = _check_claim(other, claim, find_prefix=find_prefix)
+        return (
+            rechecked
+            if isinstance(rechecked, NoLasso | Violated)
+            else rechecked.counterexample(other)
+        )
 
     if isinstance(outcome, NoLasso):
         return minimise_fairness(outcome, check_under)
@@ -284,16 +299,18 @@ def _explained(
     suggested = suggest_fairness(
         context.machine.program.module, context.fairness.kinds, check_under
     )
-    loop = replace(outcome.loop, missing=suggested or (), is_lost=suggested is None)
+    loop = replace(
+        outcome.loop, missing=suggested or (), is_unfixable_by_fairness=suggested is None
+    )
     if suggested and completeness.cutoff is Reason.CONSTRAINT:
-        fairness = context.fairness.only({**context.fairness.kinds, **dict(suggested)})
+        fairness = context.fairness.restricted_to({**context.fairness.kinds, **dict(suggested)})
         vacuity = _vacuity_check(replace(context, fairness=fairness), completeness)
         is_vacuous = vacuity is not None and vacuity.explain(claim, ()) is not None
         loop = replace(loop, is_missing_vacuous=is_vacuous)
     return replace(outcome, loop=loop)
 
 
-def _judgement(
+def _check_claim(
     context: LivenessContext, claim: Temporal, *, find_prefix: bool = False
 ) -> LivenessViolation | Violated | NoLasso:
     """Return a violation for some binding, or else the fairness that rules out every lasso.
@@ -305,8 +322,8 @@ def _judgement(
     shortest: Violated | None = None
     bindings, used_fairness = all_bindings(claim.head, machine.program.classes), set[str]()
     constraints: list[FairnessConstraint] = []
-    for arguments in filter(context.finder.is_needed, bindings):
-        constraints = constraints if len(constraints) <= _MOST else []
+    for arguments in filter(context.finder.is_representative_binding, bindings):
+        constraints = constraints if len(constraints) <= _MAX_ACTIVE_CONSTRAINTS else []
         instance = TemporalInstance(machine, claim, arguments, start)
         lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
         if lasso is not None:
@@ -315,7 +332,7 @@ def _judgement(
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
             binding = machine.binding(claim.parameters, arguments)
             shortest = Violated(trace_through(machine, prefix), binding)
-    return shortest or NoLasso(context.fairness.named(used_fairness))
+    return shortest or NoLasso(context.fairness.kinds_by_name(used_fairness))
 
 
 def _find_fair_lasso(
@@ -331,30 +348,28 @@ def _find_fair_lasso(
 
     Raises: `InternalError` if the reference semantics rejects the lasso.
     """
-    reached, fairness = context.reached, context.fairness
+    reached, fairness = context.graph, context.fairness
     while True:
         answer = context.finder.find(instance, constraints, fairness)
-        lasso = answer.run
+        lasso = answer.lasso
         if lasso is None:
             used_fairness |= answer.blocking
             return None
-        positions = positions_of(
-            lasso, LabelledStateGraph(reached, instance, fairness, constraints)
-        )
+        positions = label_lasso(lasso, LabelledStateGraph(reached, instance, fairness, constraints))
         if satisfies(instance.formula, positions) or not is_fair(
             tuple(each.kind for each in constraints), positions
         ):
             message = f"the lasso is not a fair counterexample to {instance.name}"
             raise InternalError(message)
         states = [reached.state(each) for each in lasso.states]
-        violated = fairness.objections(states, lasso.loop)
+        violated = fairness.violated_constraints(states, lasso.loop)
         if not violated:
             return lasso
         if not set(violated).isdisjoint(constraints):
             message = f"the lasso for {instance.name} violates an active fairness constraint"
             raise InternalError(message)
         used_fairness |= {each.name for each in violated}
-        similar = (other for each in violated for other in fairness.like(each))
+        similar = (other for each in violated for other in fairness.with_siblings(each))
         constraints += [each for each in dict.fromkeys(similar) if each not in constraints]
 
 
@@ -367,24 +382,22 @@ def _has_fair_run(context: LivenessContext, instance: TemporalInstance) -> bool:
     verdict.
     """
     fairness = context.fairness
-    listed_sets = {name: fairness.few(name) for name in fairness.kinds}
+    listed_sets = {name: fairness.constraints_if_few(name) for name in fairness.kinds}
     constraints = [each for listed in listed_sets.values() for each in listed]
-    if len(constraints) > _MOST:
+    if len(constraints) > _MAX_ACTIVE_CONSTRAINTS:
         constraints = [each for each in constraints if each.kind == "strong"]
     is_listed = (listed_sets[name] for name, kind in fairness.kinds.items() if kind == "strong")
     size = _WEAK_SAMPLE if all(is_listed) else _STRONG_SAMPLE
-    while len(constraints) <= _MOST:
+    while len(constraints) <= _MAX_ACTIVE_CONSTRAINTS:
         state_ids = context.finder.fair_states(instance, constraints, fairness, size)
         if state_ids is None:
             return False
-        states = [context.reached.state(each) for each in state_ids]
+        states = [context.graph.state(each) for each in state_ids]
         new = [
             each
-            for each in fairness.beginning(states)
+            for each in fairness.enabled_constraints(states)
             if each not in constraints
-            and (
-                each.kind == "strong" or all(fairness.is_possible(each, state) for state in states)
-            )
+            and (each.kind == "strong" or all(fairness.is_enabled(each, state) for state in states))
         ]
         if not new:
             return True
@@ -405,33 +418,38 @@ class _ExploredBehaviours:
     """Implements `Behaviours` by searching the explored graph."""
 
     def __init__(self, context: LivenessContext) -> None:
-        self._looking = context
+        self._context = context
 
     def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
-        queries = self._queries(claim, premise)
-        return any(_has_fair_run(self._looking, each) for each in queries)
+        queries = self._witness_queries(claim, premise)
+        return any(_has_fair_run(self._context, each) for each in queries)
 
     def witness_prefix(
         self, claim: Temporal, premise: int | None
     ) -> Sequence[InternedState] | None:
         prefixes = (
-            shortest_bad_prefix(self._looking, each) for each in self._queries(claim, premise)
+            shortest_bad_prefix(self._context, each)
+            for each in self._witness_queries(claim, premise)
         )
         return next(filter(None, prefixes), None)
 
     def violating_cycle(
         self, claim: Temporal | Refinement, fairness: FairnessEvaluator
     ) -> Sequence[InternedState] | None:
-        context = replace(self._looking, fairness=fairness)
+        context = replace(self._context, fairness=fairness)
         if isinstance(claim, Temporal):
-            outcome = _judgement(context, claim)
-            lasso = None if isinstance(outcome, NoLasso | Violated) else outcome.run
+            outcome = _check_claim(context, claim)
+            lasso = None if isinstance(outcome, NoLasso | Violated) else outcome.lasso
         else:
-            unfair = _unfair_there(_in_python(context), claim, set())
+            unfair = _find_abstract_fairness_violation(
+                _with_reference_finder(context), claim, set()
+            )
             lasso = None if unfair is None else unfair[1]
-        return None if lasso is None else [*map(context.reached.state, lasso.states[lasso.loop :])]
+        return None if lasso is None else [*map(context.graph.state, lasso.states[lasso.loop :])]
 
-    def _queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
-        machine, finder = self._looking.machine, self._looking.finder
-        bindings = filter(finder.is_needed, all_bindings(claim.head, machine.program.classes))
+    def _witness_queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
+        machine, finder = self._context.machine, self._context.finder
+        bindings = filter(
+            finder.is_representative_binding, all_bindings(claim.head, machine.program.classes)
+        )
         return (WitnessQuery(machine, claim, premise, each) for each in bindings)

@@ -34,24 +34,27 @@ class AbstractFairness:
     def __init__(self, machine: TransitionSystem, refinement: Refinement) -> None:
         self.refined = RefinementChecker(refinement, machine.program, machine.instances)
         self.abstract = self.refined.abstract
-        self.fairness = FairnessEvaluator(self.abstract, self.abstract.ways)
+        self.fairness = FairnessEvaluator(self.abstract, self.abstract.predicates)
 
-    def image(self, before: InternedState, after: InternedState) -> InternedState:
+    def abstract_state(self, before: InternedState, after: InternedState) -> InternedState:
         """Return the abstract state of `after`, a successor of `before`.
 
         Raises: `PropositionError` if the mapping fails.
         """
-        image = self.refined.image(after)
+        image = self.refined.abstract_state(after)
         if isinstance(image, MappingError):
             raise PropositionError(self.refined.name, before, after, image.message)
         return image
 
-    def asked(self, reached: StateGraph) -> list[AbstractFairnessClaim]:
+    def fairness_claims(self, reached: StateGraph) -> list[AbstractFairnessClaim]:
         """Return a claim for each abstract constraint that some mapped state enables."""
         states = (reached.state(state_id) for state_id in range(len(reached)))
-        images = dict.fromkeys(self.image(each, each) for each in states)
-        with use_context(self.abstract.run):
-            return [AbstractFairnessClaim(self, each) for each in self.fairness.beginning(images)]
+        images = dict.fromkeys(self.abstract_state(each, each) for each in states)
+        with use_context(self.abstract.context):
+            return [
+                AbstractFairnessClaim(self, each)
+                for each in self.fairness.enabled_constraints(images)
+            ]
 
 
 class AbstractFairnessClaim(TemporalInstance):
@@ -66,37 +69,44 @@ class AbstractFairnessClaim(TemporalInstance):
                 Eventually(Always(_DISABLED)),
             )
             self.formula = Disjunction((infinitely_often_taken, eventually_disabled))
-        self._there, self._steps = abstract_fairness, constraint
-        self._known: dict[tuple[InternedState, InternedState], int] = {}
+        self._abstract_fairness, self._constraint = abstract_fairness, constraint
+        self._labels: dict[tuple[InternedState, InternedState], int] = {}
 
-    def truths(self, before: InternedState, after: InternedState) -> int:
+    def evaluate_propositions(self, before: InternedState, after: InternedState) -> int:
         """Return the mask of the propositions that hold after a step."""
-        images = self._there.image(before, before), self._there.image(before, after)
-        label = self._known.get(images)
+        images = (
+            self._abstract_fairness.abstract_state(before, before),
+            self._abstract_fairness.abstract_state(before, after),
+        )
+        label = self._labels.get(images)
         if label is None:
-            fairness, constraint = self._there.fairness, self._steps
-            with use_context(self._there.abstract.run):
-                is_taken = images[0] != images[1] and fairness.has(constraint, *images)
-                is_enabled = fairness.is_possible(constraint, images[1])
-            label = self._known[images] = is_taken << _TAKEN.number | (
+            fairness, constraint = self._abstract_fairness.fairness, self._constraint
+            with use_context(self._abstract_fairness.abstract.context):
+                is_taken = images[0] != images[1] and fairness.contains_step(constraint, *images)
+                is_enabled = fairness.is_enabled(constraint, images[1])
+            label = self._labels[images] = is_taken << _TAKEN.number | (
                 (not is_enabled) << _DISABLED.number
             )
         return label
 
     def binding(self) -> Binding:
         """Return the constraint's arguments, named as in the abstract spec."""
-        module = self._there.abstract.program.module
+        module = self._abstract_fairness.abstract.program.module
         methods = {each.name: each.function for each in module.fair}
-        function = methods.get(self._steps.name) or module.action(self._steps.name).function
-        return self._there.abstract.binding(function.parameters, self._steps.arguments)
+        function = (
+            methods.get(self._constraint.name) or module.action(self._constraint.name).function
+        )
+        return self._abstract_fairness.abstract.binding(
+            function.parameters, self._constraint.arguments
+        )
 
-    def told(self, loop: int) -> str:
+    def describe_violation(self, loop: int) -> str:
         """Describe how a lasso whose cycle starts after step `loop` violates the constraint."""
         arguments = ", ".join(f"{name} = {format_value(value)}" for name, value in self.binding())
-        steps = f"{self._steps.name}{f' with {arguments}' if arguments else ''}"
-        when = "continuously" if self._steps.kind == "weak" else "infinitely often"
+        steps = f"{self._constraint.name}{f' with {arguments}' if arguments else ''}"
+        when = "continuously" if self._constraint.kind == "weak" else "infinitely often"
         since = f"from step {loop} on" if loop else "from the start"
-        name = self._there.abstract.program.module.name
+        name = self._abstract_fairness.abstract.program.module.name
         return f"seen as {name}, {steps} is enabled {when} {since}, and never taken"
 
 

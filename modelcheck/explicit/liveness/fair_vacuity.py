@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import Module, Refinement
     from modelcheck.ir.temporal import FairnessConstraint as FairSet
-    from modelcheck.semantics.results.vacuity import Vacuity
+    from modelcheck.semantics.results.vacuity import LivenessVacuityCause
     from modelcheck.semantics.trace import Trace
 
 _MAX_STEPS_TO_CUT: Final = 1000
@@ -72,7 +72,7 @@ class VacuityCheck:
         """`is_cut` is whether a constraint may have excluded behaviours."""
         self._machine, self._fairness, self._behaviours = machine, fairness, behaviours
         self._module = machine.program.module
-        constraints = self._module.of_kind(ClaimKind.CONSTRAINT) if is_cut else ()
+        constraints = self._module.claims_of_kind(ClaimKind.CONSTRAINT) if is_cut else ()
         self._constraints = tuple(each.name for each in constraints)
 
     def explain(
@@ -81,18 +81,18 @@ class VacuityCheck:
         fair: Collection[str],
         *,
         skip_reachability: bool = False,
-    ) -> Vacuity | None:
+    ) -> LivenessVacuityCause | None:
         """Return the first reason for vacuity; `fair` names fairness that suffices for the claim.
 
         With `skip_reachability`, premises that only need to be reachable are not checked.
         """
         # These searches may evaluate conditions where the claim did not; that changes no verdict.
         with suppress(PropositionError):
-            unexercised = self._unexercised(claim, skip_reachability=skip_reachability)
-            return unexercised or self._forced_fault(claim, fair)
+            unexercised = self._find_unexercised_premise(claim, skip_reachability=skip_reachability)
+            return unexercised or self._find_forced_fault(claim, fair)
         return None
 
-    def _unexercised(
+    def _find_unexercised_premise(
         self, claim: Temporal | Refinement, *, skip_reachability: bool
     ) -> NoFairBehaviour | UnsatisfiedPremise | None:
         """Return why no behaviour exercises the claim, if so. Raises `PropositionError`."""
@@ -133,38 +133,46 @@ class VacuityCheck:
         states, fairness = [*prefix], self._fairness
         evaluator = ClaimEvaluator(self._machine, frozenset())
         last_taken: dict[FairnessConstraint, int] = {}
-        while not evaluator.leaves(states[-2] if len(states) > 1 else None, here := states[-1]):
-            enabled = fairness.beginning([here])
+        while not evaluator.excludes_step_or_state(
+            states[-2] if len(states) > 1 else None, here := states[-1]
+        ):
+            enabled = fairness.enabled_constraints([here])
             chosen = min(enabled, key=lambda each: last_taken.get(each, 0), default=None)
             if chosen is None or len(states) > _MAX_STEPS_TO_CUT:
                 return None
             last_taken[chosen] = len(states)
-            states.append(next(e for e in fairness.ends(here) if fairness.has(chosen, here, e)))
+            states.append(
+                next(
+                    e
+                    for e in fairness.proper_successors(here)
+                    if fairness.contains_step(chosen, here, e)
+                )
+            )
         return trace_through(self._machine, states)
 
-    def _forced_fault(
+    def _find_forced_fault(
         self, claim: Temporal | Refinement, fair: Collection[str]
     ) -> ForcedFault | None:
         """Check the claim again with the fault steps taken out of all fairness sets."""
         module, fairness = self._module, self._fairness
-        if _sets_with_faults(module).isdisjoint(fair):
+        if _fairness_sets_with_faults(module).isdisjoint(fair):
             return None
         cycle = self._behaviours.violating_cycle(claim, fairness.without_faults())
         if cycle is None:
             return None
-        violated = fairness.objections(cycle, 0)
+        violated = fairness.violated_constraints(cycle, 0)
         forced = {
             name
             for state in cycle
-            for name, steps in self._machine.ways.of(state).items()
+            for name, steps in self._machine.predicates.steps_by_action(state).items()
             for _, end in steps
-            if end != state and any(fairness.has(each, state, end) for each in violated)
+            if end != state and any(fairness.contains_step(each, state, end) for each in violated)
         }
         faults = tuple(each.name for each in module.actions if each.fault and each.name in forced)
         return ForcedFault(faults, tuple(dict.fromkeys(each.name for each in violated)))
 
 
-def _sets_with_faults(module: Module) -> set[str]:
+def _fairness_sets_with_faults(module: Module) -> set[str]:
     """Return the actions and `@fair` methods whose fairness sets may contain a fault step."""
     faults = {each.name for each in module.actions if each.fault}
 

@@ -42,47 +42,49 @@ class LassoEvaluator:
         self._machine = machine
         self._claim = claim
         self._binding = binding
-        self.fairness = FairnessEvaluator(machine, machine.ways)
+        self.fairness = FairnessEvaluator(machine, machine.predicates)
 
-    def broken(self, states: Sequence[InternedState], loop: int) -> Violated | None:
+    def violation(self, states: Sequence[InternedState], loop: int) -> Violated | None:
         """Return the violation if the lasso is fair and falsifies the claim, else `None`.
 
         The cycle starts at index `loop`; if that is the last index, the lasso stutters there.
         """
         is_stuttering = loop == len(states) - 1
         try:
-            if is_stuttering and self.fairness.first(states[-1]) is not None:
+            if is_stuttering and self.fairness.first_enabled_name(states[-1]) is not None:
                 return None
-            if not is_stuttering and self.fairness.objections(states, loop):
+            if not is_stuttering and self.fairness.violated_constraints(states, loop):
                 return None
             steps = [(states[0], states[0]), *pairwise((*states, states[loop]))]
-            for instance in self._all_asked(states):
-                positions = tuple(Position(instance.truths(*each)) for each in steps)
+            for instance in self._claim_instances(states):
+                positions = tuple(Position(instance.evaluate_propositions(*each)) for each in steps)
                 if not satisfies(instance.formula, Lasso(positions, loop + 1)):
-                    return self._told(instance, states, loop)
+                    return self._build_violation(instance, states, loop)
         except PropositionError:
             pass
         return None
 
     def bad_prefix_length(self, states: Sequence[InternedState]) -> int | None:
         """Return the number of steps of the shortest bad prefix of a trace, if it has one."""
-        (instance,) = self._all_asked(states)
+        (instance,) = self._claim_instances(states)
         lengths = (n for n in range(len(states)) if is_bad_prefix(instance, states[: n + 1]))
         return next(lengths, None)
 
-    def _all_asked(self, states: Sequence[InternedState]) -> Sequence[TemporalInstance]:
+    def _claim_instances(self, states: Sequence[InternedState]) -> Sequence[TemporalInstance]:
         claim, machine = self._claim, self._machine
         if isinstance(claim, Refinement):
-            return AbstractFairness(machine, claim).asked(LassoGraph(states))
+            return AbstractFairness(machine, claim).fairness_claims(LassoGraph(states))
         pairs = zip(self._binding, claim.parameters, strict=True)
         classes = machine.program.classes
         arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
         return [TemporalInstance(machine, claim, arguments, states[0])]
 
-    def _told(
+    def _build_violation(
         self, instance: TemporalInstance, states: Sequence[InternedState], loop: int
     ) -> Violated:
         is_abstract = isinstance(instance, AbstractFairnessClaim)
         binding = instance.binding() if is_abstract else self._binding
         violation = lasso_counterexample(self._machine, self.fairness, states, loop, binding)
-        return replace(violation, message=instance.told(loop) if is_abstract else None)
+        return replace(
+            violation, message=instance.describe_violation(loop) if is_abstract else None
+        )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Protocol
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
 from modelcheck.explicit.liveness.automata.emptiness import EmptinessCheck
 from modelcheck.explicit.liveness.automata.fairness import fairness_masks
-from modelcheck.semantics.ltl.grounding import GroundFormula, holds_at
+from modelcheck.semantics.ltl.grounding import GroundFormula, atom_holds_at
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class StateGraph(Protocol):
         """Return the state that has this id."""
         ...
 
-    def ways(self, state_id: int, /) -> Sequence[int]:
+    def successors(self, state_id: int, /) -> Sequence[int]:
         """Return the distinct successors within the constraints, without self-loops."""
         ...
 
@@ -58,7 +58,7 @@ class LassoResult:
     `blocking` names the fair actions and methods that rule out a violating lasso that stutters.
     """
 
-    run: StateLasso | None
+    lasso: StateLasso | None
     blocking: frozenset[str]
 
 
@@ -99,22 +99,24 @@ class LassoFinder(Protocol):
         """
         ...
 
-    def way_in(self, lasso: StateLasso, /) -> StemDag:
+    def stem_dag(self, lasso: StateLasso, /) -> StemDag:
         """Return the DAG of the shortest stems of the most recently found lasso."""
         ...
 
-    def seen(self, instance: TemporalInstance, ground: GroundFormula, /) -> int:
+    def satisfiable_propositions(self, instance: TemporalInstance, ground: GroundFormula, /) -> int:
         """Return the mask of the propositions of `ground` that hold at some position.
 
         `ground` is the IR form of `instance`.
         """
         ...
 
-    def stepping(self, constraints: Sequence[FairnessConstraint], /) -> list[FairnessConstraint]:
+    def nonempty_constraints(
+        self, constraints: Sequence[FairnessConstraint], /
+    ) -> list[FairnessConstraint]:
         """Return those of the constraints that some step takes."""
         ...
 
-    def is_needed(self, arguments: Arguments, /) -> bool:
+    def is_representative_binding(self, arguments: Arguments, /) -> bool:
         """Return whether this binding must be checked; a symmetric one may stand for it."""
         ...
 
@@ -128,7 +130,7 @@ class ReferenceLassoFinder:
         self._machine = machine
         self._reached = graph
         self._fairness = fairness
-        self._now: tuple[TemporalInstance, EmptinessCheck] | None = None
+        self._cached_check: tuple[TemporalInstance, EmptinessCheck] | None = None
 
     def find(
         self,
@@ -142,12 +144,14 @@ class ReferenceLassoFinder:
         state, blocking = self._reached.state, set[str]()
 
         def may_stutter(state_id: int) -> bool:
-            first = fairness.first(state(state_id))
+            first = fairness.first_enabled_name(state(state_id))
             if first is not None:
                 blocking.add(first)
             return first is None
 
-        lasso = self._search(instance).fair_run(fairness_masks(kinds, labelled), cache(may_stutter))
+        lasso = self._emptiness_check(instance).find_fair_lasso(
+            fairness_masks(kinds, labelled), cache(may_stutter)
+        )
         return LassoResult(lasso, frozenset(blocking))
 
     def fair_states(
@@ -165,15 +169,15 @@ class ReferenceLassoFinder:
 
         @cache
         def may_stutter(state_id: int) -> bool:
-            return fairness.first(self._reached.state(state_id)) is None
+            return fairness.first_enabled_name(self._reached.state(state_id)) is None
 
-        return self._search(instance).fair_states(fair, may_stutter, size)
+        return self._emptiness_check(instance).fair_states(fair, may_stutter, size)
 
-    def _search(self, instance: TemporalInstance) -> EmptinessCheck:
-        if self._now is None or self._now[0] is not instance:
+    def _emptiness_check(self, instance: TemporalInstance) -> EmptinessCheck:
+        if self._cached_check is None or self._cached_check[0] is not instance:
             labelled = LabelledStateGraph(self._reached, instance, self._fairness, ())
-            self._now = instance, EmptinessCheck(instance.formula, labelled)
-        return self._now[1]
+            self._cached_check = instance, EmptinessCheck(instance.formula, labelled)
+        return self._cached_check[1]
 
     def bad_prefix(self, instance: TemporalInstance) -> list[int] | None:
         """Return a shortest bad prefix without its last step: see `LassoFinder`."""
@@ -181,19 +185,22 @@ class ReferenceLassoFinder:
 
         @cache
         def cut_labels(state_id: int) -> list[int]:
-            here, explored = graph.state(state_id), set(map(graph.state, graph.ways(state_id)))
+            here, explored = (
+                graph.state(state_id),
+                set(map(graph.state, graph.successors(state_id))),
+            )
             labels: list[int] = []
-            for end in self._fairness.ends(here):
+            for end in self._fairness.proper_successors(here):
                 if end not in explored:
                     with suppress(PropositionError):  # a constraint may exist to prevent this
-                        labels.append(instance.truths(here, end))
+                        labels.append(instance.evaluate_propositions(here, end))
             return labels
 
-        return self._search(instance).bad_prefix(cut_labels)
+        return self._emptiness_check(instance).bad_prefix(cut_labels)
 
-    def way_in(self, lasso: StateLasso) -> StemDag:
+    def stem_dag(self, lasso: StateLasso) -> StemDag:
         """Return the DAG of the shortest stems: see `LassoFinder`."""
-        if self._now is None:
+        if self._cached_check is None:
             message = "stems were requested before any lasso search"
             raise InternalError(message)
         machine, state = self._machine, self._reached.state
@@ -201,41 +208,45 @@ class ReferenceLassoFinder:
         @cache
         def non_fault_successors(before: int) -> frozenset[Outcome]:
             return frozenset(
-                each[3] for each in machine.steps(state(before)) if not machine.is_fault(each)
+                each[3] for each in machine.successors(state(before)) if not machine.is_fault(each)
             )
 
-        return self._now[1].way_in(
+        return self._cached_check[1].stem_dag(
             lasso, lambda one, other: state(other) not in non_fault_successors(one)
         )
 
-    def seen(self, _: TemporalInstance, ground: GroundFormula) -> int:
+    def satisfiable_propositions(self, _: TemporalInstance, ground: GroundFormula) -> int:
         """Scan the positions until every proposition has held."""
         all_propositions, satisfied = (1 << len(ground.conditions)) - 1, 0
-        state, module = self._machine.instances.state, self._machine.program.module
+        state, module = self._machine.instances.to_values, self._machine.program.module
         for state_id in range(len(self._reached)):
             here = state(self._reached.state(state_id))
-            after = (state(self._reached.state(each)) for each in self._reached.ways(state_id))
+            after = (
+                state(self._reached.state(each)) for each in self._reached.successors(state_id)
+            )
             for before, current in ((None, here), *((here, each) for each in after)):
                 for bit, each in enumerate(ground.conditions):
-                    if not satisfied >> bit & 1 and holds_at(module, each, before, current):
+                    if not satisfied >> bit & 1 and atom_holds_at(module, each, before, current):
                         satisfied |= 1 << bit
                 if satisfied == all_propositions:
                     return satisfied
         return satisfied
 
-    def stepping(self, constraints: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
+    def nonempty_constraints(
+        self, constraints: Sequence[FairnessConstraint]
+    ) -> list[FairnessConstraint]:
         """Scan the states until every constraint has been enabled."""
         states = map(self._reached.state, range(len(self._reached)))
         never_enabled = [*constraints]
         for state in states:
             never_enabled = [
-                each for each in never_enabled if not self._fairness.is_possible(each, state)
+                each for each in never_enabled if not self._fairness.is_enabled(each, state)
             ]
             if not never_enabled:
                 break
         return [each for each in constraints if each not in never_enabled]
 
-    def is_needed(self, _: Arguments) -> bool:
+    def is_representative_binding(self, _: Arguments) -> bool:
         """Check every binding."""
         return True
 
@@ -251,34 +262,34 @@ class LabelledStateGraph:
         constraints: Sequence[FairnessConstraint],
     ) -> None:
         self._reached = graph
-        self._asked = instance
+        self._instance = instance
         self._fairness = fairness
-        self._sets = constraints
+        self._constraints = constraints
 
     @property
     def starts(self) -> Sequence[int]:
         """The initial states."""
         return self._reached.starts
 
-    def ways(self, state: int) -> Sequence[int]:
+    def successors(self, state: int) -> Sequence[int]:
         """Return the successors of a state."""
-        return self._reached.ways(state)
+        return self._reached.successors(state)
 
-    def truths(self, before: int, after: int) -> int:
+    def label(self, before: int, after: int) -> int:
         """Return the mask of the propositions that hold after a step."""
         state = self._reached.state
-        return self._asked.truths(state(before), state(after))
+        return self._instance.evaluate_propositions(state(before), state(after))
 
     def taken(self, before: int, after: int) -> int:
         """Return the mask of the constraints that this step takes."""
         first, then = self._reached.state(before), self._reached.state(after)
-        has = self._fairness.has
-        return sum(1 << n for n, each in enumerate(self._sets) if has(each, first, then))
+        has = self._fairness.contains_step
+        return sum(1 << n for n, each in enumerate(self._constraints) if has(each, first, then))
 
-    def possible(self, state: int) -> int:
+    def enabled(self, state: int) -> int:
         """Return the mask of the constraints that are enabled in this state."""
-        here, is_possible = self._reached.state(state), self._fairness.is_possible
-        return sum(1 << n for n, each in enumerate(self._sets) if is_possible(each, here))
+        here, is_possible = self._reached.state(state), self._fairness.is_enabled
+        return sum(1 << n for n, each in enumerate(self._constraints) if is_possible(each, here))
 
 
 @dataclass(frozen=True)
@@ -286,7 +297,7 @@ class LivenessContext:
     """The graph, fairness and lasso finder of one liveness check."""
 
     machine: TransitionSystem
-    reached: StateGraph
+    graph: StateGraph
     fairness: FairnessEvaluator
     finder: LassoFinder
     cut_starts: Callable[[], Sequence[InternedState]] = tuple
@@ -295,5 +306,5 @@ class LivenessContext:
     @property
     def start(self) -> InternedState:
         """An initial state."""
-        starts = self.reached.starts
-        return self.reached.state(starts[0]) if starts else self.cut_starts()[0]
+        starts = self.graph.starts
+        return self.graph.state(starts[0]) if starts else self.cut_starts()[0]

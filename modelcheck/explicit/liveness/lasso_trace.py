@@ -34,26 +34,28 @@ def lasso_counterexample(
     cycle = lasso_states[loop:]
     is_stuttering = len(cycle) == 1
     taken = [] if is_stuttering else [*pairwise((*cycle, cycle[0]))]
-    enabled = fairness.beginning(cycle)
+    enabled = fairness.enabled_constraints(cycle)
     notes = tuple(_fairness_note(machine, each, loop, cycle, taken, fairness) for each in enabled)
     if steps is None:
         trace = trace_through(
             machine, lasso_states if is_stuttering else [*lasso_states, lasso_states[loop]]
         )
     else:
-        trace = Trace(tuple(map(machine.step, steps)))
+        trace = Trace(tuple(map(machine.to_step, steps)))
     return Violated(trace, binding, loop=LassoLoop(loop, notes))
 
 
 def trace_through(machine: TransitionSystem, states: Sequence[InternedState]) -> Trace:
     """Return a trace through these states, by replaying them in CPython."""
-    steps = [next(each for each in machine.initial() if each[3] == states[0])]
-    steps += [_step(machine, *pair) for pair in pairwise(states)]
-    return Trace(tuple(map(machine.step, steps)))
+    steps = [next(each for each in machine.initial_transitions() if each[3] == states[0])]
+    steps += [_transition_between(machine, *pair) for pair in pairwise(states)]
+    return Trace(tuple(map(machine.to_step, steps)))
 
 
-def _step(machine: TransitionSystem, before: InternedState, after: InternedState) -> Transition:
-    transition = next((each for each in machine.steps(before) if each[3] == after), None)
+def _transition_between(
+    machine: TransitionSystem, before: InternedState, after: InternedState
+) -> Transition:
+    transition = next((each for each in machine.successors(before) if each[3] == after), None)
     if transition is None:
         message = "replay did not reach a state from its predecessor"
         raise InternalError(message)
@@ -72,8 +74,10 @@ def _fairness_note(
     methods = {each.name: each.function for each in module.fair}
     function = methods.get(constraint.name) or module.action(constraint.name).function
     binding = machine.binding(function.parameters, constraint.arguments)
-    taken_at = next((n for n, each in enumerate(taken, 1) if fairness.has(constraint, *each)), None)
+    taken_at = next(
+        (n for n, each in enumerate(taken, 1) if fairness.contains_step(constraint, *each)), None
+    )
     if taken_at is not None:
         return FairnessWitness(constraint.name, binding, loop + taken_at)
-    disabled_at = (n for n, each in enumerate(states) if not fairness.is_possible(constraint, each))
+    disabled_at = (n for n, each in enumerate(states) if not fairness.is_enabled(constraint, each))
     return FairnessWitness(constraint.name, binding, None, loop + next(disabled_at))

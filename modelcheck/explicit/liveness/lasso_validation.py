@@ -10,7 +10,7 @@ from modelcheck.explicit.cpython.fairness import FairnessEvaluator
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
+from modelcheck.explicit.liveness.automata.graph import StateLasso, label_lasso
 from modelcheck.explicit.liveness.bad_prefix import is_bad_prefix
 from modelcheck.explicit.liveness.lasso_finder import LabelledStateGraph
 from modelcheck.explicit.liveness.lasso_trace import lasso_counterexample, trace_through
@@ -36,22 +36,22 @@ class LassoGraph:
     def __init__(self, states: Sequence[InternedState]) -> None:
         self.starts = (0,)
         self.state = states.__getitem__
-        self._many = len(states)
+        self._length = len(states)
 
     def __len__(self) -> int:
         """Return the number of states."""
-        return self._many
+        return self._length
 
-    def ways(self, state_id: int, /) -> Sequence[int]:
+    def successors(self, state_id: int, /) -> Sequence[int]:
         """Return the next state, if there is one."""
-        return range(state_id + 1, min(state_id + 2, self._many))
+        return range(state_id + 1, min(state_id + 2, self._length))
 
     def path(self, state_id: int, /) -> list[int]:
         """Return the states up to this one."""
         return [*range(state_id + 1)]
 
 
-def violates(
+def lasso_violates(
     instance: TemporalInstance,
     states: Sequence[InternedState],
     loop: int,
@@ -60,7 +60,7 @@ def violates(
     """Return whether the lasso whose cycle starts at index `loop` violates the claim."""
     lasso, graph = StateLasso(tuple(range(len(states))), loop), LassoGraph(states)
     return not satisfies(
-        instance.formula, positions_of(lasso, LabelledStateGraph(graph, instance, fairness, ()))
+        instance.formula, label_lasso(lasso, LabelledStateGraph(graph, instance, fairness, ()))
     )
 
 
@@ -74,46 +74,52 @@ def validate_lasso(
     Raises: `InternalError` if the lasso does not violate the claim; `PropositionError`.
     """
     machine = TransitionSystem(program)
-    with use_context(machine.run):
-        states = states_of(machine, trace)
+    with use_context(machine.context):
+        states = trace_states(machine, trace)
         if loop < trace.depth:
             states.pop()
-        fairness = FairnessEvaluator(machine, machine.ways)
-        if not violates(_asked(machine, name, binding, states[0]), states, loop, fairness):
+        fairness = FairnessEvaluator(machine, machine.predicates)
+        if not lasso_violates(
+            _instantiate_claim(machine, name, binding, states[0]), states, loop, fairness
+        ):
             message = f"the lasso is not a counterexample to {name}"
             raise InternalError(message)
-        violated = violated_sets(fairness, states, loop)
+        violated = violated_fairness(fairness, states, loop)
         return violated or lasso_counterexample(machine, fairness, states, loop, binding)
 
 
-def confirmed_prefix(program: Program, name: str, binding: Binding, trace: Trace) -> Violated:
+def confirm_bad_prefix(program: Program, name: str, binding: Binding, trace: Trace) -> Violated:
     """Return the violation that a bad prefix shows, replayed in CPython.
 
     Raises: `InternalError` if the trace does not replay, or is not a bad prefix.
     """
     machine = TransitionSystem(program)
-    with use_context(machine.run):
-        states = states_of(machine, trace)
-        if not is_bad_prefix(_asked(machine, name, binding, states[0]), states):
+    with use_context(machine.context):
+        states = trace_states(machine, trace)
+        if not is_bad_prefix(_instantiate_claim(machine, name, binding, states[0]), states):
             message = f"the spec's class does not confirm a bad prefix of {name}"
             raise InternalError(message)
         return Violated(trace_through(machine, states), binding)
 
 
-def states_of(machine: TransitionSystem, trace: Trace) -> list[InternedState]:
+def trace_states(machine: TransitionSystem, trace: Trace) -> list[InternedState]:
     """Return the states of a trace in which every step completes."""
-    return [machine.instances.packed(each.state or ()) for each in trace.steps]
+    return [machine.instances.intern_values(each.state or ()) for each in trace.steps]
 
 
-def violated_sets(
+def violated_fairness(
     fairness: FairnessEvaluator, states: Sequence[InternedState], loop: int
 ) -> tuple[SetOfSteps, ...]:
     """Return the constraints that a lasso violates, and those similar to them."""
-    similar = (other for each in fairness.objections(states, loop) for other in fairness.like(each))
+    similar = (
+        other
+        for each in fairness.violated_constraints(states, loop)
+        for other in fairness.with_siblings(each)
+    )
     return tuple((each.name, tuple(map(to_value, each.arguments))) for each in similar)
 
 
-def _asked(
+def _instantiate_claim(
     machine: TransitionSystem, name: str, binding: Binding, start: InternedState
 ) -> TemporalInstance:
     program = machine.program

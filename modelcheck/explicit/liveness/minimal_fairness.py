@@ -22,16 +22,16 @@ class NoLasso:
     needs: tuple[RequiredFairness, ...] = ()
 
 
-Judge: TypeAlias = "Callable[[Mapping[str, FairKind]], Violated | NoLasso]"
+FairnessCheck: TypeAlias = "Callable[[Mapping[str, FairKind]], Violated | NoLasso]"
 """Checks a claim under the given fairness of methods and actions."""
 
 
-def minimise_fairness(outcome: NoLasso, check: Judge) -> NoLasso:
+def minimise_fairness(outcome: NoLasso, check: FairnessCheck) -> NoLasso:
     """Minimise the fairness that a claim needs, by dropping or weakening each in turn."""
     kept: dict[str, FairKind] = dict(outcome.fair)
     needs: dict[str, RequiredFairness] = {}
     for name, kind in outcome.fair:
-        without = _without(name, kept)
+        without = _without_constraint(name, kept)
         result = check(without)
         if isinstance(result, NoLasso):
             kept = without
@@ -42,12 +42,12 @@ def minimise_fairness(outcome: NoLasso, check: Judge) -> NoLasso:
     return NoLasso(tuple(kept.items()), tuple(needs.values()))
 
 
-def _without(name: str, kinds: Mapping[str, FairKind]) -> dict[str, FairKind]:
+def _without_constraint(name: str, kinds: Mapping[str, FairKind]) -> dict[str, FairKind]:
     return {other: kind for other, kind in kinds.items() if other != name}
 
 
 def suggest_fairness(
-    module: Module, declared: Mapping[str, FairKind], check: Judge
+    module: Module, declared: Mapping[str, FairKind], check: FairnessCheck
 ) -> tuple[tuple[str, FairKind], ...] | None:
     """Return minimal additional fairness under which a violated claim would hold.
 
@@ -59,7 +59,7 @@ def suggest_fairness(
     if isinstance(check({**declared, **extra}), Violated):
         return None
     for name in reversed(names):
-        without = _without(name, extra)
+        without = _without_constraint(name, extra)
         if isinstance(check({**declared, **without}), NoLasso):
             extra = without
         elif name not in declared and isinstance(

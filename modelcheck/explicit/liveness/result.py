@@ -10,7 +10,7 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Vi
 
 if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
-    from modelcheck.semantics.results.vacuity import Untested
+    from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import PropertyResult, Result
 
 
@@ -22,7 +22,7 @@ class LivenessResult:
     """
 
     properties: tuple[PropertyResult, ...]
-    untested: tuple[Untested, ...] = ()
+    untested: tuple[VacuousPass, ...] = ()
     states: int | None = None
     note: str | None = None
     """A note for the user on how the claims were checked."""
@@ -57,7 +57,7 @@ def merge_results(result: Result, liveness: LivenessResult) -> Result:
         result,
         properties=(*properties, *added),
         untested=(*result.untested, *(e for e in liveness.untested if e.name not in violated)),
-        states_for_runs=liveness.states,
+        liveness_states=liveness.states,
         note=result.note or liveness.note,
         liveness_cutoff=liveness.cutoff,
     )

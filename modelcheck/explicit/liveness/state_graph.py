@@ -27,13 +27,13 @@ class ReferenceStateGraph:
 
         `is_excluded_step` returns whether a constraint rejects a step.
         """
-        self._cuts = is_excluded_step
+        self._is_excluded_step = is_excluded_step
         self.path = path
         self._states = states
-        self._numbers = ids
+        self._ids = ids
         self.starts = starts
-        self._steps = predicates
-        self._ways: dict[int, tuple[int, ...]] = {}
+        self._predicates = predicates
+        self._successors: dict[int, tuple[int, ...]] = {}
 
     def __len__(self) -> int:
         """Return the number of states."""
@@ -43,17 +43,19 @@ class ReferenceStateGraph:
         """Return the state that has this id."""
         return self._states[state_id]
 
-    def ways(self, state_id: int) -> tuple[int, ...]:
+    def successors(self, state_id: int) -> tuple[int, ...]:
         """Return the distinct successors among these states, without self-loops."""
-        successors = self._ways.get(state_id)
+        successors = self._successors.get(state_id)
         if successors is None:
             here = self._states[state_id]
-            targets = (end for steps in self._steps.of(here).values() for _, end in steps)
+            targets = (
+                end for steps in self._predicates.steps_by_action(here).values() for _, end in steps
+            )
             target_ids = (
-                self._numbers.get(end)
+                self._ids.get(end)
                 for end in dict.fromkeys(targets)
-                if not self._cuts(here, end)
+                if not self._is_excluded_step(here, end)
             )
             successors = tuple(each for each in target_ids if each is not None and each != state_id)
-            self._ways[state_id] = successors
+            self._successors[state_id] = successors
         return successors

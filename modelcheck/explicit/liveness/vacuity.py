@@ -8,8 +8,13 @@ from modelcheck.explicit.cpython.domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.passes.stuttering import reads_state
 from modelcheck.semantics.ltl.formula import antecedents
-from modelcheck.semantics.ltl.grounding import ground as grounded
-from modelcheck.semantics.results.vacuity import ConstantGuard, NoStep, UnreachedClause, Untested
+from modelcheck.semantics.ltl.grounding import ground_claim as grounded
+from modelcheck.semantics.results.vacuity import (
+    ConstantGuard,
+    EmptyFairSet,
+    UnreachedClause,
+    VacuousPass,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,26 +24,32 @@ if TYPE_CHECKING:
     from modelcheck.ir.temporal import Temporal
 
 
-def failed_antecedents(context: LivenessContext, claim: Temporal) -> Iterator[Untested]:
+def failed_antecedents(context: LivenessContext, claim: Temporal) -> Iterator[VacuousPass]:
     """Yield a note for each antecedent of the claim that holds for no binding."""
-    machine, graph = context.machine, context.reached
+    machine, graph = context.machine, context.graph
     start, finder = graph.state(graph.starts[0]), context.finder
     is_met: dict[Expr, bool] = {}
-    for arguments in filter(finder.is_needed, all_bindings(claim.head, machine.program.classes)):
+    for arguments in filter(
+        finder.is_representative_binding, all_bindings(claim.head, machine.program.classes)
+    ):
         ground = grounded(claim, machine.binding(claim.parameters, arguments))
         named = ((n, ground.conditions[n].condition) for n in antecedents(ground.formula))
         pending = [(n, each) for n, each in named if reads_state(each) and not is_met.get(each)]
         if pending:
-            satisfied = finder.seen(TemporalInstance(machine, claim, arguments, start), ground)
+            satisfied = finder.satisfiable_propositions(
+                TemporalInstance(machine, claim, arguments, start), ground
+            )
             is_met |= {each: bool(satisfied >> n & 1) for n, each in pending}
     for premise, met in is_met.items():
         if not met:
-            yield Untested(claim.name, UnreachedClause(premise, ConstantGuard(premise, held=False)))
+            yield VacuousPass(
+                claim.name, UnreachedClause(premise, ConstantGuard(premise, truth=False))
+            )
 
 
-def empty_fairness_sets(context: LivenessContext) -> Iterator[Untested]:
+def empty_fairness_sets(context: LivenessContext) -> Iterator[VacuousPass]:
     """Yield a note for each `@fair` method that no step satisfies, for any binding."""
     for each in context.machine.program.module.fair:
-        constraints = context.fairness.of(each.name)
-        if constraints and not context.finder.stepping(constraints):
-            yield Untested(each.name, NoStep())
+        constraints = context.fairness.method_constraints(each.name)
+        if constraints and not context.finder.nonempty_constraints(constraints):
+            yield VacuousPass(each.name, EmptyFairSet())

@@ -28,12 +28,12 @@ from modelcheck.explicit.limits import (
     LimitMonitor,
     Progress,
     is_memory_low,
-    reason_of,
+    stop_reason,
 )
 from modelcheck.explicit.search.interface import Fallback, SearchConfig, SearchResult
 from modelcheck.explicit.search.thread_pool import ThreadPool, thread_pool
 from modelcheck.explicit.store.array_store import ArrayStateStore
-from modelcheck.explicit.store.memory import Budget
+from modelcheck.explicit.store.memory import MemoryBudget
 from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_capacity
 from modelcheck.semantics.results.verdict import Reason
 
@@ -49,27 +49,27 @@ _CHUNK_STEPS: Final = 1024
 _MEMORY_CHECK_INTERVAL_BYTES: Final = 16 << 20
 """The growth of the store between two checks of the machine's free memory."""
 
-_MAPPED_ONLY: Final = 1 << RAISED - UNMATCHED | 1
+_REFINEMENT_ONLY: Final = 1 << RAISED - UNMATCHED | 1
 
 _NO_LIMIT: Final = (1 << 64) - 1
 
 _T = TypeVar("_T")
 
 
-class _Stop(Exception):
+class _StopSearch(Exception):
     def __init__(self, reason: Reason) -> None:
         super().__init__(reason)
         self.reason = reason
 
 
-def search(
+def parallel_bfs(
     kernel: Kernel,
     masks: ClaimMasks,
     initial: Iterable[bytes],
     fallback: Fallback,
     config: SearchConfig,
     monitor: LimitMonitor | None = None,
-    better: Callable[[], Kernel] | None = None,
+    optimised_kernel: Callable[[], Kernel] | None = None,
     has_initial_violation: Callable[[], bool] = lambda: False,
 ) -> SearchResult:
     """Search the states reachable from the `initial` batches of packed states.
@@ -82,10 +82,10 @@ def search(
     """
     active_monitor = monitor or LimitMonitor(config.limits, None)
     with thread_pool(config.workers) as pool:
-        actual_config = replace(config, workers=max(1, pool.threads))
-        bfs = _Search(
+        actual_config = replace(config, workers=max(1, pool.thread_count))
+        bfs = _ParallelBFS(
             kernel,
-            better,
+            optimised_kernel,
             masks,
             fallback,
             actual_config,
@@ -93,10 +93,10 @@ def search(
             pool,
             has_initial_violation,
         )
-        return bfs.result(bfs.run(initial))
+        return bfs.build_result(bfs.run(initial))
 
 
-class _Search:
+class _ParallelBFS:
     def __init__(
         self,
         kernel: Kernel,
@@ -117,24 +117,26 @@ class _Search:
         self._pool = pool
         self._has_initial_violation = has_initial_violation
         self._monitor = monitor
-        words, id_format = kernel.words, kernel.indexes
-        self._buffers = self._desks_of(config.room)
+        words, id_format = kernel.words, kernel.id_format
+        self._buffers = self._allocate_buffers(config.buffer_capacity)
         self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1)
         self.arrays = ArrayStateStore(
             words,
             id_format,
             config.actions,
             config.buckets,
-            Budget.available(config.limits.memory_bytes),
+            MemoryBudget.available(config.limits.memory_bytes),
         )
-        self._context = self.arrays.numbers
+        self._context = self.arrays.context
         states = config.limits.states
-        self._context[SearchField.LIMIT] = _NO_LIMIT if states is None else min(states, _NO_LIMIT)
-        self._context[SearchField.OUTSIDE_MASK] = masks.outside
+        self._context[SearchField.STATE_LIMIT] = (
+            _NO_LIMIT if states is None else min(states, _NO_LIMIT)
+        )
+        self._context[SearchField.EXCLUDED_MASK] = masks.excluded
         self._context[SearchField.FINAL_MASK] = masks.final
-        self._context[SearchField.ALWAYS] = config.hiding
-        self._context[SearchField.EVERY] = config.every_state
-        self._work_per_call = config.work
+        self._context[SearchField.ALWAYS_ENABLED] = config.masking_actions
+        self._context[SearchField.NO_SYMMETRY] = config.ignores_symmetry
+        self._work_per_call = config.initial_work
         self._depth = 0
         """The depth of the states that are being discovered."""
         self._max_depth = 0
@@ -146,32 +148,35 @@ class _Search:
     def run(self, initial: Iterable[bytes]) -> Reason | None:
         """Search level by level; return why the search is incomplete, or `None`."""
         try:
-            return self._monitor.bounded(lambda: self._levels(initial))
-        except _Stop as stop:
+            return self._monitor.run_with_limits(lambda: self._search_levels(initial))
+        except _StopSearch as stop:
             return stop.reason
         except STOP_EXCEPTIONS as error:
-            return reason_of(error)
+            return stop_reason(error)
 
-    def _levels(self, initial: Iterable[bytes]) -> Reason | None:
+    def _search_levels(self, initial: Iterable[bytes]) -> Reason | None:
         for batch in initial:
-            self._begin(batch)
+            self._insert_initial_states(batch)
         distinct = 0
         max_depth = self._config.limits.depth
-        while self.arrays.distinct > distinct:
-            distinct = self.arrays.distinct
+        while self.arrays.distinct_count > distinct:
+            distinct = self.arrays.distinct_count
             self.arrays.begin_level(self._expanded)
-            if self._any_violation and not self._config.keep_going:
+            if self._has_violation and not self._config.keep_going:
                 return Reason.STOPPED
             if self._depth == max_depth:
                 return Reason.DEPTH
             self._depth += 1
-            self._expand_level(self.arrays.stored, distinct)
+            self._expand_level(self.arrays.stored_count, distinct)
         self.arrays.begin_level(self._expanded)
-        return Reason.CONSTRAINT if self._context[SearchField.OUTSIDE] else None
+        return Reason.CONSTRAINT if self._context[SearchField.EXCLUDED_COUNT] else None
 
     @property
-    def _any_violation(self) -> bool:
-        seen, steps = self._context[SearchField.SEEN], self._context[SearchField.STEPS_SEEN]
+    def _has_violation(self) -> bool:
+        seen, steps = (
+            self._context[SearchField.STATE_BITS_HIT],
+            self._context[SearchField.STEP_BITS_HIT],
+        )
         masks = self._masks
         violated = seen & masks.violations or steps & masks.steps
         return (
@@ -186,54 +191,56 @@ class _Search:
     def _expand_level(self, until: int, distinct: int) -> None:
         base, skip = self._expanded, 0
         while base < until:
-            status = self._explore(base, skip, until)
+            status = self._run_time_slice(base, skip, until)
             try:
-                base, skip = self._resume(status, base, skip, until)
+                base, skip = self._handle_expand_status(status, base, skip, until)
             finally:
-                if self.arrays.distinct > distinct:
+                if self.arrays.distinct_count > distinct:
                     self._max_depth = self._depth
             self._expanded = base
-            self._look_up()
+            self._poll_limits()
 
-    def _resume(self, status: Status, base: int, skip: int, until: int) -> tuple[int, int]:
+    def _handle_expand_status(
+        self, status: Status, base: int, skip: int, until: int
+    ) -> tuple[int, int]:
         """Handle the kernel's status; return the next state to expand and its steps to skip."""
-        state_id = self._context[SearchField.AT]
+        state_id = self._context[SearchField.CURRENT_STATE]
         match status:
             case Status.DONE:
                 return until, 0
-            case Status.PAUSE:
+            case Status.PAUSED:
                 return state_id, 0
-            case Status.FULL:
+            case Status.STORE_FULL:
                 self._grow_table()
                 return state_id, skip if state_id == base else 0
-            case Status.ROOM:
-                self._grow_room()
+            case Status.BUFFER_FULL:
+                self._grow_buffers()
                 return state_id, 0
-            case Status.SLOW:
-                self._expand_slowly(state_id)
+            case Status.EXPAND_BAILOUT:
+                self._expand_on_slow_path(state_id)
                 return state_id + 1, 0
-            case Status.STUCK:
-                self._judge_stuck(state_id)
+            case Status.FINAL_BAILOUT:
+                self._check_deadlock(state_id)
                 return state_id + 1, 0
-            case Status.HARD:
+            case Status.CLAIM_BAILOUT:
                 buffers = self._buffers[self._context[SearchField.WORKER]]
                 position = self._context[SearchField.POSITION]
-                self._judge_hard(buffers, position)
-                return buffers.parents[position], buffers.ordinal(position) + 1
-            case Status.LIMIT:
-                raise self._at_limit(self._buffers[self._context[SearchField.WORKER]])
+                self._insert_on_slow_path(buffers, position)
+                return buffers.parents[position], buffers.sibling_index(position) + 1
+            case Status.STATE_LIMIT_REACHED:
+                raise self._stop_at_state_limit(self._buffers[self._context[SearchField.WORKER]])
             case _:
                 assert_never(status)
 
-    def _explore(self, base: int, skip: int, until: int) -> Status:
+    def _run_time_slice(self, base: int, skip: int, until: int) -> Status:
         """Let the workers expand the states from `base` on, for one time slice."""
         context = self._context
-        generated = context[SearchField.GENERATED]
+        generated = context[SearchField.GENERATED_COUNT]
         for field, value in (
-            (SearchField.BASE, base),
-            (SearchField.SKIP, skip),
-            (SearchField.UNTIL, until),
-            (SearchField.CHUNK, self._chunk()),
+            (SearchField.RANGE_START, base),
+            (SearchField.RESUME_POSITION, skip),
+            (SearchField.RANGE_STOP, until),
+            (SearchField.CHUNK_SIZE, self._chunk_size()),
             (SearchField.PAUSE_AT, generated + self._work_per_call),
             (SearchField.STATUS, Status.DONE),
             (SearchField.TICKET, 0),
@@ -241,187 +248,199 @@ class _Search:
         ):
             context[field] = value
         start = time.perf_counter()
-        count = self._config.workers if until - base >= self._config.shared else 1
-        self._cpu_seconds += self._call(
-            *(partial(self._expand, buffers) for buffers in self._buffers[:count])
+        count = self._config.workers if until - base >= self._config.parallel_threshold else 1
+        self._cpu_seconds += self._call_on_pool(
+            *(partial(self._run_worker, buffers) for buffers in self._buffers[:count])
         )[0]
         elapsed = time.perf_counter() - start
-        if self._optimised_kernel is not None and self._cpu_seconds > self._config.patience:
-            (self._kernel,), self._optimised_kernel = self._call(self._optimised_kernel), None
+        if self._optimised_kernel is not None and self._cpu_seconds > self._config.tier_up_s:
+            (self._kernel,), self._optimised_kernel = (
+                self._call_on_pool(self._optimised_kernel),
+                None,
+            )
             self._kernels.append(self._kernel)
         status = Status(context[SearchField.STATUS])
-        if status is Status.PAUSE:
+        if status is Status.PAUSED:
             work_per_slice = (
-                (context[SearchField.GENERATED] - generated) * _KERNEL_TIME_SLICE_S / elapsed
+                (context[SearchField.GENERATED_COUNT] - generated) * _KERNEL_TIME_SLICE_S / elapsed
             )
             self._work_per_call = max(
                 1, min(int(work_per_slice), 4 * self._work_per_call, _MAX_WORK_PER_CALL)
             )
         return status
 
-    def _chunk(self) -> int:
-        steps = self._context[SearchField.GENERATED] // max(1, self._expanded) + 1
+    def _chunk_size(self) -> int:
+        steps = self._context[SearchField.GENERATED_COUNT] // max(1, self._expanded) + 1
         return max(1, min(_CHUNK_STEPS // steps, _CHUNK_STEPS // 4))
 
     # # Each call holds a reference to the search, which keeps its memory alive.
 
-    def _expand(self, buffers: WorkerBuffers) -> float:
+    def _run_worker(self, buffers: WorkerBuffers) -> float:
         """Run the kernel on this thread; return the CPU seconds that it took."""
         began = time.thread_time()
-        self._kernel.explore(self._context.address, buffers.numbers.address)
+        self._kernel.explore(self._context.address, buffers.context.address)
         return time.thread_time() - began
 
-    def _call(self, *calls: Callable[[], _T]) -> list[_T]:
+    def _call_on_pool(self, *calls: Callable[[], _T]) -> list[_T]:
         """Run native calls on the thread pool, halting them on an interrupt."""
         self.arrays.set_halt(is_halted=False)
-        return self._pool.call(partial(self.arrays.set_halt, is_halted=True), *calls)
+        return self._pool.run_all(partial(self.arrays.set_halt, is_halted=True), *calls)
 
     # # The slow path
 
     def _grow_table(self) -> None:
-        if not self.arrays.grow_table(self._context[SearchField.WANTED]):
-            raise _Stop(Reason.MEMORY)
-        stored = self.arrays.stored
+        if not self.arrays.grow_table(self._context[SearchField.REQUIRED_CAPACITY]):
+            raise _StopSearch(Reason.MEMORY)
+        stored = self.arrays.stored_count
         for start in range(0, stored, _REHASH_BATCH):
-            self._kernel.refill(self._context.address, start, min(start + _REHASH_BATCH, stored))
-            self._look_up()
+            self._kernel.rehash(self._context.address, start, min(start + _REHASH_BATCH, stored))
+            self._poll_limits()
 
-    def _grow_room(self) -> None:
-        capacity, size = 2 * self._buffers[0].room, self.arrays.left // self._config.workers
-        if capacity > max_buffer_capacity(self._kernel.words, self._kernel.indexes, size):
-            raise _Stop(Reason.MEMORY)
-        self._buffers = self._desks_of(capacity)
+    def _grow_buffers(self) -> None:
+        capacity, size = (
+            2 * self._buffers[0].capacity,
+            self.arrays.free_bytes // self._config.workers,
+        )
+        if capacity > max_buffer_capacity(self._kernel.words, self._kernel.id_format, size):
+            raise _StopSearch(Reason.MEMORY)
+        self._buffers = self._allocate_buffers(capacity)
 
-    def _desks_of(self, capacity: int) -> list[WorkerBuffers]:
-        words, id_format = self._kernel.words, self._kernel.indexes
+    def _allocate_buffers(self, capacity: int) -> list[WorkerBuffers]:
+        words, id_format = self._kernel.words, self._kernel.id_format
         return [WorkerBuffers(n, words, id_format, capacity) for n in range(self._config.workers)]
 
-    def _expand_slowly(self, state_id: int) -> None:
+    def _expand_on_slow_path(self, state_id: int) -> None:
         expansion = self._fallback.expand(self.arrays.state(state_id))
-        steps, raised = expansion.steps, expansion.raised
-        self._context[SearchField.ALWAYS] &= sum(
+        steps, raised = expansion.steps, expansion.error_position
+        self._context[SearchField.ALWAYS_ENABLED] &= sum(
             {1 << action for action, _ in steps if action < MAX_TRACKED_ACTIONS}
         )
         if raised is None:
-            self._follow(steps, state_id)
+            self._insert_successors(steps, state_id)
             if not steps:
-                self._judge_stuck(state_id)
+                self._check_deadlock(state_id)
             return
-        self._follow(steps[:raised], state_id)  # a limit may end the search here
+        self._insert_successors(steps[:raised], state_id)  # a limit may end the search here
         if self._first_step_error is None:
             self._first_step_error = state_id
-        self._follow(steps[raised:], state_id)
+        self._insert_successors(steps[raised:], state_id)
 
-    def _judge_stuck(self, state_id: int) -> None:
-        bits = self._fallback.stuck(self.arrays.state(state_id))
+    def _check_deadlock(self, state_id: int) -> None:
+        bits = self._fallback.check_deadlock(self.arrays.state(state_id))
         if bits >> RAISED and self._first_final_error is None:
             self._first_final_error = state_id
-        self.arrays.note(bits & 1 << DEADLOCK, state_id)
+        self.arrays.record_first_hits(bits & 1 << DEADLOCK, state_id)
 
-    def _begin(self, batch: bytes) -> None:
+    def _insert_initial_states(self, batch: bytes) -> None:
         buffers = self._buffers[0]
-        size = buffers.room * buffers.words * 8
+        size = buffers.capacity * buffers.words * 8
         for offset in range(0, len(batch), size):
-            count = buffers.put_all(
-                self._config.actions, self._kernel.indexes.no_parent, batch[offset : offset + size]
+            count = buffers.write_states(
+                self._config.actions,
+                self._kernel.id_format.no_parent,
+                batch[offset : offset + size],
             )
-            self._add_all(buffers, count)
-        self._look_up()
+            self._insert_buffered(buffers, count)
+        self._poll_limits()
 
-    def _follow(self, steps: Sequence[tuple[int, int]], parent: int) -> None:
+    def _insert_successors(self, steps: Sequence[tuple[int, int]], parent: int) -> None:
         buffers = self._buffers[0]
-        for offset in range(0, len(steps), buffers.room):
-            chunk = steps[offset : offset + buffers.room]
+        for offset in range(0, len(steps), buffers.capacity):
+            chunk = steps[offset : offset + buffers.capacity]
             for position, (action, packed) in enumerate(chunk):
-                buffers.put(position, action, parent, packed)
-            self._add_all(buffers, len(chunk))
+                buffers.write_successor(position, action, parent, packed)
+            self._insert_buffered(buffers, len(chunk))
 
-    def _add_all(self, buffers: WorkerBuffers, count: int) -> None:
+    def _insert_buffered(self, buffers: WorkerBuffers, count: int) -> None:
         """Insert the first `count` successors in the buffers."""
         start = 0
         while start < count:
             insert = partial(self.arrays.insert_batch, self._kernel, buffers, start, count)
-            ((status, position),) = self._call(insert)
-            start = self._after(status, buffers, position, count)
-            self._look_up()
+            ((status, position),) = self._call_on_pool(insert)
+            start = self._handle_insert_status(status, buffers, position, count)
+            self._poll_limits()
 
-    def _after(self, status: Status, buffers: WorkerBuffers, position: int, count: int) -> int:
+    def _handle_insert_status(
+        self, status: Status, buffers: WorkerBuffers, position: int, count: int
+    ) -> int:
         """Handle the status of an insertion; return the position at which to continue."""
         match status:
-            case Status.FULL:
+            case Status.STORE_FULL:
                 self._grow_table()
                 return position
-            case Status.HARD:
-                self._judge_hard(buffers, position)
+            case Status.CLAIM_BAILOUT:
+                self._insert_on_slow_path(buffers, position)
                 return position + 1
-            case Status.LIMIT:
-                raise self._at_limit(buffers)
+            case Status.STATE_LIMIT_REACHED:
+                raise self._stop_at_state_limit(buffers)
             case _:
                 return count
 
-    def _at_limit(self, buffers: WorkerBuffers) -> _Stop:
+    def _stop_at_state_limit(self, buffers: WorkerBuffers) -> _StopSearch:
         """Mark the parent of the first state beyond the limit as not fully expanded."""
         parent = buffers.parents[self._context[SearchField.POSITION]]
-        if parent != self.arrays.indexes.no_parent:
+        if parent != self.arrays.id_format.no_parent:
             self._expanded = parent
-        return _Stop(Reason.STATES)
+        return _StopSearch(Reason.STATES)
 
-    def _judge_hard(self, buffers: WorkerBuffers, position: int) -> None:
+    def _insert_on_slow_path(self, buffers: WorkerBuffers, position: int) -> None:
         """Insert the successor at `position`, with its claims evaluated by the fallback."""
         parent, after = buffers.parents[position], buffers.state(position)
         step_bits = buffers.step_bits[position]
-        if step_bits >> UNMATCHED == _MAPPED_ONLY:
+        if step_bits >> UNMATCHED == _REFINEMENT_ONLY:
             step_bits &= (1 << UNMATCHED) - 1
-            step_bits |= self._fallback.judge_mapped(self.arrays.state(parent), after)
+            step_bits |= self._fallback.check_refinements(self.arrays.state(parent), after)
         elif step_bits >> RAISED:
-            seen = self._context[SearchField.STEPS_SEEN]
-            step_bits = self._fallback.judge_step(self.arrays.state(parent), after, seen)
+            seen = self._context[SearchField.STEP_BITS_HIT]
+            step_bits = self._fallback.check_step(self.arrays.state(parent), after, seen)
         single = self._slow_path_buffer
-        single.put(0, buffers.actions[position], parent, after)
+        single.write_successor(0, buffers.actions[position], parent, after)
         bits = buffers.bits[position]
         if bits >> RAISED:
-            bits = self._fallback.judge(after, self._context[SearchField.SEEN])
+            bits = self._fallback.check_state(after, self._context[SearchField.STATE_BITS_HIT])
         single.bits[0], single.step_bits[0] = bits, step_bits
-        single.numbers[WorkerField.START], single.numbers[WorkerField.COUNT] = 0, 1
+        single.context[WorkerField.START], single.context[WorkerField.COUNT] = 0, 1
         done = 0
         while not done:
-            status = self._kernel.admit(self._context.address, single.numbers.address)
-            done = self._after(Status(status), single, self._context[SearchField.POSITION], 1)
+            status = self._kernel.insert_evaluated(self._context.address, single.context.address)
+            done = self._handle_insert_status(
+                Status(status), single, self._context[SearchField.POSITION], 1
+            )
         if bits >> RAISED:
-            self._fallback.keep()
+            self._fallback.commit_errors()
 
     # Progress
 
-    def _look_up(self) -> None:
-        reason = self._monitor.reached(self._progress)
-        if self.arrays.used - self._bytes_at_last_check > _MEMORY_CHECK_INTERVAL_BYTES:
-            self._bytes_at_last_check = self.arrays.used
+    def _poll_limits(self) -> None:
+        reason = self._monitor.poll(self._progress)
+        if self.arrays.used_bytes - self._bytes_at_last_check > _MEMORY_CHECK_INTERVAL_BYTES:
+            self._bytes_at_last_check = self.arrays.used_bytes
             if is_memory_low():
                 reason = Reason.MEMORY
         if reason is not None:
-            raise _Stop(reason)
+            raise _StopSearch(reason)
 
     def _progress(self, seconds: float) -> Progress:
         arrays = self.arrays
-        frontier = arrays.stored - self._expanded
-        generated = self._context[SearchField.GENERATED]
-        return Progress(arrays.distinct, generated, frontier, self._depth, seconds)
+        frontier = arrays.stored_count - self._expanded
+        generated = self._context[SearchField.GENERATED_COUNT]
+        return Progress(arrays.distinct_count, generated, frontier, self._depth, seconds)
 
-    def result(self, stopped: Reason | None) -> SearchResult:
+    def build_result(self, stopped: Reason | None) -> SearchResult:
         arrays = self.arrays
         return SearchResult(
-            distinct=arrays.distinct,
-            generated=self._context[SearchField.GENERATED],
+            distinct=arrays.distinct_count,
+            generated=self._context[SearchField.GENERATED_COUNT],
             depth=self._max_depth,
-            taken=arrays.taken,
+            action_counts=arrays.action_counts,
             stopped=stopped,
             expanded=self._expanded,
-            always=self._context[SearchField.ALWAYS],
-            first=arrays.first(),
-            steps=arrays.first_steps(),
-            raising=self._first_step_error,
-            unclear=self._first_final_error,
-            bytes=arrays.used,
+            always_enabled=self._context[SearchField.ALWAYS_ENABLED],
+            first_states=arrays.first_states(),
+            first_steps=arrays.first_steps(),
+            first_step_error=self._first_step_error,
+            first_final_error=self._first_final_error,
+            bytes=arrays.used_bytes,
             arrays=arrays,
             kernels=tuple(self._kernels),
         )

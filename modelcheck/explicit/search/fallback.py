@@ -65,33 +65,33 @@ class ReferenceFallback:
         self.compiled = compiled or system.program.module
         self._canonical = canonical
         self.is_symmetric = is_symmetric
-        self.machine = system
+        self.system = system
         self.layout = layout
         self.bits = bits
         self._packed_values: dict[tuple[int, int], int] = {}
         """The shifted bits of each (field, interned value), which many states share."""
         self._ranks: dict[tuple[int, Value], int] = {}
         """The ranks of set members and map keys, by the identity of their type."""
-        self.judge_of = ClaimEvaluator(system, names)
+        self.claims = ClaimEvaluator(system, names)
         module = system.program.module
-        self.asking: ClauseCoverage[State] = ClauseCoverage(
+        self.coverage: ClauseCoverage[State] = ClauseCoverage(
             module, instrument_claims(module), names, _identity
         )
         """The clause coverage of the states that took the slow path."""
         self.raisers: set[str] = set()
         """The claims that raised in some state."""
         self._raised_last: set[str] = set()
-        states = self._all_asked(bits.states, bits.more_states, names)
+        states = self._bind_selected_claims(bits.states, bits.overflow_states, names)
         self._states = [(bit, each) for bit, each in states if not each.claim.over_steps]
         self._excluded_step_mask = sum(1 << bit for bit, each in states if each.claim.over_steps)
         """The claim bits of a state that an excluded step leads to."""
-        self._steps = self._all_asked(bits.steps, bits.more_steps, names)
+        self._steps = self._bind_selected_claims(bits.steps, bits.overflow_steps, names)
         numbers = {each.name: number for number, each in enumerate(bits.steps)}
         self._refined = [
-            (numbers.get(each.name, SHARED_BIT), each) for each in self.judge_of.refined
+            (numbers.get(each.name, SHARED_BIT), each) for each in self.claims.refinements
         ]
 
-    def _all_asked(
+    def _bind_selected_claims(
         self,
         claims: Sequence[CheckedItem],
         shared: Sequence[CheckedItem],
@@ -100,105 +100,105 @@ class ReferenceFallback:
         """Return the selected claims, each with its bit."""
         numbered = (*enumerate(claims), *((SHARED_BIT, each) for each in shared))
         return [
-            (number, BoundClaim(each, self.machine.program))
+            (number, BoundClaim(each, self.system.program))
             for number, each in numbered
-            if isinstance(each, Claim) and _is_wanted(each, names)
+            if isinstance(each, Claim) and _is_selected(each, names)
         ]
 
-    def known(self, state: int) -> InternedState:
-        return self.machine.instances.packed(unpack_state(state, self.layout))
+    def to_interned(self, state: int) -> InternedState:
+        return self.system.instances.intern_values(unpack_state(state, self.layout))
 
-    def packed(self, state: InternedState) -> int:
+    def to_packed(self, state: InternedState) -> int:
         result = 0
         for field, value_id in enumerate(state):
             bits = self._packed_values.get((field, value_id))
             if bits is None:
                 slot, value = (
                     self.layout.slots[field],
-                    self.machine.instances.value(field, value_id),
+                    self.system.instances.field_value(field, value_id),
                 )
-                packed = pack(value, slot.field.type, self._number_of)
+                packed = pack(value, slot.field.type, self._cached_rank)
                 bits = self._packed_values[field, value_id] = packed << slot.offset
             result |= bits
         return result
 
-    def _number_of(self, value: Value, type_: Type) -> int:
+    def _cached_rank(self, value: Value, type_: Type) -> int:
         key = id(type_), value  # # the layout keeps its types alive
         cached = self._ranks.get(key)
         if cached is None:
             cached = self._ranks[key] = rank(value, type_)
         return cached
 
-    def after(self, before: InternedState, state: InternedState) -> int:
+    def pack_successor(self, before: InternedState, state: InternedState) -> int:
         """Pack the target of a step, with the excluded bit if a constraint excludes the step."""
-        is_excluded = self.layout.is_marked and self.judge_of.cuts(before, state)
-        return self.packed(state) | (self.layout.mark if is_excluded else 0)
+        is_excluded = self.layout.has_excluded_bit and self.claims.excludes_step(before, state)
+        return self.to_packed(state) | (self.layout.excluded_mask if is_excluded else 0)
 
     def expand(self, state: int) -> Successors:
         """Return the successors of a state, in order."""
-        self._refuse_symmetry()
+        self._require_no_symmetry()
         steps: list[tuple[int, int]] = []
         raised: int | None = None
-        before = self.known(state)
-        for action, _, _, after in self.machine.steps(before):
+        before = self.to_interned(state)
+        for action, _, _, after in self.system.successors(before):
             if isinstance(after, StepError):
                 raised = len(steps) if raised is None else raised
             else:
-                steps.append((action, self.after(before, after)))
+                steps.append((action, self.pack_successor(before, after)))
         return Successors(steps, raised)
 
-    def judge(self, state: int, seen: int) -> int:
+    def check_state(self, state: int, seen: int) -> int:
         """Return the claim bits of a state, skipping the covers in `seen`."""
-        self._refuse_symmetry()
-        self.machine.run.previous = None
-        if self.asking.looks_at_states:
-            self.asking.look(unpack_state(state, self.layout))
+        self._require_no_symmetry()
+        self.system.context.previous = None
+        if self.coverage.needs_states:
+            self.coverage.observe(unpack_state(state, self.layout))
         self._raised_last.clear()
-        mask = self._bits(self._states, self.known(state), seen, self._raised_last)
-        return mask | (self._excluded_step_mask if state & self.layout.mark else 0)
+        mask = self._evaluate_claims(self._states, self.to_interned(state), seen, self._raised_last)
+        return mask | (self._excluded_step_mask if state & self.layout.excluded_mask else 0)
 
-    def keep(self) -> None:
+    def commit_errors(self) -> None:
         """Record the claims that raised in the state that was checked last."""
         self.raisers |= self._raised_last
 
-    def judge_step(self, before: int, after: int, seen: int) -> int:
+    def check_step(self, before: int, after: int, seen: int) -> int:
         """Return the claim bits of a step, skipping the covers in `seen`."""
-        self._refuse_symmetry()
-        if self.asking.looks_at_steps:
+        self._require_no_symmetry()
+        if self.coverage.needs_steps:
             old = unpack_state(before, self.layout)
-            self.asking.look(unpack_state(after, self.layout), old)
-        run = self.machine.run
-        run.previous = self.machine.instances.over(self.known(before))
-        mask = self._bits(self._steps, self.known(after), seen, self.raisers)
+            self.coverage.observe(unpack_state(after, self.layout), old)
+        run = self.system.context
+        run.previous = self.system.instances.instance_over(self.to_interned(before))
+        mask = self._evaluate_claims(self._steps, self.to_interned(after), seen, self.raisers)
         run.previous = None
-        return mask | self._mapped(self.known(before), self.known(after))
+        return mask | self._refinement_bits(self.to_interned(before), self.to_interned(after))
 
-    def judge_mapped(self, before: int, after: int) -> int:
+    def check_refinements(self, before: int, after: int) -> int:
         """Return the bits of the refinements violated by a step into the orbit of `after`."""
-        source, mask = self.known(before), 0
-        for _, _, _, state in self.machine.steps(source):
+        source, mask = self.to_interned(before), 0
+        for _, _, _, state in self.system.successors(source):
             if (
                 not isinstance(state, StepError)
-                and self._canonical(self.after(source, state)) == after
+                and self._canonical(self.pack_successor(source, state)) == after
             ):
-                mask |= self._mapped(source, state)
+                mask |= self._refinement_bits(source, state)
         return mask
 
-    def _mapped(self, before: InternedState, after: InternedState) -> int:
+    def _refinement_bits(self, before: InternedState, after: InternedState) -> int:
         mask = 0
         for number, each in self._refined:
-            for hit in each.of_step(before, after):
+            for hit in each.check_step(before, after):
                 if hit.kind is ClaimKind.EVALUATION:
-                    self._refuse_symmetry()
+                    self._require_no_symmetry()
                     self.raisers.add(each.name)
                 mask |= 1 << (RAISED if hit.kind is ClaimKind.EVALUATION else number)
         return mask
 
-    def _refuse_symmetry(self) -> None:
+    def _require_no_symmetry(self) -> None:
         if self.is_symmetric:
             raise SymmetryUnsound
 
-    def _bits(
+    def _evaluate_claims(
         self,
         claims: list[tuple[int, BoundClaim]],
         state: InternedState,
@@ -206,13 +206,13 @@ class ReferenceFallback:
         raisers: set[str],
     ) -> int:
         """Return a bit for each claim with a hit, and add those that raise to `raisers`."""
-        view = self.machine.instances.over(state)
+        view = self.system.instances.instance_over(state)
         mask = 0
         for number, bound in claims:
             if bound.claim.kind is ClaimKind.COVER and seen >> number & 1:
                 continue
             truth = bound.claim.kind.is_reachability_goal
-            for outcome in bound.answers(view, truth=truth):
+            for outcome in bound.find_bindings(view, truth=truth):
                 if outcome.raised is None or bound.claim.kind is ClaimKind.CONSTRAINT:
                     mask |= 1 << number  # # a constraint that raises excludes the state
                 if outcome.raised is not None and bound.claim.kind is not ClaimKind.FINAL:
@@ -220,17 +220,17 @@ class ReferenceFallback:
                     raisers.add(bound.name)
         return mask
 
-    def stuck(self, state: int) -> int:
+    def check_deadlock(self, state: int) -> int:
         """Return the `DEADLOCK` and `RAISED` bits of a state without successors."""
-        hits = self.judge_of.of_stuck(self.known(state))
+        hits = self.claims.check_deadlock(self.to_interned(state))
         self.raisers.update(hit.raiser for hit in hits if hit.raiser is not None)
-        return sum({_bit_of(hit) for hit in hits})
+        return sum({_deadlock_or_error_bit(hit) for hit in hits})
 
 
-def _bit_of(hit: Hit) -> int:
+def _deadlock_or_error_bit(hit: Hit) -> int:
     return 1 << (DEADLOCK if hit.kind is ClaimKind.DEADLOCK else RAISED)
 
 
-def _is_wanted(claim: Claim, names: frozenset[str] | None) -> bool:
+def _is_selected(claim: Claim, names: frozenset[str] | None) -> bool:
     is_always_needed = claim.kind in {ClaimKind.FINAL, ClaimKind.CONSTRAINT}
     return names is None or claim.name in names or is_always_needed

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.hits import Hit
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 
-    _Image = Callable[[bytes], bytes | None]
+    _Mapping = Callable[[bytes], bytes | None]
     """Returns the packed image of a state, or `None` if compiled code bails out."""
 
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 class InitialStateHit:
     """A hit in an initial state, with the state's index and canonical form."""
 
-    number: int
+    index: int
     state: int
     hit: Hit
 
@@ -40,14 +40,14 @@ class InitialRefinementCheck:
 
     def __init__(self, fallback: ReferenceFallback, code: CompiledSpec) -> None:
         """Load the compiled refinement mappings from `code`."""
-        self.seen: dict[tuple[ClaimKind, str], InitialStateHit] = {}
+        self.hits: dict[tuple[ClaimKind, str], InitialStateHit] = {}
         self._fallback, self._code = fallback, code
         self._mappings = [
-            (each, _image(each, fallback, code)) for each in fallback.judge_of.refined
+            (each, _load_mapping(each, fallback, code)) for each in fallback.claims.refinements
         ]
         self._checked_images: set[tuple[str, bytes]] = set()
 
-    def look(self, index: int, state: bytes) -> None:
+    def check_state(self, index: int, state: bytes) -> None:
         """Check the initial state with this index.
 
         Raises: `SymmetryUnsound` if a mapping raises under symmetry reduction.
@@ -59,21 +59,25 @@ class InitialRefinementCheck:
                     continue
                 self._checked_images.add((checker.name, image))
             packed = int.from_bytes(state, "little")
-            for hit in checker.of_start(self._fallback.known(packed)):
+            for hit in checker.check_initial_state(self._fallback.to_interned(packed)):
                 if hit.kind is ClaimKind.EVALUATION:
                     if self._fallback.is_symmetric:
                         raise SymmetryUnsound
                     self._fallback.raisers.add(checker.name)
                 key = hit.kind, hit.name
-                self.seen.setdefault(key, InitialStateHit(index, self._code.canonical(packed), hit))
+                self.hits.setdefault(
+                    key, InitialStateHit(index, self._code.canonicalise(packed), hit)
+                )
 
     @property
     def has_violation(self) -> bool:
         """Whether some initial state has a violation or an error."""
-        return bool(self.seen)
+        return bool(self.hits)
 
 
-def _image(checker: RefinementChecker, fallback: ReferenceFallback, code: CompiledSpec) -> _Image:
+def _load_mapping(
+    checker: RefinementChecker, fallback: ReferenceFallback, code: CompiledSpec
+) -> _Mapping:
     words = layout_fields(fallback.compiled.refinement(checker.name).abstract.fields).words
     out, engine = (ctypes.c_uint64 * words)(), code.kernel.engine
     prototype = ctypes.CFUNCTYPE(ctypes.c_int32, ctypes.c_char_p, ctypes.c_void_p)

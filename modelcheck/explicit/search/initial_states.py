@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from modelcheck.explicit.abi.choice_vector import (
     CHOICE_COUNT,
+    CHOICE_VECTOR_WORDS,
     EXHAUSTED,
-    LENGTH,
     PROGRESS_OFFSET,
     SELECTED_OFFSET,
 )
@@ -29,10 +29,12 @@ if TYPE_CHECKING:
     from modelcheck.explicit.search.fallback import ReferenceFallback
     from modelcheck.ir.module import Module
 
-BAD_START: Final = "an initial state is missing, or an evaluation error"
+INVALID_INITIAL_STATE: Final = "an initial state is missing, or an evaluation error"
 """The reason for handing a compilable spec to the Python engine, which reports the error."""
 
-_TOO_MUCH: Final = "`@init` makes more than 62 choices, or a value that compiled code cannot hold"
+_BAILOUT_REASON: Final = (
+    "`@init` makes more than 62 choices, or a value that compiled code cannot hold"
+)
 
 JIT_THRESHOLD: Final = 1000
 """The number of `@init` executions that CPython finishes before the compiler would."""
@@ -40,7 +42,7 @@ JIT_THRESHOLD: Final = 1000
 _BATCH_SIZE: Final = 1024
 """The number of states in a batch."""
 
-_TRIES: Final = 1 << 16
+_MAX_TRIES_PER_CALL: Final = 1 << 16
 """The number of choice sequences tried in one uninterruptible native call."""
 
 
@@ -48,18 +50,18 @@ class InitialStates(Protocol):
     """A spec's initial states, one for each sequence of choices."""
 
     @property
-    def left(self) -> Unsupported | None:
+    def fallback_reason(self) -> Unsupported | None:
         """Why CPython enumerates them although there are many."""
         ...
 
-    def pieces(self) -> Iterator[bytes]:
+    def batches(self) -> Iterator[bytes]:
         """Yield batches of concatenated packed states; a batch may be empty.
 
         Raises: `Unsupported` if there is no initial state, or one is an evaluation error.
         """
         ...
 
-    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
+    def transitions_at(self, indexes: Iterable[int]) -> Iterator[Transition]:
         """Yield the Python engine's transitions into the states with these ascending indexes."""
         ...
 
@@ -69,24 +71,24 @@ def enumerate_initial_states(fallback: ReferenceFallback, cache: Cache) -> Initi
 
     Requires: the context of the fallback's transition system is active.
     """
-    system = fallback.machine
-    few = system.initial_within(JIT_THRESHOLD)
+    system = fallback.system
+    few = system.initial_transitions_if_few(JIT_THRESHOLD)
     if few is not None:
-        return _Interpreted(fallback, lambda: few)
+        return _InterpretedInitialStates(fallback, lambda: few)
     try:
-        return _Compiled(fallback, _begin(fallback.compiled, cache))
+        return _CompiledInitialStates(fallback, _compile_init_function(fallback.compiled, cache))
     except Unsupported as unsupported:
-        return _Interpreted(fallback, system.initial, unsupported)
+        return _InterpretedInitialStates(fallback, system.initial_transitions, unsupported)
 
 
-def each_state(initial_states: InitialStates, size: int) -> Iterator[bytes]:
+def iter_packed_states(initial_states: InitialStates, size: int) -> Iterator[bytes]:
     """Yield the packed states, of `size` bytes each, one by one."""
-    for batch in initial_states.pieces():
+    for batch in initial_states.batches():
         for offset in range(0, len(batch), size):
             yield batch[offset : offset + size]
 
 
-class _Interpreted:
+class _InterpretedInitialStates:
     """The `InitialStates` that CPython enumerates."""
 
     def __init__(
@@ -96,66 +98,70 @@ class _Interpreted:
         fallback_reason: Unsupported | None = None,
     ) -> None:
         """`enumerate_all` starts a new enumeration on each call."""
-        self._fallback, self._enumerate_all, self.left = fallback, enumerate_all, fallback_reason
+        self._fallback, self._enumerate_all, self.fallback_reason = (
+            fallback,
+            enumerate_all,
+            fallback_reason,
+        )
 
-    def pieces(self, first: int = 0) -> Iterator[bytes]:
+    def batches(self, first: int = 0) -> Iterator[bytes]:
         """Yield the batches, starting with the state of index `first`."""
         transitions = islice(self._enumerate_all(), first, None)
-        while batch := b"".join(map(self._packed, islice(transitions, _BATCH_SIZE))):
+        while batch := b"".join(map(self._pack_target, islice(transitions, _BATCH_SIZE))):
             yield batch
 
-    def _packed(self, transition: Transition) -> bytes:
+    def _pack_target(self, transition: Transition) -> bytes:
         if isinstance(transition[3], StepError):
-            raise Unsupported(BAD_START)
-        return self._fallback.packed(transition[3]).to_bytes(
+            raise Unsupported(INVALID_INITIAL_STATE)
+        return self._fallback.to_packed(transition[3]).to_bytes(
             self._fallback.layout.words * 8, "little"
         )
 
-    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
+    def transitions_at(self, indexes: Iterable[int]) -> Iterator[Transition]:
         transitions, position = iter(self._enumerate_all()), 0
         for index in indexes:
             yield from islice(transitions, index - position, index - position + 1)
             position = index + 1
 
 
-class _Compiled:
+class _CompiledInitialStates:
     """The `InitialStates` that compiled code enumerates, until it bails out to CPython."""
 
-    def __init__(self, fallback: ReferenceFallback, begin: _Begin) -> None:
-        self._system, self._begin, self._words = fallback.machine, begin, fallback.layout.words
-        self._interpreted = _Interpreted(fallback, fallback.machine.initial)
-        self.left: Unsupported | None = None
+    def __init__(self, fallback: ReferenceFallback, begin: _InitFunction) -> None:
+        self._system, self._begin, self._words = fallback.system, begin, fallback.layout.words
+        self._interpreted = _InterpretedInitialStates(fallback, fallback.system.initial_transitions)
+        self.fallback_reason: Unsupported | None = None
 
-    def pieces(self) -> Iterator[bytes]:
+    def batches(self) -> Iterator[bytes]:
         cursor, yielded = _InitCursor(self._begin, self._words), 0
-        while not cursor.are_over:
-            batch = cursor.next(_BATCH_SIZE)
+        while not cursor.is_exhausted:
+            batch = cursor.next_batch(_BATCH_SIZE)
             if batch is None:
-                self.left = Unsupported(_TOO_MUCH)
-                yield from self._interpreted.pieces(yielded)
+                self.fallback_reason = Unsupported(_BAILOUT_REASON)
+                yield from self._interpreted.batches(yielded)
                 return
             yielded += len(batch) // (self._words * 8)
             yield batch
         if not yielded:
-            raise Unsupported(BAD_START)
+            raise Unsupported(INVALID_INITIAL_STATE)
 
-    def taken(self, indexes: Iterable[int]) -> Iterator[Transition]:
-        if self.left is not None:
-            yield from self._interpreted.taken(indexes)
+    def transitions_at(self, indexes: Iterable[int]) -> Iterator[Transition]:
+        if self.fallback_reason is not None:
+            yield from self._interpreted.transitions_at(indexes)
             return
         cursor, position = _InitCursor(self._begin, self._words), 0
         for index in indexes:
             while position <= index:
-                batch = cursor.next(min(index + 1 - position, _BATCH_SIZE)) or b""
+                batch = cursor.next_batch(min(index + 1 - position, _BATCH_SIZE)) or b""
                 position += len(batch) // (self._words * 8)
-            transition = self._system.start_by(cursor.choices)
+            transition = self._system.initial_transition_for(cursor.choices)
             if transition is None:
                 message = "CPython does not reproduce an initial state from its choices"
                 raise InternalError(message)
             yield transition
 
 
-class _Begin(Protocol):
+class _InitFunction(Protocol):
     """The compiled `@init`; see `entry_points.compile_init`."""
 
     def __call__(self, choices: int, out: int, capacity: int, tries: int, /) -> int: ...
@@ -164,13 +170,13 @@ class _Begin(Protocol):
 class _InitCursor:
     """A position in the enumeration of the choices of `@init`."""
 
-    def __init__(self, begin: _Begin, words: int) -> None:
+    def __init__(self, begin: _InitFunction, words: int) -> None:
         self._begin, self._size = begin, words * 8
-        self._choices = (ctypes.c_uint64 * (LENGTH + 1))()
+        self._choices = (ctypes.c_uint64 * (CHOICE_VECTOR_WORDS + 1))()
         self._out = (ctypes.c_uint64 * (words * _BATCH_SIZE))()
 
     @property
-    def are_over(self) -> bool:
+    def is_exhausted(self) -> bool:
         return self._choices[PROGRESS_OFFSET] == EXHAUSTED
 
     @property
@@ -178,26 +184,26 @@ class _InitCursor:
         """The indexes of the options that the last execution chose."""
         return self._choices[SELECTED_OFFSET : SELECTED_OFFSET + self._choices[CHOICE_COUNT]]
 
-    def next(self, max_count: int) -> bytes | None:
+    def next_batch(self, max_count: int) -> bytes | None:
         """Return up to `max_count` states, or `None` if compiled code bails out.
 
         After a full batch, `choices` are those of its last state.
         """
         out = ctypes.addressof(self._out)
-        count = self._begin(ctypes.addressof(self._choices), out, max_count, _TRIES)
+        count = self._begin(ctypes.addressof(self._choices), out, max_count, _MAX_TRIES_PER_CALL)
         if count < 0:
             return None
         return ctypes.string_at(out, count * self._size)
 
 
-def _begin(module: Module, cache: Cache) -> _Begin:
+def _compile_init_function(module: Module, cache: Cache) -> _InitFunction:
     """Compile `@init`.  Raises: `Unsupported` if that is impossible."""
     from modelcheck.explicit.codegen.entry_points import compile_init
     from modelcheck.explicit.jit.compiler import OptLevel, load_objects
-    from modelcheck.explicit.jit.tiered_compilation import object_code
+    from modelcheck.explicit.jit.tiered_compilation import compile_cached
 
     text = str(compile_init(module))
-    engine: LLVMObject = load_objects([object_code(text, OptLevel.FULL, cache)])
+    engine: LLVMObject = load_objects([compile_cached(text, OptLevel.FULL, cache)])
     prototype = ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * 2, *[ctypes.c_uint64] * 2)
     function = prototype(engine.get_function_address("begin"))
 

@@ -27,7 +27,7 @@ class Successors:
     """
 
     steps: Sequence[tuple[int, int]]
-    raised: int | None = None
+    error_position: int | None = None
 
 
 class Fallback(Protocol):
@@ -40,23 +40,23 @@ class Fallback(Protocol):
         """Return the successors of a state, in order."""
         ...
 
-    def judge(self, state: int, seen: int) -> int:
+    def check_state(self, state: int, seen: int) -> int:
         """Return the claim bits of a state; the covers in `seen` may be skipped."""
         ...
 
-    def keep(self) -> None:
+    def commit_errors(self) -> None:
         """Record the errors of the state that was checked last, now that it is stored."""
         ...
 
-    def judge_step(self, before: int, after: int, seen: int) -> int:
+    def check_step(self, before: int, after: int, seen: int) -> int:
         """Return the claim bits of a step; the covers in `seen` may be skipped."""
         ...
 
-    def judge_mapped(self, before: int, after: int) -> int:
+    def check_refinements(self, before: int, after: int) -> int:
         """Return the bits of the refinements that a step violates."""
         ...
 
-    def stuck(self, state: int) -> int:
+    def check_deadlock(self, state: int) -> int:
         """Return the `DEADLOCK` and `RAISED` bits of a state without successors."""
         ...
 
@@ -76,13 +76,13 @@ class SearchConfig:
     limits: Limits = NO_LIMITS
     keep_going: bool = False
     workers: int = 1
-    hiding: int = 0
+    masking_actions: int = 0
     buckets: int = 1 << 14
-    room: int = 1 << 14
-    work: int = 20_000
-    shared: int = 2048
-    patience: float = 0.0
-    every_state: bool = False
+    buffer_capacity: int = 1 << 14
+    initial_work: int = 20_000
+    parallel_threshold: int = 2048
+    tier_up_s: float = 0.0
+    ignores_symmetry: bool = False
 
 
 def search_config(
@@ -95,11 +95,11 @@ def search_config(
     """Return the configuration for searching `module` with `code`."""
     return SearchConfig(
         actions=len(module.actions),
-        hiding=masking_actions,
+        masking_actions=masking_actions,
         limits=options.limits,
         keep_going=options.keep_going,
         workers=native.workers,
-        patience=code.patience,
+        tier_up_s=code.tier_up_after_s,
     )
 
 
@@ -117,15 +117,15 @@ class SearchResult:
     distinct: int
     generated: int
     depth: int
-    taken: tuple[int, ...]
+    action_counts: tuple[int, ...]
     stopped: Reason | None
     expanded: int
-    always: int
+    always_enabled: int
     """A bit for each action that is enabled in every non-final state."""
-    first: Mapping[int, int]
-    steps: Mapping[int, tuple[int, int]]
-    raising: int | None
-    unclear: int | None
+    first_states: Mapping[int, int]
+    first_steps: Mapping[int, tuple[int, int]]
+    first_step_error: int | None
+    first_final_error: int | None
     bytes: int
     arrays: ArrayStateStore
     kernels: tuple[Kernel, ...]
@@ -137,7 +137,7 @@ class SearchResult:
 
     def path(self, index: int) -> list[int]:
         """Return the packed states on a shortest path to the state with this id."""
-        return [self.store.state(at) for at in self.store.path(index)]
+        return [self.store.state(at) for at in self.store.path_to(index)]
 
     def state(self, index: int) -> int:
         """Return the packed state with this id."""

@@ -32,11 +32,11 @@ class ThreadPool:
                 self._workers.append(_Worker())
 
     @property
-    def threads(self) -> int:
+    def thread_count(self) -> int:
         """The number of threads that were started."""
         return len(self._workers)
 
-    def call(self, halt: Callable[[], None], *calls: Callable[[], _T]) -> list[_T]:
+    def run_all(self, halt: Callable[[], None], *calls: Callable[[], _T]) -> list[_T]:
         """Run the calls in parallel and return their results.
 
         On an interrupt, calls `halt` and waits briefly for them to end; a running call keeps what
@@ -47,9 +47,9 @@ class ThreadPool:
         active = self._workers[: len(calls)]
         try:
             for worker, call in zip(active, calls, strict=True):
-                worker.begin(call)
+                worker.submit(call)
             for worker in active:
-                while not worker.is_done(POLL_INTERVAL_S):
+                while not worker.wait_until_done(POLL_INTERVAL_S):
                     pass
         except STOP_EXCEPTIONS:
             halt()
@@ -58,10 +58,10 @@ class ThreadPool:
             raise
         return [worker.result() for worker in active]
 
-    def end(self) -> None:
+    def shutdown(self) -> None:
         """Stop the threads; a running call is allowed to finish."""
         for worker in self._workers:
-            worker.end()
+            worker.shutdown()
 
 
 @contextmanager
@@ -71,7 +71,7 @@ def thread_pool(threads: int) -> Generator[ThreadPool]:
     try:
         yield pool
     finally:
-        pool.end()
+        pool.shutdown()
 
 
 class _Worker:
@@ -87,9 +87,9 @@ class _Worker:
         """Binary semaphores: each is released to signal the other thread."""
         self._submitted.acquire()
         self._done.acquire()
-        start_daemon_thread(self._work())
+        start_daemon_thread(self._serve_calls())
 
-    def _work(self) -> Generator[None]:
+    def _serve_calls(self) -> Generator[None]:
         while True:
             self._submitted.acquire()
             call = self._call
@@ -103,13 +103,13 @@ class _Worker:
             self._call = call = None
             self._done.release()
 
-    def begin(self, call: Callable[[], object]) -> None:
+    def submit(self, call: Callable[[], object]) -> None:
         self._error = None
         self._call = call
         self._is_busy = True
         self._submitted.release()
 
-    def is_done(self, timeout_s: float) -> bool:
+    def wait_until_done(self, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for the call; return whether it has finished."""
         if self._is_busy and self._done.acquire(timeout=timeout_s):
             self._is_busy = False
@@ -122,7 +122,7 @@ class _Worker:
         result, self._result = self._result, None
         return result
 
-    def end(self) -> None:
+    def shutdown(self) -> None:
         """Stop the thread after its current call."""
         with suppress(RuntimeError):  # # a call is already pending
             self._submitted.release()
@@ -132,5 +132,5 @@ def _join_with_timeout(worker: _Worker) -> None:
     """Wait a bounded time for a halted call, ignoring further interrupts."""
     for _ in range(_JOIN_POLLS):
         with suppress(*STOP_EXCEPTIONS):
-            if worker.is_done(POLL_INTERVAL_S):
+            if worker.wait_until_done(POLL_INTERVAL_S):
                 return

@@ -6,7 +6,7 @@ import ctypes
 from collections.abc import Iterator
 
 from modelcheck.explicit.abi.search_context import (
-    BITS,
+    MASK_BITS,
     SEARCH_CONTEXT_WORDS,
     SearchField,
     Status,
@@ -14,7 +14,7 @@ from modelcheck.explicit.abi.search_context import (
 )
 from modelcheck.explicit.abi.state_ids import BUCKET_BYTES, StateIdFormat
 from modelcheck.explicit.jit.compiler import Kernel
-from modelcheck.explicit.store.memory import Budget, Region, round_up_to_pages
+from modelcheck.explicit.store.memory import MemoryBudget, Region, round_up_to_pages
 from modelcheck.explicit.store.state_store import StateStore
 from modelcheck.explicit.store.worker_buffers import (
     UNSIGNED_TYPES,
@@ -24,13 +24,13 @@ from modelcheck.explicit.store.worker_buffers import (
     read_state,
 )
 
-_SLACK = 64 << 20
+_ADDRESS_SPACE_SLACK = 64 << 20
 """The address space that is left to the rest of the process."""
 
 _SCAN_CHUNK_BYTES = 1 << 20
 """How many flags are copied at a time to be scanned."""
 
-_LEAST = 1 << 16
+_MIN_BUDGET_BYTES = 1 << 16
 """A budget this small is not halved again."""
 
 
@@ -38,104 +38,105 @@ class ArrayStateStore(StateStore):
     """Stores states in memory, in discovery order.  `context` is indexed by `SearchField`."""
 
     def __init__(
-        self, words: int, indexes: StateIdFormat, actions: int, buckets: int, budget: Budget
+        self, words: int, indexes: StateIdFormat, actions: int, buckets: int, budget: MemoryBudget
     ) -> None:
         """Reserve address space for as many states as fit in the budget.
 
         Raises: `MemoryError` if not even a few fit.
         """
-        self.words, self.indexes = words, indexes
+        self.words, self.id_format = words, indexes
         self._bytes_per_state = words * WORD_BYTES + indexes.bytes
-        self._claim(budget)
-        self._first = U64Array(BITS)
-        self._step_before = U64Array(BITS)
-        self._step_after = U64Array(BITS * words)
+        self._reserve_arrays(budget)
+        self._first = U64Array(MASK_BITS)
+        self._step_before = U64Array(MASK_BITS)
+        self._step_after = U64Array(MASK_BITS * words)
         self._taken = U64Array(actions + 1)
         self._actions = actions
         self._level_starts: list[int] = []
-        self.numbers = U64Array(SEARCH_CONTEXT_WORDS)
+        self.context = U64Array(SEARCH_CONTEXT_WORDS)
         for field, address in (
             (SearchField.STORE, self._states.address),
             (SearchField.PARENTS, self._parents.address),
-            (SearchField.RESTING, self._deadlock_flags.address),
-            (SearchField.FIRST, self._first.address),
+            (SearchField.DEADLOCK_CANDIDATES, self._deadlock_flags.address),
+            (SearchField.FIRST_HITS, self._first.address),
             (SearchField.STEP_BEFORE, self._step_before.address),
             (SearchField.STEP_AFTER, self._step_after.address),
-            (SearchField.TAKEN, self._taken.address),
+            (SearchField.ACTION_COUNTS, self._taken.address),
         ):
-            self.numbers[field] = address
-        self._set_table(min(buckets, self._most_buckets()))
+            self.context[field] = address
+        self._allocate_table(min(buckets, self._max_buckets()))
 
-    def _claim(self, budget: Budget) -> None:
+    def _reserve_arrays(self, budget: MemoryBudget) -> None:
         """Map the arrays, halving the budget until the address space suffices."""
-        max_states = min(budget.bytes // self._bytes_per_state + 1, self.indexes.no_parent)
+        max_states = min(budget.bytes // self._bytes_per_state + 1, self.id_format.no_parent)
         self._budget, self._max_states = budget, max_states
         try:
             self._states = Region(max_states * self.words * WORD_BYTES)
-            self._parents = Region(max_states * self.indexes.bytes)
+            self._parents = Region(max_states * self.id_format.bytes)
             self._deadlock_flags = Region(max_states)
             # Check that the largest table will fit too; this mapping is dropped at once.
-            Region(self._most_buckets() * BUCKET_BYTES + _SLACK)
+            Region(self._max_buckets() * BUCKET_BYTES + _ADDRESS_SPACE_SLACK)
         except MemoryError:
-            if budget.bytes <= _LEAST:
+            if budget.bytes <= _MIN_BUDGET_BYTES:
                 raise
             # # Unmap the larger arrays first.
             self._states = self._parents = self._deadlock_flags = Region(0)
-            self._claim(Budget(budget.bytes // 2))
+            self._reserve_arrays(MemoryBudget(budget.bytes // 2))
 
     # Size
 
     @property
-    def stored(self) -> int:
+    def stored_count(self) -> int:
         """The number of states, including the excluded ones."""
-        return self.numbers[SearchField.STORED]
+        return self.context[SearchField.STORED_COUNT]
 
     @property
-    def distinct(self) -> int:
+    def distinct_count(self) -> int:
         """The number of states within the constraints."""
-        return self.stored - self.numbers[SearchField.OUTSIDE]
+        return self.stored_count - self.context[SearchField.EXCLUDED_COUNT]
 
     @property
-    def used(self) -> int:
+    def used_bytes(self) -> int:
         """The bytes taken by the states, their parents and the table."""
-        return self.stored * self._bytes_per_state + self._table.size
+        return self.stored_count * self._bytes_per_state + self._table.size
 
     @property
-    def left(self) -> int:
+    def free_bytes(self) -> int:
         """The unused part of the budget."""
-        return max(0, self._budget.bytes - self.used)
+        return max(0, self._budget.bytes - self.used_bytes)
 
-    def _most_buckets(self) -> int:
+    def _max_buckets(self) -> int:
         """Return the table size at which the table and its states fill the budget."""
-        states = self.indexes.most_states(self.words, self._budget.bytes)
-        return max(1, min(states, self._max_states) // self.indexes.filled)
+        states = self.id_format.max_states(self.words, self._budget.bytes)
+        return max(1, min(states, self._max_states) // self.id_format.max_load)
 
     def grow_table(self, wanted: int) -> bool:
         """Replace the table by an empty, larger one for at least `wanted` states.
 
         Returns `False`, changing nothing, if the budget does not allow it.
         """
-        buckets = self.numbers[SearchField.BUCKETS]
-        larger = max(2 * buckets, -(-wanted // self.indexes.filled))
-        larger = min(larger, self._most_buckets())
-        if self._capacity(larger) < wanted:
+        buckets = self.context[SearchField.BUCKETS]
+        larger = max(2 * buckets, -(-wanted // self.id_format.max_load))
+        larger = min(larger, self._max_buckets())
+        if self._state_capacity(larger) < wanted:
             return False
-        self._set_table(larger)
+        self._allocate_table(larger)
         return True
 
-    def _set_table(self, buckets: int) -> None:
+    def _allocate_table(self, buckets: int) -> None:
         # # Free the old table first; the caller rehashes from the array of states.
         self._table = Region(0)
         self._table = Region(buckets * BUCKET_BYTES)
-        self.numbers[SearchField.TABLE] = self._table.address
-        self.numbers[SearchField.BUCKETS] = buckets
-        self.numbers[SearchField.CAPACITY] = self._capacity(buckets)
+        self.context[SearchField.TABLE] = self._table.address
+        self.context[SearchField.BUCKETS] = buckets
+        self.context[SearchField.CAPACITY] = self._state_capacity(buckets)
 
-    def _capacity(self, buckets: int) -> int:
+    def _state_capacity(self, buckets: int) -> int:
         """Return how many states fit in the budget and in a table of this size."""
         free = self._budget.bytes - round_up_to_pages(buckets * BUCKET_BYTES)
         return max(
-            0, min(buckets * self.indexes.filled, free // self._bytes_per_state, self._max_states)
+            0,
+            min(buckets * self.id_format.max_load, free // self._bytes_per_state, self._max_states),
         )
 
     # Access for compiled code
@@ -143,7 +144,7 @@ class ArrayStateStore(StateStore):
     @property
     def context_address(self) -> int:
         """The address of the search context, through which compiled code finds the arrays."""
-        return self.numbers.address
+        return self.context.address
 
     @property
     def states_address(self) -> int:
@@ -152,7 +153,7 @@ class ArrayStateStore(StateStore):
 
     def set_halt(self, *, is_halted: bool) -> None:
         """Ask running kernel calls to return early, or let them run again."""
-        self.numbers[SearchField.HALT] = is_halted
+        self.context[SearchField.HALT] = is_halted
 
     # Contents
 
@@ -160,9 +161,9 @@ class ArrayStateStore(StateStore):
         self, kernel: Kernel, batch: WorkerBuffers, start: int, end: int
     ) -> tuple[Status, int]:
         """Insert `batch[start:end]` by one call of the kernel."""
-        batch.numbers[WorkerField.START], batch.numbers[WorkerField.COUNT] = start, end
-        status = Status(kernel.follow(self.context_address, batch.numbers.address))
-        return status, end if status is Status.DONE else self.numbers[SearchField.POSITION]
+        batch.context[WorkerField.START], batch.context[WorkerField.COUNT] = start, end
+        status = Status(kernel.insert_successors(self.context_address, batch.context.address))
+        return status, end if status is Status.DONE else self.context[SearchField.POSITION]
 
     def begin_level(self, first_id: int) -> None:
         """Record the start of a level."""
@@ -177,32 +178,32 @@ class ArrayStateStore(StateStore):
         """Return a packed state."""
         return read_state(self._states.address, state_id, self.words)
 
-    def is_outside(self, state_id: int) -> bool:
+    def is_excluded(self, state_id: int) -> bool:
         """Return whether a constraint excludes the state."""
-        return self._parent(state_id) >= self.indexes.outside
+        return self._parent_entry(state_id) >= self.id_format.excluded_flag
 
     def predecessor(self, state_id: int) -> int | None:
         """Return the id of the state's parent, or `None` for an initial state."""
-        parent = self._parent(state_id) % self.indexes.outside
-        return None if parent == self.indexes.no_parent else parent
+        parent = self._parent_entry(state_id) % self.id_format.excluded_flag
+        return None if parent == self.id_format.no_parent else parent
 
-    def _parent(self, state_id: int) -> int:
-        address = self._parents.address + state_id * self.indexes.bytes
-        return UNSIGNED_TYPES[self.indexes.bits].from_address(address).value
+    def _parent_entry(self, state_id: int) -> int:
+        address = self._parents.address + state_id * self.id_format.bytes
+        return UNSIGNED_TYPES[self.id_format.bits].from_address(address).value
 
-    def packed(self) -> bytes:
+    def to_bytes(self) -> bytes:
         """Return the concatenated states that are within the constraints."""
         size = self.words * WORD_BYTES
-        if self.distinct == self.stored:
-            return ctypes.string_at(self._states.address, self.stored * size)
+        if self.distinct_count == self.stored_count:
+            return ctypes.string_at(self._states.address, self.stored_count * size)
         return b"".join(state.to_bytes(size, "little") for state in self.states())
 
     # # Hits and counters that the kernel records
 
-    def resting(self) -> Iterator[int]:
+    def hidden_deadlock_candidates(self) -> Iterator[int]:
         """Yield the ids of the states flagged as candidates for a hidden deadlock."""
-        for start in range(0, self.stored, _SCAN_CHUNK_BYTES):
-            size = min(_SCAN_CHUNK_BYTES, self.stored - start)
+        for start in range(0, self.stored_count, _SCAN_CHUNK_BYTES):
+            size = min(_SCAN_CHUNK_BYTES, self.stored_count - start)
             flags = ctypes.string_at(self._deadlock_flags.address + start, size)
             offset = flags.find(1)
             while offset >= 0:
@@ -210,27 +211,29 @@ class ArrayStateStore(StateStore):
                 offset = flags.find(1, offset + 1)
 
     @property
-    def taken(self) -> tuple[int, ...]:
+    def action_counts(self) -> tuple[int, ...]:
         """How often each action was taken."""
         return tuple(self._taken[action] for action in range(self._actions))
 
-    def note(self, bits: int, state_id: int) -> None:
+    def record_first_hits(self, bits: int, state_id: int) -> None:
         """Record the state for each of the claim bits that was not set before."""
-        for bit in _ones(bits & ~self.numbers[SearchField.SEEN]):
+        for bit in _set_bits(bits & ~self.context[SearchField.STATE_BITS_HIT]):
             self._first[bit] = state_id
-        self.numbers[SearchField.SEEN] |= bits
+        self.context[SearchField.STATE_BITS_HIT] |= bits
 
-    def first(self) -> dict[int, int]:
+    def first_states(self) -> dict[int, int]:
         """Return the id of the first state for each state bit that was set."""
-        return {bit: self._first[bit] for bit in _ones(self.numbers[SearchField.SEEN])}
+        return {
+            bit: self._first[bit] for bit in _set_bits(self.context[SearchField.STATE_BITS_HIT])
+        }
 
     def first_steps(self) -> dict[int, tuple[int, int]]:
         """Return the source's id and the packed target for each step bit that was set."""
         return {
             bit: (self._step_before[bit], read_state(self._step_after.address, bit, self.words))
-            for bit in _ones(self.numbers[SearchField.STEPS_SEEN])
+            for bit in _set_bits(self.context[SearchField.STEP_BITS_HIT])
         }
 
 
-def _ones(bits: int) -> list[int]:
+def _set_bits(bits: int) -> list[int]:
     return [bit for bit in range(bits.bit_length()) if bits >> bit & 1]

@@ -15,7 +15,7 @@ _PAGE: Final = mmap.PAGESIZE
 _MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0
 """Linux's `MAP_NORESERVE`: reserve no swap space for the mapping."""
 
-_PRIVATE: Final = (
+_PRIVATE_FLAGS: Final = (
     mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | _MAP_NORESERVE
     if hasattr(mmap, "MAP_PRIVATE") and hasattr(mmap, "MAP_ANONYMOUS")
     else None
@@ -39,7 +39,7 @@ class Region:
         """Map the region.  Raises: `MemoryError` if the address space is exhausted."""
         self.size = round_up_to_pages(size)
         try:
-            self._bytes = _mapped(self.size)
+            self._bytes = _map_anonymous(self.size)
         except OSError as error:
             raise MemoryError from error
         if self.size >= _HUGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
@@ -47,8 +47,10 @@ class Region:
         self.address = ctypes.addressof(ctypes.c_char.from_buffer(self._bytes))
 
 
-def _mapped(size: int) -> mmap.mmap:
-    return mmap.mmap(-1, size) if _PRIVATE is None else mmap.mmap(-1, size, flags=_PRIVATE)
+def _map_anonymous(size: int) -> mmap.mmap:
+    return (
+        mmap.mmap(-1, size) if _PRIVATE_FLAGS is None else mmap.mmap(-1, size, flags=_PRIVATE_FLAGS)
+    )
 
 
 def round_up_to_pages(size: int) -> int:
@@ -57,19 +59,19 @@ def round_up_to_pages(size: int) -> int:
 
 
 @dataclass(frozen=True, slots=True)
-class Budget:
+class MemoryBudget:
     """The memory that a search may allocate, beyond what the process already uses."""
 
     bytes: int
 
     @staticmethod
-    def available(limit_bytes: int | None) -> Budget:
+    def available(limit_bytes: int | None) -> MemoryBudget:
         """Return the memory that the machine can spare, within a limit for the whole process."""
         available = available_bytes()
         spare = available - max(available // _RESERVE_DIVISOR, RESERVED_BYTES)
         if limit_bytes is not None:
             spare = min(spare, limit_bytes - resident_bytes())
-        return Budget(max(spare, 0))
+        return MemoryBudget(max(spare, 0))
 
 
 def max_budget_bytes(limit: int | None) -> int:

@@ -43,12 +43,12 @@ class StateStore(ABC):
 
     @property
     @abstractmethod
-    def stored(self) -> int:
+    def stored_count(self) -> int:
         """The number of states, including the excluded ones."""
 
     @property
     @abstractmethod
-    def distinct(self) -> int:
+    def distinct_count(self) -> int:
         """The number of states within the constraints."""
 
     @property
@@ -65,15 +65,15 @@ class StateStore(ABC):
         """Return the id of the state's parent in the BFS tree, or `None` for an initial state."""
 
     @abstractmethod
-    def is_outside(self, state_id: int, /) -> bool:
+    def is_excluded(self, state_id: int, /) -> bool:
         """Return whether a constraint excludes the state."""
 
     @abstractmethod
-    def packed(self) -> bytes:
+    def to_bytes(self) -> bytes:
         """Return the concatenated states that are within the constraints, in discovery order."""
 
     @abstractmethod
-    def resting(self) -> Iterator[int]:
+    def hidden_deadlock_candidates(self) -> Iterator[int]:
         """Yield the ids of the states flagged as candidates for a hidden deadlock, in order."""
 
     # Derived operations
@@ -81,26 +81,28 @@ class StateStore(ABC):
     def level(self, depth: int) -> range:
         """Return the ids of the states at `depth`.  Requires: `depth < len(level_starts)`."""
         starts = self.level_starts
-        return range(starts[depth], starts[depth + 1] if depth + 1 < len(starts) else self.stored)
+        return range(
+            starts[depth], starts[depth + 1] if depth + 1 < len(starts) else self.stored_count
+        )
 
-    def path(self, state_id: int, /) -> list[int]:
+    def path_to(self, state_id: int, /) -> list[int]:
         """Return the ids on a shortest path from an initial state to this one, both included."""
         path = [state_id]
         while (parent := self.predecessor(path[-1])) is not None:
             path.append(parent)
         return path[::-1]
 
-    def initial(self) -> Iterator[int]:
+    def initial_ids(self) -> Iterator[int]:
         """Yield the ids of all initial states, including the excluded ones."""
-        for state_id in range(self.stored):  # they come first
+        for state_id in range(self.stored_count):  # they come first
             if self.predecessor(state_id) is not None:
                 return
             yield state_id
 
-    def starts(self) -> list[int]:
+    def included_initial_ids(self) -> list[int]:
         """Return the ids of the initial states that are within the constraints."""
-        return [state_id for state_id in self.initial() if not self.is_outside(state_id)]
+        return [state_id for state_id in self.initial_ids() if not self.is_excluded(state_id)]
 
     def states(self) -> Iterator[int]:
         """Yield the packed states that are within the constraints, in discovery order."""
-        return (self.state(each) for each in range(self.stored) if not self.is_outside(each))
+        return (self.state(each) for each in range(self.stored_count) if not self.is_excluded(each))

@@ -6,8 +6,8 @@ import ctypes
 from typing import Any, Final
 
 from modelcheck.explicit.abi.search_context import (
-    ACTION,
-    POSITION,
+    ACTION_ID_BITS,
+    POSITION_BITS,
     WORKER_CONTEXT_WORDS,
     WorkerField,
 )
@@ -41,40 +41,43 @@ class WorkerBuffers:
 
     def __init__(self, worker_id: int, words: int, id_format: StateIdFormat, capacity: int) -> None:
         """Map the buffers; pages are committed as they are written."""
-        self.words, self.room = words, capacity
-        self.numbers = U64Array(WORKER_CONTEXT_WORDS)
+        self.words, self.capacity = words, capacity
+        self.context = U64Array(WORKER_CONTEXT_WORDS)
         sizes = _bytes_per_successor(words, id_format).items()
         self._regions = {field: Region(size * capacity) for field, size in sizes}
         for field, region in self._regions.items():
-            self.numbers[field] = region.address
-        self.numbers[WorkerField.NUMBER], self.numbers[WorkerField.ROOM] = worker_id, capacity
-        self.actions = self._column(WorkerField.ACTIONS, ACTION)
-        self.parents = self._column(WorkerField.PARENTS, id_format.bits)
-        self.bits = self._column(WorkerField.BITS)
-        self.step_bits = self._column(WorkerField.STEP_BITS)
+            self.context[field] = region.address
+        self.context[WorkerField.WORKER_ID], self.context[WorkerField.CAPACITY] = (
+            worker_id,
+            capacity,
+        )
+        self.actions = self._typed_view(WorkerField.ACTIONS, ACTION_ID_BITS)
+        self.parents = self._typed_view(WorkerField.PARENTS, id_format.bits)
+        self.bits = self._typed_view(WorkerField.STATE_BITS)
+        self.step_bits = self._typed_view(WorkerField.STEP_BITS)
 
-    def _column(
+    def _typed_view(
         self, field: WorkerField, width: int = 64
     ) -> ctypes.Array[Any]:  # `_SimpleCData` has no public name
-        return (UNSIGNED_TYPES[width] * self.room).from_address(self.numbers[field])
+        return (UNSIGNED_TYPES[width] * self.capacity).from_address(self.context[field])
 
-    def put(self, position: int, action: int, parent: int, packed: int) -> None:
+    def write_successor(self, position: int, action: int, parent: int, packed: int) -> None:
         """Write a successor at a position."""
-        _write_state(self.numbers[WorkerField.OUT], position, self.words, packed)
+        _write_state(self.context[WorkerField.SUCCESSORS], position, self.words, packed)
         self.actions[position], self.parents[position] = action, parent
 
-    def put_all(self, action: int, parent: int, states: bytes) -> int:
+    def write_states(self, action: int, parent: int, states: bytes) -> int:
         """Write concatenated packed states from position 0; return their number."""
         count = len(states) // (self.words * WORD_BYTES)
-        ctypes.memmove(self.numbers[WorkerField.OUT], states, len(states))
+        ctypes.memmove(self.context[WorkerField.SUCCESSORS], states, len(states))
         self.actions[:count], self.parents[:count] = [action] * count, [parent] * count
         return count
 
     def state(self, position: int) -> int:
         """Return the packed successor at a position."""
-        return read_state(self.numbers[WorkerField.OUT], position, self.words)
+        return read_state(self.context[WorkerField.SUCCESSORS], position, self.words)
 
-    def ordinal(self, position: int) -> int:
+    def sibling_index(self, position: int) -> int:
         """Return the index of the successor at `position` among those of its parent."""
         first = position
         while first and self.parents[first - 1] == self.parents[position]:
@@ -85,19 +88,19 @@ class WorkerBuffers:
 def _bytes_per_successor(words: int, id_format: StateIdFormat) -> dict[WorkerField, int]:
     """Return the element size of each buffer."""
     return {
-        WorkerField.OUT: words * WORD_BYTES,
-        WorkerField.ACTIONS: ACTION // 8,
+        WorkerField.SUCCESSORS: words * WORD_BYTES,
+        WorkerField.ACTIONS: ACTION_ID_BITS // 8,
         WorkerField.PARENTS: id_format.bytes,
         WorkerField.HASHES: WORD_BYTES,
-        WorkerField.BITS: WORD_BYTES,
+        WorkerField.STATE_BITS: WORD_BYTES,
         WorkerField.STEP_BITS: WORD_BYTES,
-        WorkerField.KEPT: POSITION // 8,
+        WorkerField.CANDIDATES: POSITION_BITS // 8,
     }
 
 
 def max_buffer_capacity(words: int, id_format: StateIdFormat, size: int) -> int:
     """Return how many successors fit in buffers of `size` bytes in total."""
-    return min(size // sum(_bytes_per_successor(words, id_format).values()), 1 << POSITION)
+    return min(size // sum(_bytes_per_successor(words, id_format).values()), 1 << POSITION_BITS)
 
 
 def read_state(address: int, index: int, words: int) -> int:

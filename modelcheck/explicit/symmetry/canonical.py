@@ -19,10 +19,10 @@ from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMO
 from modelcheck.explicit.codegen.state_access import is_excluded, set_excluded_if
 from modelcheck.explicit.symmetry.canonical_labelling import emit_canonical_labelling
 from modelcheck.explicit.symmetry.column_sort import ColumnSortEmitter
-from modelcheck.explicit.symmetry.columns import StridedBits, columns_of
+from modelcheck.explicit.symmetry.columns import StridedBits, find_columns
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup
 
-_LARGEST_TABLE: Final = 4096
+_MAX_COLUMN_SEGMENTS: Final = 4096
 """The most column segments of a sort for which code is emitted."""
 
 
@@ -39,8 +39,8 @@ def plan_canonicalisation(group: SymmetryGroup, layout: Layout) -> Canonicalisat
     columns: list[tuple[SortPartition, tuple[StridedBits, ...]]] = []
     others: list[SortPartition] = []
     for classes in group.sorts:
-        segments = columns_of(classes.sort, group, layout)
-        if segments is None or len(segments) * classes.sort.size > _LARGEST_TABLE:
+        segments = find_columns(classes.sort, group, layout)
+        if segments is None or len(segments) * classes.sort.size > _MAX_COLUMN_SEGMENTS:
             others.append(classes)
         elif segments:
             columns.append((classes, segments))
@@ -59,12 +59,12 @@ def emit_canonical(module: LLVMObject, layout: Layout, group: SymmetryGroup) -> 
     signature = llvm.FunctionType(llvm.VOID, (I64.as_pointer(),))
     function = llvm.Function(module, signature, "canonical")
     (state,) = function.arguments
-    entry = function.block("entry")
-    start = function.block("start")
+    entry = function.append_block("entry")
+    start = function.append_block("start")
     builder = llvm.IRBuilder(start)
     emitter = FunctionEmitter(builder, entry, start, start)
     sorting = ColumnSortEmitter(emitter)
-    excluded = is_excluded(emitter, layout, state) if layout.is_marked else None
+    excluded = is_excluded(emitter, layout, state) if layout.has_excluded_bit else None
     for classes, segments in plan.columns:
         sorting.sort_columns(state, segments, classes.classes)
     if search is not None:

@@ -43,7 +43,7 @@ from modelcheck.explicit.symmetry.state_permutation import PermutationEmitter
 
 _WORDS: Final = I64.as_pointer()
 _VOID: Final = llvm.VOID
-_TWO: Final = 2
+_SINGLE_SWAP_ORDER: Final = 2
 
 
 def emit_canonical_labelling(
@@ -55,7 +55,7 @@ def emit_canonical_labelling(
 
     Raises: `Unsupported` if a field has no bit encoding.
     """
-    return _LabellingEmitter(module, layout, group).write()
+    return _LabellingEmitter(module, layout, group).emit_functions()
 
 
 class _LabellingEmitter:
@@ -80,36 +80,38 @@ class _LabellingEmitter:
                 self.home += [base + member for member in members]
         self.size = len(self.index)
 
-    def write(self) -> LLVMObject:
-        self.permuted = self._permuted()
-        if self.group.order == _TWO:
-            return self._lesser()
-        self.refine = self._refine()
-        self.swaps = self._swaps()
-        self.search = self._search()
-        return self._least()
+    def emit_functions(self) -> LLVMObject:
+        self.permuted = self._emit_permute_function()
+        if self.group.order == _SINGLE_SWAP_ORDER:
+            return self._emit_single_swap_canonicaliser()
+        self.refine = self._emit_refine_function()
+        self.swaps = self._emit_automorphism_test()
+        self.search = self._emit_search_function()
+        return self._emit_canonicaliser()
 
-    def _function(
+    def _new_function(
         self, name: str, result: llvm.Type, arguments: list[llvm.Type], *, apart: bool = False
     ) -> llvm.Function:
         signature = llvm.FunctionType(result, tuple(arguments))
         # Inlining would double the compile time and run no faster.
         attribute = "noinline"
-        return llvm.Function(self.module, signature, name, attribute, is_internal=True, apart=apart)
+        return llvm.Function(
+            self.module, signature, name, attribute, is_internal=True, noalias=apart
+        )
 
-    def _begin(self, function: LLVMObject) -> tuple[FunctionEmitter, Block]:
-        entry = function.block("entry")
-        start = function.block("start")
+    def _begin_function(self, function: LLVMObject) -> tuple[FunctionEmitter, Block]:
+        entry = function.append_block("entry")
+        start = function.append_block("start")
         return FunctionEmitter(llvm.IRBuilder(start), entry, start, start), start
 
     # Permuting
 
-    def _permuted(self) -> LLVMObject:
-        function = self._function("permuted", _VOID, [_WORDS, _WORDS, _WORDS], apart=True)
+    def _emit_permute_function(self) -> LLVMObject:
+        function = self._new_function("permuted", _VOID, [_WORDS, _WORDS, _WORDS], apart=True)
         state, out, images = function.arguments
-        emitter, start = self._begin(function)
+        emitter, start = self._begin_function(function)
         permuting = PermutationEmitter(emitter, self.bases, images)
-        permuting.clear(out, self.words)
+        permuting.zero_buffer(out, self.words)
         for slot in self.layout.slots:
             source, target = BitAddress(state, slot.offset), BitAddress(out, slot.offset)
             permuting.permute(slot.field.type, source, target)
@@ -117,120 +119,125 @@ class _LabellingEmitter:
         _finalise_function(emitter, start)
         return function
 
-    def _lesser(self) -> LLVMObject:
+    def _emit_single_swap_canonicaliser(self) -> LLVMObject:
         """Emit `@least` for a group of order 2: compare the state with its one image."""
-        function = self._function("least", _VOID, [_WORDS])
+        function = self._new_function("least", _VOID, [_WORDS])
         (state,) = function.arguments
-        emitter, start = self._begin(function)
+        emitter, start = self._begin_function(function)
         memory = PackedAccess(emitter)
         original, other, images = (
-            memory.buffer(self.words),
-            memory.buffer(self.words),
-            memory.buffer(self.size),
+            memory.alloca_buffer(self.words),
+            memory.alloca_buffer(self.words),
+            memory.alloca_buffer(self.size),
         )
-        self._copy(memory, state, original, self.words)
-        memory.put_word(original, self.words, emitter.number(0))
-        self._put_identity(memory, images)
+        self._copy_words(memory, state, original, self.words)
+        memory.store_word(original, self.words, emitter.constant(0))
+        self._store_identity_permutation(memory, images)
         first = next(
             position for position in range(1, self.size) if self.start[position] != position
         )
         a, b = self.home[first - 1], self.home[first]
-        memory.put_word(images, a, emitter.number(self.index[b]))
-        memory.put_word(images, b, emitter.number(self.index[a]))
+        memory.store_word(images, a, emitter.constant(self.index[b]))
+        memory.store_word(images, b, emitter.constant(self.index[a]))
         emitter.builder.call(self.permuted, [original, other, images])
-        with emitter.where(self._is_less(memory, other, original)):
-            self._copy(memory, other, state, self.words)
+        with emitter.if_then(self._is_less(memory, other, original)):
+            self._copy_words(memory, other, state, self.words)
         emitter.builder.ret_void()
         _finalise_function(emitter, start)
         return function
 
     # Memory
 
-    def _copy(self, memory: PackedAccess, source: Value, target: Value, count: int) -> None:
-        memory.emitter.count_up(
-            memory.emitter.number(count),
-            lambda index: memory.put_word(target, index, memory.word(source, index)),
+    def _copy_words(self, memory: PackedAccess, source: Value, target: Value, count: int) -> None:
+        memory.emitter.for_range(
+            memory.emitter.constant(count),
+            lambda index: memory.store_word(target, index, memory.load_word(source, index)),
         )
 
-    def _put_identity(self, memory: PackedAccess, images: Value) -> None:
+    def _store_identity_permutation(self, memory: PackedAccess, images: Value) -> None:
         for element, index in enumerate(self.index):
-            memory.put_word(images, element, memory.emitter.number(index))
+            memory.store_word(images, element, memory.emitter.constant(index))
 
     def _is_less(self, memory: PackedAccess, a: Value, b: Value) -> Value:
         """Emit a lexicographic comparison of two packed states."""
         emitter, builder = memory.emitter, memory.builder
-        less = emitter.variable(I1)
+        less = emitter.alloca(I1)
         builder.store(emitter.false(), less)
-        done = emitter.block("compared")
+        done = emitter.new_block("compared")
 
         def visit(index: Value) -> None:
-            here, there = memory.word(a, index), memory.word(b, index)
-            with emitter.where(builder.icmp_unsigned("!=", here, there)):
+            here, there = memory.load_word(a, index), memory.load_word(b, index)
+            with emitter.if_then(builder.icmp_unsigned("!=", here, there)):
                 builder.store(builder.icmp_unsigned("<", here, there), less)
-                emitter.leave(done)
+                emitter.jump(done)
 
-        emitter.count_up(emitter.number(self.words), visit)
-        emitter.go_on_in(done)
+        emitter.for_range(emitter.constant(self.words), visit)
+        emitter.continue_in(done)
         return builder.load(less)
 
     # Refinement
 
-    def _refine(self) -> LLVMObject:
-        function = self._function("refine", I64, [_WORDS, _WORDS, _WORDS])
+    def _emit_refine_function(self) -> LLVMObject:
+        function = self._new_function("refine", I64, [_WORDS, _WORDS, _WORDS])
         state, order, colours = function.arguments
-        emitter, start = self._begin(function)
-        signatures = PackedAccess(emitter).buffer(self.size)
+        emitter, start = self._begin_function(function)
+        signatures = PackedAccess(emitter).alloca_buffer(self.size)
         colouring = ColourRefinementEmitter(emitter, self.bases, colours, signatures)
-        colouring.clear(signatures, self.size)
+        colouring.zero_buffer(signatures, self.size)
         for number, slot in enumerate(self.layout.slots):
             spot = BitAddress(state, slot.offset)
-            colouring.mark(slot.field.type, spot, emitter.number(number + 1))
-        self._sort(colouring, order, colours, signatures)
-        emitter.builder.ret(self._split(colouring, order, colours, signatures))
+            colouring.add_signatures(slot.field.type, spot, emitter.constant(number + 1))
+        self._sort_cells_by_signature(colouring, order, colours, signatures)
+        emitter.builder.ret(self._split_cells(colouring, order, colours, signatures))
         _finalise_function(emitter, start)
         return function
 
-    def _sort(self, memory: PackedAccess, order: Value, colours: Value, signatures: Value) -> None:
+    def _sort_cells_by_signature(
+        self, memory: PackedAccess, order: Value, colours: Value, signatures: Value
+    ) -> None:
         """Emit an insertion sort of each cell by signature."""
         emitter, builder = memory.emitter, memory.builder
-        one = emitter.number(1)
-        free = emitter.variable(I64)
+        one = emitter.constant(1)
+        free = emitter.alloca(I64)
 
         def insert(position: Value) -> None:
             index = builder.add(position, one)
-            element = memory.word(order, index)
-            colour, signature = memory.word(colours, element), memory.word(signatures, element)
+            element = memory.load_word(order, index)
+            colour, signature = (
+                memory.load_word(colours, element),
+                memory.load_word(signatures, element),
+            )
             builder.store(index, free)
 
             def step(stop: Block) -> None:
                 current = builder.load(free)
                 # A cell's colour is its first position.
                 _branch_if(emitter, stop, builder.icmp_unsigned("<=", current, colour))
-                before = memory.word(order, builder.sub(current, one))
-                lower = memory.word(signatures, before)
+                before = memory.load_word(order, builder.sub(current, one))
+                lower = memory.load_word(signatures, before)
                 _branch_if(emitter, stop, builder.icmp_unsigned("<=", lower, signature))
-                memory.put_word(order, current, before)
+                memory.store_word(order, current, before)
                 builder.store(builder.sub(current, one), free)
 
-            _loop(emitter, step)
-            memory.put_word(order, builder.load(free), element)
+            _emit_infinite_loop(emitter, step)
+            memory.store_word(order, builder.load(free), element)
 
-        emitter.count_up(emitter.number(self.size - 1), insert)
+        emitter.for_range(emitter.constant(self.size - 1), insert)
 
-    def _split(
+    def _split_cells(
         self, memory: PackedAccess, order: Value, colours: Value, signatures: Value
     ) -> Value:
         """Emit code that recolours the elements by signature, and return the number of cells."""
         emitter, builder = memory.emitter, memory.builder
-        cells, first, colour, signature = (emitter.variable(I64) for _ in range(4))
-        builder.store(emitter.number(0), cells)
-        builder.store(emitter.number(0), first)
-        builder.store(emitter.number(-1), colour)
-        builder.store(emitter.number(0), signature)
+        cells, first, colour, signature = (emitter.alloca(I64) for _ in range(4))
+        builder.store(emitter.constant(0), cells)
+        builder.store(emitter.constant(0), first)
+        builder.store(emitter.constant(-1), colour)
+        builder.store(emitter.constant(0), signature)
 
         def visit(position: Value) -> None:
-            element = memory.word(order, position)
-            old, here = memory.word(colours, element), memory.word(signatures, element)
+            element = memory.load_word(order, position)
+            old, here = memory.load_word(colours, element), memory.load_word(signatures, element)
             differs = builder.or_(
                 builder.icmp_unsigned("!=", old, builder.load(colour)),
                 builder.icmp_unsigned("!=", here, builder.load(signature)),
@@ -240,143 +247,150 @@ class _LabellingEmitter:
             builder.store(new_count, cells)
             builder.store(old, colour)
             builder.store(here, signature)
-            memory.put_word(colours, element, builder.load(first))
+            memory.store_word(colours, element, builder.load(first))
 
-        emitter.count_up(emitter.number(self.size), visit)
+        emitter.for_range(emitter.constant(self.size), visit)
         return builder.load(cells)
 
-    def _swaps(self) -> LLVMObject:
-        function = self._function("swaps", I1, [_WORDS, I64, I64])
+    def _emit_automorphism_test(self) -> LLVMObject:
+        function = self._new_function("swaps", I1, [_WORDS, I64, I64])
         state, a, b = function.arguments
-        emitter, start = self._begin(function)
+        emitter, start = self._begin_function(function)
         builder, memory = emitter.builder, PackedAccess(emitter)
-        images, other = memory.buffer(self.size), memory.buffer(self.words)
-        self._put_identity(memory, images)
-        of_a, of_b = memory.word(images, a), memory.word(images, b)
-        memory.put_word(images, a, of_b)
-        memory.put_word(images, b, of_a)
+        images, other = memory.alloca_buffer(self.size), memory.alloca_buffer(self.words)
+        self._store_identity_permutation(memory, images)
+        of_a, of_b = memory.load_word(images, a), memory.load_word(images, b)
+        memory.store_word(images, a, of_b)
+        memory.store_word(images, b, of_a)
         builder.call(self.permuted, [state, other, images])
 
         def visit(index: Value) -> None:
-            here, there = memory.word(state, index), memory.word(other, index)
-            with emitter.where(builder.icmp_unsigned("!=", here, there)):
+            here, there = memory.load_word(state, index), memory.load_word(other, index)
+            with emitter.if_then(builder.icmp_unsigned("!=", here, there)):
                 builder.ret(emitter.false())
-                builder.go_to(builder.function.block("unreached"))
+                builder.position_at_end(builder.function.append_block("unreached"))
 
-        emitter.count_up(emitter.number(self.words), visit)
+        emitter.for_range(emitter.constant(self.words), visit)
         builder.ret(emitter.true())
         _finalise_function(emitter, start)
         return function
 
     # Individualisation
 
-    def _search(self) -> LLVMObject:
-        function = self._function("search", _VOID, [_WORDS, _WORDS, _WORDS, I64, _WORDS])
+    def _emit_search_function(self) -> LLVMObject:
+        function = self._new_function("search", _VOID, [_WORDS, _WORDS, _WORDS, I64, _WORDS])
         state, order, colours, initial_cells, best = function.arguments
-        emitter, start = self._begin(function)
+        emitter, start = self._begin_function(function)
         builder, memory = emitter.builder, PackedAccess(emitter)
-        leaf = emitter.block("found")
-        cells = emitter.variable(I64)
+        leaf = emitter.new_block("found")
+        cells = emitter.alloca(I64)
         builder.store(initial_cells, cells)
 
         def refine(stop: Block) -> None:
             current = builder.call(self.refine, [state, order, colours])
-            size = emitter.number(self.size)
+            size = emitter.constant(self.size)
             _branch_if(emitter, leaf, builder.icmp_unsigned("==", current, size))
             _branch_if(emitter, stop, builder.icmp_unsigned("==", current, builder.load(cells)))
             builder.store(current, cells)
 
-        _loop(emitter, refine)
-        self._look_at_groups(memory, function, builder.load(cells))
-        emitter.go_on_in(leaf)
-        self._arrive(memory, state, order, best)
+        _emit_infinite_loop(emitter, refine)
+        self._branch_on_target_cell(memory, function, builder.load(cells))
+        emitter.continue_in(leaf)
+        self._emit_leaf(memory, state, order, best)
         builder.ret_void()
         _finalise_function(emitter, start)
         return function
 
-    def _look_at_groups(self, memory: PackedAccess, function: LLVMObject, cells: Value) -> None:
+    def _branch_on_target_cell(
+        self, memory: PackedAccess, function: LLVMObject, cells: Value
+    ) -> None:
         """Emit code that branches on the first cell that needs splitting, if there is one."""
         emitter, builder = memory.emitter, memory.builder
         state, order, colours, _, _ = function.arguments
-        one, size = emitter.number(1), emitter.number(self.size)
-        first = emitter.variable(I64)
-        builder.store(emitter.number(0), first)
+        one, size = emitter.constant(1), emitter.constant(self.size)
+        first = emitter.alloca(I64)
+        builder.store(emitter.constant(0), first)
 
         def scan_cell(stop: Block) -> None:
             start = builder.load(first)
             _branch_if(emitter, stop, builder.icmp_unsigned(">=", start, size))
-            last = emitter.variable(I64)
+            last = emitter.alloca(I64)
             builder.store(start, last)
 
             def member(end: Block) -> None:
                 current = builder.load(last)
                 following = builder.add(current, one)
                 _branch_if(emitter, end, builder.icmp_unsigned(">=", following, size))
-                other = memory.word(order, following)
-                is_in = builder.icmp_unsigned("==", memory.word(colours, other), start)
+                other = memory.load_word(order, following)
+                is_in = builder.icmp_unsigned("==", memory.load_word(colours, other), start)
                 _branch_if(emitter, end, builder.not_(is_in))
-                same = builder.call(self.swaps, [state, memory.word(order, current), other])
-                with emitter.where(builder.not_(same)):
-                    self._branch(memory, function, start, cells)
+                same = builder.call(self.swaps, [state, memory.load_word(order, current), other])
+                with emitter.if_then(builder.not_(same)):
+                    self._branch_on_cell(memory, function, start, cells)
                 builder.store(following, last)
 
-            _loop(emitter, member)
+            _emit_infinite_loop(emitter, member)
             builder.store(builder.add(builder.load(last), one), first)
 
-        _loop(emitter, scan_cell)
+        _emit_infinite_loop(emitter, scan_cell)
 
-    def _branch(
+    def _branch_on_cell(
         self, memory: PackedAccess, function: LLVMObject, start: Value, cells: Value
     ) -> None:
         """Emit code that individualises each element of a cell in turn, and then returns."""
         emitter, builder = memory.emitter, memory.builder
         state, order, colours, _, best = function.arguments
-        one, size = emitter.number(1), emitter.number(self.size)
-        inner_order, inner_colours = memory.buffer(self.size), memory.buffer(self.size)
+        one, size = emitter.constant(1), emitter.constant(self.size)
+        inner_order, inner_colours = (
+            memory.alloca_buffer(self.size),
+            memory.alloca_buffer(self.size),
+        )
         inner_cells = builder.add(cells, one)
-        index = emitter.variable(I64)
+        index = emitter.alloca(I64)
         builder.store(start, index)
 
         def choose(stop: Block) -> None:
             position = builder.load(index)
             _branch_if(emitter, stop, builder.icmp_unsigned(">=", position, size))
-            chosen = memory.word(order, position)
-            is_in = builder.icmp_unsigned("==", memory.word(colours, chosen), start)
+            chosen = memory.load_word(order, position)
+            is_in = builder.icmp_unsigned("==", memory.load_word(colours, chosen), start)
             _branch_if(emitter, stop, builder.not_(is_in))
             builder.store(builder.add(position, one), index)
-            with emitter.where(self._is_first_of_its_kind(memory, state, order, start, position)):
-                self._put_first(
+            with emitter.if_then(
+                self._is_orbit_representative(memory, state, order, start, position)
+            ):
+                self._individualise(
                     memory, (order, colours), (inner_order, inner_colours), start, position
                 )
                 arguments = [state, inner_order, inner_colours, inner_cells, best]
                 builder.call(function, arguments)
 
-        _loop(emitter, choose)
+        _emit_infinite_loop(emitter, choose)
         builder.ret_void()
-        builder.go_to(builder.function.block("unreached"))
+        builder.position_at_end(builder.function.append_block("unreached"))
 
-    def _is_first_of_its_kind(
+    def _is_orbit_representative(
         self, memory: PackedAccess, state: Value, order: Value, start: Value, position: Value
     ) -> Value:
         """Emit a test that no swap with an earlier element of the cell is an automorphism."""
         emitter, builder = memory.emitter, memory.builder
-        result, index = emitter.variable(I1), emitter.variable(I64)
+        result, index = emitter.alloca(I1), emitter.alloca(I64)
         builder.store(emitter.true(), result)
         builder.store(start, index)
 
         def visit(stop: Block) -> None:
             current = builder.load(index)
             _branch_if(emitter, stop, builder.icmp_unsigned(">=", current, position))
-            pair = [memory.word(order, current), memory.word(order, position)]
+            pair = [memory.load_word(order, current), memory.load_word(order, position)]
             same = builder.call(self.swaps, [state, *pair])
             builder.store(builder.not_(same), result)
             _branch_if(emitter, stop, same)
-            builder.store(builder.add(current, emitter.number(1)), index)
+            builder.store(builder.add(current, emitter.constant(1)), index)
 
-        _loop(emitter, visit)
+        _emit_infinite_loop(emitter, visit)
         return builder.load(result)
 
-    def _put_first(
+    def _individualise(
         self,
         memory: PackedAccess,
         outer: tuple[Value, Value],
@@ -387,76 +401,76 @@ class _LabellingEmitter:
         """Emit a copy of the partition in which one element has a cell of its own."""
         emitter, builder = memory.emitter, memory.builder
         (order, colours), (inner_order, inner_colours) = outer, inner
-        one = emitter.number(1)
+        one = emitter.constant(1)
 
         def copy(index: Value) -> None:
-            element = memory.word(order, index)
+            element = memory.load_word(order, index)
             after_start = builder.icmp_unsigned(">=", index, start)
             is_shifted = builder.and_(after_start, builder.icmp_unsigned("<", index, position))
             target = builder.select(is_shifted, builder.add(index, one), index)
             is_chosen = builder.icmp_unsigned("==", index, position)
             target = builder.select(is_chosen, start, target)
-            memory.put_word(inner_order, target, element)
-            colour = memory.word(colours, element)
+            memory.store_word(inner_order, target, element)
+            colour = memory.load_word(colours, element)
             is_left = builder.and_(
                 builder.icmp_unsigned("==", colour, start), builder.not_(is_chosen)
             )
             colour = builder.select(is_left, builder.add(start, one), colour)
-            memory.put_word(inner_colours, element, colour)
+            memory.store_word(inner_colours, element, colour)
 
-        emitter.count_up(emitter.number(self.size), copy)
+        emitter.for_range(emitter.constant(self.size), copy)
 
-    def _arrive(self, memory: PackedAccess, state: Value, order: Value, best: Value) -> None:
+    def _emit_leaf(self, memory: PackedAccess, state: Value, order: Value, best: Value) -> None:
         """Emit a leaf: rename the elements by position, and keep the result if it is the least.
 
         The word after `best` says whether it holds a state yet.
         """
         emitter, builder = memory.emitter, memory.builder
-        images, other = memory.buffer(self.size), memory.buffer(self.words)
+        images, other = memory.alloca_buffer(self.size), memory.alloca_buffer(self.words)
         for position, home in enumerate(self.home):
-            element = memory.word(order, position)
-            memory.put_word(images, element, emitter.number(self.index[home]))
+            element = memory.load_word(order, position)
+            memory.store_word(images, element, emitter.constant(self.index[home]))
         builder.call(self.permuted, [state, other, images])
-        empty = builder.icmp_unsigned("==", memory.word(best, self.words), emitter.number(0))
+        empty = builder.icmp_unsigned("==", memory.load_word(best, self.words), emitter.constant(0))
         better = builder.or_(empty, self._is_less(memory, other, best))
-        with emitter.where(better):
-            self._copy(memory, other, best, self.words)
-            memory.put_word(best, self.words, emitter.number(1))
+        with emitter.if_then(better):
+            self._copy_words(memory, other, best, self.words)
+            memory.store_word(best, self.words, emitter.constant(1))
 
-    def _least(self) -> LLVMObject:
-        function = self._function("least", _VOID, [_WORDS])
+    def _emit_canonicaliser(self) -> LLVMObject:
+        function = self._new_function("least", _VOID, [_WORDS])
         (state,) = function.arguments
-        emitter, start = self._begin(function)
+        emitter, start = self._begin_function(function)
         memory = PackedAccess(emitter)
-        original, best = memory.buffer(self.words), memory.buffer(self.words)
-        order, colours = memory.buffer(self.size), memory.buffer(self.size)
-        self._copy(memory, state, original, self.words)
-        memory.put_word(original, self.words, emitter.number(0))
-        memory.put_word(best, self.words, emitter.number(0))
+        original, best = memory.alloca_buffer(self.words), memory.alloca_buffer(self.words)
+        order, colours = memory.alloca_buffer(self.size), memory.alloca_buffer(self.size)
+        self._copy_words(memory, state, original, self.words)
+        memory.store_word(original, self.words, emitter.constant(0))
+        memory.store_word(best, self.words, emitter.constant(0))
         for position, (home, first) in enumerate(zip(self.home, self.start, strict=True)):
-            memory.put_word(order, position, emitter.number(home))
-            memory.put_word(colours, home, emitter.number(first))
-        cells = emitter.number(len(set(self.start)))
+            memory.store_word(order, position, emitter.constant(home))
+            memory.store_word(colours, home, emitter.constant(first))
+        cells = emitter.constant(len(set(self.start)))
         emitter.builder.call(self.search, [original, order, colours, cells, best])
-        self._copy(memory, best, state, self.words)
+        self._copy_words(memory, best, state, self.words)
         emitter.builder.ret_void()
         _finalise_function(emitter, start)
         return function
 
 
-def _loop(emitter: FunctionEmitter, body: Callable[[Block], None]) -> None:
+def _emit_infinite_loop(emitter: FunctionEmitter, body: Callable[[Block], None]) -> None:
     """Emit an infinite loop; `body` receives the exit block."""
-    head, after = emitter.block("again"), emitter.block("enough")
-    emitter.go_on_in(head)
+    head, after = emitter.new_block("again"), emitter.new_block("enough")
+    emitter.continue_in(head)
     body(after)
     emitter.builder.branch(head)
-    emitter.builder.go_to(after)
+    emitter.builder.position_at_end(after)
 
 
 def _branch_if(emitter: FunctionEmitter, block: Block, condition: Value) -> None:
-    next_block = emitter.block("go_on")
+    next_block = emitter.new_block("go_on")
     emitter.builder.cbranch(condition, block, next_block)
-    emitter.builder.go_to(next_block)
+    emitter.builder.position_at_end(next_block)
 
 
 def _finalise_function(emitter: FunctionEmitter, start: Block) -> None:

@@ -47,11 +47,11 @@ class ColourRefinementEmitter(PackedAccess):
         super().__init__(emitter)
         self._bases = bases
         self._colours = colours
-        self._marks = signatures
+        self._signatures = signatures
 
-    def mix(self, *parts: Value) -> Value:
+    def hash_words(self, *parts: Value) -> Value:
         """Emit an order-sensitive hash of some words."""
-        builder, constant = self.builder, self.emitter.number
+        builder, constant = self.builder, self.emitter.constant
         mixed = constant(_SEED)
         for part in parts:
             product = builder.mul(builder.xor(mixed, part), constant(_FACTOR))
@@ -60,96 +60,113 @@ class ColourRefinementEmitter(PackedAccess):
 
     # Hashes that are invariant under renaming
 
-    def look(self, type_: Type, address: BitAddress) -> Value:
+    def hash_value(self, type_: Type, address: BitAddress) -> Value:
         """Emit a hash of a packed value that is invariant under colour-preserving permutations."""
-        if self._is_free(type_):
-            return self.mix(*(self.read(*each) for each in self.chunks(address, bit_width(type_))))
+        if self._has_no_permuted_sort(type_):
+            return self.hash_words(
+                *(self.load_bits(*each) for each in self.word_chunks(address, bit_width(type_)))
+            )
         match type_:
             case SortType():
-                return self._colour(self.read(address, bit_width(type_)), type_)
+                return self._load_colour(self.load_bits(address, bit_width(type_)), type_)
             case RecordType():
                 parts = list(record_field_addresses(address, type_))
-                hashes = [self.look(part, part_address) for part_address, part in parts]
+                hashes = [self.hash_value(part, part_address) for part_address, part in parts]
                 elements = [
-                    (self.read(part_address, bit_width(part)), part)
+                    (self.load_bits(part_address, bit_width(part)), part)
                     for part_address, part in parts
                     if isinstance(part, SortType)
                 ]
-                return self.mix(*hashes, *self._equalities(elements))
+                return self.hash_words(*hashes, *self._pairwise_equalities(elements))
             case UnionType():
-                result = self.emitter.variable(I64)
+                result = self.emitter.alloca(I64)
 
                 def option(index: int, part_address: BitAddress, option: Type) -> None:
-                    hashed = self.mix(self.emitter.number(index), self.look(option, part_address))
+                    hashed = self.hash_words(
+                        self.emitter.constant(index), self.hash_value(option, part_address)
+                    )
                     self.builder.store(hashed, result)
 
-                self.builder.store(self.emitter.number(0), result)
-                self.where_tagged(address, type_, option)
+                self.builder.store(self.emitter.constant(0), result)
+                self.switch_on_union_tag(address, type_, option)
                 return self.builder.load(result)
             case SetType(element=element):
-                total = self._total()
-                self.each_one(
+                total = self._new_accumulator()
+                self.for_each_member_rank(
                     address,
                     cardinality(element),
-                    lambda n: self._count(total, self.mix(self.look_of(n, element))),
+                    lambda n: self._accumulate(
+                        total, self.hash_words(self.hash_ranked_value(n, element))
+                    ),
                 )
                 return self.builder.load(total)
             case MapType(key=key, value=value):
-                total = self._total()
+                total = self._new_accumulator()
 
                 def item(rank: Value) -> None:
-                    part_address = self._item(address, type_, rank)
-                    self._count(
-                        total, self.mix(self.look_of(rank, key), self.look(value, part_address))
+                    part_address = self._map_value_address(address, type_, rank)
+                    self._accumulate(
+                        total,
+                        self.hash_words(
+                            self.hash_ranked_value(rank, key), self.hash_value(value, part_address)
+                        ),
                     )
 
-                self.each_one(address, cardinality(key), item)
+                self.for_each_member_rank(address, cardinality(key), item)
                 return self.builder.load(total)
             case ListType(element=element):
-                total = self._total()
+                total = self._new_accumulator()
 
                 def position(offset: Value, part_address: BitAddress) -> None:
-                    self._count(total, self.mix(offset, self.look(element, part_address)))
+                    self._accumulate(
+                        total, self.hash_words(offset, self.hash_value(element, part_address))
+                    )
 
-                self._each_position(address, type_, position)
+                self._for_each_list_element(address, type_, position)
                 return self.builder.load(total)
             case BagType(element=element):
-                total = self._total()
-                self._each_counted(
+                total = self._new_accumulator()
+                self._for_each_bag_element(
                     address,
                     type_,
-                    lambda n, count: self._count(total, self.mix(self.look_of(n, element), count)),
+                    lambda n, count: self._accumulate(
+                        total, self.hash_words(self.hash_ranked_value(n, element), count)
+                    ),
                 )
                 return self.builder.load(total)
             case _:
                 raise Unsupported(type_)
 
-    def look_of(self, rank: Value, type_: Type) -> Value:
+    def hash_ranked_value(self, rank: Value, type_: Type) -> Value:
         """Like `hash_value`, for the value that has this rank."""
-        if self._is_free(type_):
+        if self._has_no_permuted_sort(type_):
             return rank
         match type_:
             case SortType():
-                return self._colour(rank, type_)
+                return self._load_colour(rank, type_)
             case RecordType():
-                digits = list(self.digits(rank, type_))
-                hashes = [self.look_of(digit, part) for digit, part, _ in digits]
+                digits = list(self.field_ranks(rank, type_))
+                hashes = [self.hash_ranked_value(digit, part) for digit, part, _ in digits]
                 elements = [(n, part) for n, part, _ in digits if isinstance(part, SortType)]
-                return self.mix(*hashes, *self._equalities(elements))
+                return self.hash_words(*hashes, *self._pairwise_equalities(elements))
             case UnionType():
-                result = self.emitter.variable(I64)
+                result = self.emitter.alloca(I64)
 
                 def option(index: int, inner: Value, option: Type, _: int) -> None:
-                    hashed = self.mix(self.emitter.number(index), self.look_of(inner, option))
+                    hashed = self.hash_words(
+                        self.emitter.constant(index), self.hash_ranked_value(inner, option)
+                    )
                     self.builder.store(hashed, result)
 
-                self.builder.store(self.emitter.number(0), result)
-                self.where_option(rank, type_, option)
+                self.builder.store(self.emitter.constant(0), result)
+                self.switch_on_union_rank(rank, type_, option)
                 return self.builder.load(result)
             case _:
-                return self.look(type_, self.boxed(bits_of_rank(self.emitter, rank, type_)))
+                return self.hash_value(
+                    type_, self.spill_to_stack(bits_of_rank(self.emitter, rank, type_))
+                )
 
-    def _equalities(self, elements: list[tuple[Value, SortType]]) -> list[Value]:
+    def _pairwise_equalities(self, elements: list[tuple[Value, SortType]]) -> list[Value]:
         """Emit the pairwise equalities among a record's sort elements."""
         return [
             self.builder.zext(self.builder.icmp_unsigned("==", a, b), I64)
@@ -160,130 +177,152 @@ class ColourRefinementEmitter(PackedAccess):
 
     # Signatures
 
-    def mark(self, type_: Type, address: BitAddress, context: Value) -> None:
+    def add_signatures(self, type_: Type, address: BitAddress, context: Value) -> None:
         """Add a value's occurrences of elements to their signatures; `context` hashes its path."""
-        if self._is_free(type_):
+        if self._has_no_permuted_sort(type_):
             return
         match type_:
             case SortType():
-                self._mark_element(self.read(address, bit_width(type_)), type_, context)
+                self._add_element_signature(
+                    self.load_bits(address, bit_width(type_)), type_, context
+                )
             case RecordType():
                 for index, (part_address, part) in enumerate(
                     record_field_addresses(address, type_)
                 ):
-                    if not self._is_free(part):
-                        self.mark(part, part_address, self.mix(context, self.emitter.number(index)))
+                    if not self._has_no_permuted_sort(part):
+                        self.add_signatures(
+                            part,
+                            part_address,
+                            self.hash_words(context, self.emitter.constant(index)),
+                        )
             case UnionType():
 
                 def option(index: int, part_address: BitAddress, option: Type) -> None:
-                    self.mark(option, part_address, self.mix(context, self.emitter.number(index)))
+                    self.add_signatures(
+                        option, part_address, self.hash_words(context, self.emitter.constant(index))
+                    )
 
-                self.where_tagged(address, type_, option)
+                self.switch_on_union_tag(address, type_, option)
             case SetType(element=element):
 
                 def member(rank: Value) -> None:
-                    inside = self.mix(context, self.look_of(rank, element))
-                    self.mark_of(rank, element, inside)
+                    inside = self.hash_words(context, self.hash_ranked_value(rank, element))
+                    self.add_ranked_signatures(rank, element, inside)
 
-                self.each_one(address, cardinality(element), member)
+                self.for_each_member_rank(address, cardinality(element), member)
             case MapType():
-                self._mark_map(type_, address, context)
+                self._add_map_signatures(type_, address, context)
             case ListType(element=element):
 
                 def position(offset: Value, part_address: BitAddress) -> None:
-                    self.mark(
+                    self.add_signatures(
                         element,
                         part_address,
-                        self.mix(context, offset, self.look(element, part_address)),
+                        self.hash_words(context, offset, self.hash_value(element, part_address)),
                     )
 
-                self._each_position(address, type_, position)
+                self._for_each_list_element(address, type_, position)
             case BagType(element=element):
 
                 def counted(rank: Value, count: Value) -> None:
-                    inside = self.mix(context, self.look_of(rank, element), count)
-                    self.mark_of(rank, element, inside)
+                    inside = self.hash_words(context, self.hash_ranked_value(rank, element), count)
+                    self.add_ranked_signatures(rank, element, inside)
 
-                self._each_counted(address, type_, counted)
+                self._for_each_bag_element(address, type_, counted)
             case _:
                 raise Unsupported(type_)
 
-    def _mark_map(self, type_: MapType, address: BitAddress, context: Value) -> None:
+    def _add_map_signatures(self, type_: MapType, address: BitAddress, context: Value) -> None:
         key, value = type_.key, type_.value
 
         def item(rank: Value) -> None:
-            part_address = self._item(address, type_, rank)
-            inside = self.mix(context, self.look_of(rank, key), self.look(value, part_address))
-            self.mark_of(rank, key, inside)
-            if not self._is_free(value):
-                self.mark(value, part_address, self.mix(inside))
+            part_address = self._map_value_address(address, type_, rank)
+            inside = self.hash_words(
+                context, self.hash_ranked_value(rank, key), self.hash_value(value, part_address)
+            )
+            self.add_ranked_signatures(rank, key, inside)
+            if not self._has_no_permuted_sort(value):
+                self.add_signatures(value, part_address, self.hash_words(inside))
 
-        self.each_one(address, cardinality(key), item)
+        self.for_each_member_rank(address, cardinality(key), item)
 
-    def mark_of(self, rank: Value, type_: Type, context: Value) -> None:
+    def add_ranked_signatures(self, rank: Value, type_: Type, context: Value) -> None:
         """Like `add_signatures`, for the value that has this rank."""
-        if self._is_free(type_):
+        if self._has_no_permuted_sort(type_):
             return
         match type_:
             case SortType():
-                self._mark_element(rank, type_, context)
+                self._add_element_signature(rank, type_, context)
             case RecordType():
-                for index, (digit, part, _) in enumerate(list(self.digits(rank, type_))):
-                    if not self._is_free(part):
-                        self.mark_of(digit, part, self.mix(context, self.emitter.number(index)))
+                for index, (digit, part, _) in enumerate(list(self.field_ranks(rank, type_))):
+                    if not self._has_no_permuted_sort(part):
+                        self.add_ranked_signatures(
+                            digit, part, self.hash_words(context, self.emitter.constant(index))
+                        )
             case UnionType():
 
                 def option(index: int, inner: Value, option: Type, _: int) -> None:
-                    self.mark_of(inner, option, self.mix(context, self.emitter.number(index)))
+                    self.add_ranked_signatures(
+                        inner, option, self.hash_words(context, self.emitter.constant(index))
+                    )
 
-                self.where_option(rank, type_, option)
+                self.switch_on_union_rank(rank, type_, option)
             case _:
-                self.mark(type_, self.boxed(bits_of_rank(self.emitter, rank, type_)), context)
+                self.add_signatures(
+                    type_, self.spill_to_stack(bits_of_rank(self.emitter, rank, type_)), context
+                )
 
-    def _mark_element(self, rank: Value, sort: SortType, context: Value) -> None:
-        offset = self.builder.add(rank, self.emitter.number(self._bases[sort.name]))
-        before = self.word(self._marks, offset)
-        self.put_word(self._marks, offset, self.builder.add(before, self.mix(context)))
+    def _add_element_signature(self, rank: Value, sort: SortType, context: Value) -> None:
+        offset = self.builder.add(rank, self.emitter.constant(self._bases[sort.name]))
+        before = self.load_word(self._signatures, offset)
+        self.store_word(
+            self._signatures, offset, self.builder.add(before, self.hash_words(context))
+        )
 
     # Helpers
 
-    def _item(self, address: BitAddress, type_: MapType, key: Value) -> BitAddress:
-        return self.moved(address.after(cardinality(type_.key)), key, bit_width(type_.value))
+    def _map_value_address(self, address: BitAddress, type_: MapType, key: Value) -> BitAddress:
+        return self.element_address(
+            address.offset_by(cardinality(type_.key)), key, bit_width(type_.value)
+        )
 
-    def _each_position(
+    def _for_each_list_element(
         self, address: BitAddress, type_: ListType, body: Callable[[Value, BitAddress], None]
     ) -> None:
         start, width = (type_.max_length or 0).bit_length(), bit_width(type_.element)
-        self.emitter.count_up(
-            self.read(address, start),
-            lambda offset: body(offset, self.moved(address.after(start), offset, width)),
+        self.emitter.for_range(
+            self.load_bits(address, start),
+            lambda offset: body(
+                offset, self.element_address(address.offset_by(start), offset, width)
+            ),
         )
 
-    def _each_counted(
+    def _for_each_bag_element(
         self, address: BitAddress, type_: BagType, body: Callable[[Value, Value], None]
     ) -> None:
         width = (type_.max_count or 0).bit_length()
 
         def visit(rank: Value) -> None:
-            count = self.read(self.moved(address, rank, width), width)
-            with self.emitter.where(
-                self.builder.icmp_unsigned("!=", count, self.emitter.number(0))
+            count = self.load_bits(self.element_address(address, rank, width), width)
+            with self.emitter.if_then(
+                self.builder.icmp_unsigned("!=", count, self.emitter.constant(0))
             ):
                 body(rank, count)
 
-        self.emitter.count_up(self.emitter.number(cardinality(type_.element)), visit)
+        self.emitter.for_range(self.emitter.constant(cardinality(type_.element)), visit)
 
-    def _total(self) -> Value:
-        total = self.emitter.variable(I64)
-        self.builder.store(self.emitter.number(0), total)
+    def _new_accumulator(self) -> Value:
+        total = self.emitter.alloca(I64)
+        self.builder.store(self.emitter.constant(0), total)
         return total
 
-    def _count(self, total: Value, addend: Value) -> None:
+    def _accumulate(self, total: Value, addend: Value) -> None:
         self.builder.store(self.builder.add(self.builder.load(total), addend), total)
 
-    def _colour(self, rank: Value, sort: SortType) -> Value:
-        offset = self.builder.add(rank, self.emitter.number(self._bases[sort.name]))
-        return self.word(self._colours, offset)
+    def _load_colour(self, rank: Value, sort: SortType) -> Value:
+        offset = self.builder.add(rank, self.emitter.constant(self._bases[sort.name]))
+        return self.load_word(self._colours, offset)
 
-    def _is_free(self, type_: Type) -> bool:
+    def _has_no_permuted_sort(self, type_: Type) -> bool:
         return all(sort.name not in self._bases for sort in sorts_in(type_))

@@ -30,44 +30,44 @@ class ColumnSortEmitter(PackedAccess):
         self, state: Value, segments: tuple[StridedBits, ...], members: tuple[int, ...]
     ) -> None:
         width = sum(segment.width for segment in segments)
-        columns = [self._column(state, segments, member, width) for member in members]
+        columns = [self._load_column(state, segments, member, width) for member in members]
         if len(members) <= _MAX_NETWORK_SIZE:
             for low, high in batcher_network(len(members)):
-                self._exchange(columns, low, high)
+                self._compare_exchange(columns, low, high)
         else:
-            columns = self._inserted(columns)
-        self._clear(state, segments, members)
+            columns = self._insertion_sort(columns)
+        self._clear_columns(state, segments, members)
         for member, column in zip(members, columns, strict=True):
-            self._put_column(state, segments, member, column)
+            self._store_column(state, segments, member, column)
 
-    def _column(
+    def _load_column(
         self, state: Value, segments: tuple[StridedBits, ...], member: int, width: int
     ) -> Value:
-        column = self.emitter.number(0, width)
+        column = self.emitter.constant(0, width)
         for segment in segments:
-            bits = self.read(
+            bits = self.load_bits(
                 BitAddress(state, segment.start + member * segment.stride), segment.width
             )
             shifted = self.builder.shl(
                 column, llvm.Constant(column.type, segment.width % max(width, 1))
             )
-            column = self.builder.or_(shifted, self.emitter.resized(bits, width))
+            column = self.builder.or_(shifted, self.emitter.resize(bits, width))
         return column
 
-    def _put_column(
+    def _store_column(
         self, state: Value, segments: tuple[StridedBits, ...], member: int, column: Value
     ) -> None:
         offset = 0
         for segment in reversed(segments):
             shifted = self.builder.lshr(column, llvm.Constant(column.type, offset))
-            mask = self.emitter.number((1 << segment.width) - 1)
-            bits = self.builder.and_(self.emitter.resized(shifted, WORD_BITS), mask)
-            self.fill(
+            mask = self.emitter.constant((1 << segment.width) - 1)
+            bits = self.builder.and_(self.emitter.resize(shifted, WORD_BITS), mask)
+            self.store_bits(
                 BitAddress(state, segment.start + member * segment.stride), bits, segment.width
             )
             offset += segment.width
 
-    def _clear(
+    def _clear_columns(
         self, state: Value, segments: tuple[StridedBits, ...], members: tuple[int, ...]
     ) -> None:
         used = 0
@@ -77,20 +77,20 @@ class ColumnSortEmitter(PackedAccess):
         for word in range(-(-used.bit_length() // WORD_BITS)):
             mask = used >> word * WORD_BITS & ((1 << WORD_BITS) - 1)
             if mask:
-                kept = self.builder.and_(self.word(state, word), llvm.Constant(I64, ~mask))
-                self.put_word(state, word, kept)
+                kept = self.builder.and_(self.load_word(state, word), llvm.Constant(I64, ~mask))
+                self.store_word(state, word, kept)
 
-    def _exchange(self, columns: list[Value], low: int, high: int) -> None:
+    def _compare_exchange(self, columns: list[Value], low: int, high: int) -> None:
         a, b = columns[low], columns[high]
         ordered = self.builder.icmp_unsigned("<=", a, b)
         columns[low] = self.builder.select(ordered, a, b)
         columns[high] = self.builder.select(ordered, b, a)
 
-    def _inserted(self, columns: list[Value]) -> list[Value]:
+    def _insertion_sort(self, columns: list[Value]) -> list[Value]:
         """Emit an insertion sort, which suits columns that a step has left nearly sorted."""
-        builder, constant = self.builder, self.emitter.number
+        builder, constant = self.builder, self.emitter.constant
         column_type = storage_int_type(columns[0].type.width)
-        array = self.emitter.variable(llvm.array(column_type, len(columns)))
+        array = self.emitter.alloca(llvm.array(column_type, len(columns)))
         first = builder.gep(array, [llvm.Constant(llvm.integer(32), 0)] * 2)
 
         def address(index: Value) -> Value:
@@ -98,29 +98,29 @@ class ColumnSortEmitter(PackedAccess):
 
         for index, column in enumerate(columns):
             builder.store(column, address(constant(index)))
-        free = self.emitter.variable(I64)
+        free = self.emitter.alloca(I64)
 
         def insert(index: Value) -> None:
             column = builder.load(address(builder.add(index, constant(1))))
             builder.store(builder.add(index, constant(1)), free)
-            head, move, put = (self.emitter.block(each) for each in ("gap", "move", "put"))
-            compare = self.emitter.block("look")
+            head, move, put = (self.emitter.new_block(each) for each in ("gap", "move", "put"))
+            compare = self.emitter.new_block("look")
             builder.branch(head)
-            builder.go_to(head)
+            builder.position_at_end(head)
             gap = builder.load(free)
             builder.cbranch(builder.icmp_unsigned("==", gap, constant(0)), put, compare)
-            builder.go_to(compare)
+            builder.position_at_end(compare)
             before = builder.sub(gap, constant(1))
             lower = builder.load(address(before))
             builder.cbranch(builder.icmp_unsigned(">", lower, column), move, put)
-            builder.go_to(move)
+            builder.position_at_end(move)
             builder.store(lower, address(gap))
             builder.store(before, free)
             builder.branch(head)
-            builder.go_to(put)
+            builder.position_at_end(put)
             builder.store(column, address(builder.load(free)))
 
-        self.emitter.count_up(constant(len(columns) - 1), insert)
+        self.emitter.for_range(constant(len(columns) - 1), insert)
         return [builder.load(address(constant(index))) for index in range(len(columns))]
 
 

@@ -33,14 +33,17 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 
 
-def symmetry_group(module: Module, *, of_runs: bool = False) -> SymmetryGroup:
+def symmetry_group(module: Module, *, for_liveness: bool = False) -> SymmetryGroup:
     """Return the symmetry group of a model.
 
     With `for_liveness`, it also preserves the temporal properties and the fairness constraints.
 
     Cost: one pass over the constants for each pair of elements of a sort.
     """
-    read = [*_constants(module), *(_in_bodies(_temporal_bodies(module)) if of_runs else ())]
+    read = [
+        *_constants_read(module),
+        *(_constants_in_functions(_temporal_bodies(module)) if for_liveness else ()),
+    ]
     constants = [value for value in read if any(_mentioned_sorts(value))]
     partitions: list[SortPartition] = []
     for sort in _symmetric_sorts(module):
@@ -55,7 +58,7 @@ def _equivalence_classes(sort: SortType, constants: list[Value]) -> tuple[tuple[
     classes: list[list[int]] = []
     for element in range(sort.size):
         for members in classes:
-            if _interchangeable(sort, members[0], element, constants):
+            if _are_interchangeable(sort, members[0], element, constants):
                 members.append(element)
                 break
         else:
@@ -63,7 +66,7 @@ def _equivalence_classes(sort: SortType, constants: list[Value]) -> tuple[tuple[
     return tuple(map(tuple, classes))
 
 
-def _interchangeable(sort: SortType, a: int, b: int, constants: list[Value]) -> bool:
+def _are_interchangeable(sort: SortType, a: int, b: int, constants: list[Value]) -> bool:
     images = list(range(sort.size))
     images[a], images[b] = b, a
     swap = {sort.name: tuple(images)}
@@ -102,7 +105,7 @@ def sorts_in(type_: Type) -> Iterator[SortType]:
             return
 
 
-def _constants(module: Module) -> Iterator[Value]:
+def _constants_read(module: Module) -> Iterator[Value]:
     """Yield the constants and literals that the spec's functions read.
 
     A constant that none reads (a variant might) does not break symmetry.
@@ -112,8 +115,8 @@ def _constants(module: Module) -> Iterator[Value]:
     bodies += [claim.function for claim in module.claims]
     for each in module.refinements:
         bodies.append(each.function)
-        yield from _constants(each.abstract)
-    yield from _in_bodies(bodies)
+        yield from _constants_read(each.abstract)
+    yield from _constants_in_functions(bodies)
 
 
 def _temporal_bodies(module: Module) -> list[Function]:
@@ -121,7 +124,7 @@ def _temporal_bodies(module: Module) -> list[Function]:
     return bodies + [each.function for each in module.fair]
 
 
-def _in_bodies(bodies: list[Function]) -> Iterator[Value]:
+def _constants_in_functions(bodies: list[Function]) -> Iterator[Value]:
     """Yield the constants in these functions and in the helpers that they call."""
     seen: set[int] = set()
     while bodies:
@@ -155,16 +158,16 @@ def _mentioned_sorts(value: Value) -> set[str]:
         case Atom(type_name=name):
             return {name}
         case Record(values=values):
-            return _all_atoms(values)
+            return _sorts_mentioned_by_any(values)
         case frozenset() | tuple():
-            return _all_atoms(value)
+            return _sorts_mentioned_by_any(value)
         case MapValue(items=items):
-            return _all_atoms(part for item in items for part in item)
+            return _sorts_mentioned_by_any(part for item in items for part in item)
         case BagValue(counts=counts):
-            return _all_atoms(element for element, _ in counts)
+            return _sorts_mentioned_by_any(element for element, _ in counts)
         case _:
             return set()
 
 
-def _all_atoms(values: Iterable[Value]) -> set[str]:
+def _sorts_mentioned_by_any(values: Iterable[Value]) -> set[str]:
     return {name for value in values for name in _mentioned_sorts(value)}

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.explicit.abi.layout import WORD_BITS
-from modelcheck.explicit.abi.ranking import strides, union_members_in_order
+from modelcheck.explicit.abi.ranking import field_strides, union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit
@@ -30,11 +30,11 @@ class BitAddress:
     """A bit in memory: `base` plus a constant offset and an optional run-time offset."""
 
     base: Value
-    static: int
-    moving: Value = None
+    static_offset: int
+    dynamic_offset: Value = None
 
-    def after(self, distance: int) -> BitAddress:
-        return replace(self, static=self.static + distance)
+    def offset_by(self, distance: int) -> BitAddress:
+        return replace(self, static_offset=self.static_offset + distance)
 
 
 class PackedAccess:
@@ -47,122 +47,130 @@ class PackedAccess:
     def builder(self) -> LLVMObject:
         return self.emitter.builder
 
-    def buffer(self, words: int) -> Value:
+    def alloca_buffer(self, words: int) -> Value:
         """Allocate `words` uninitialised words, plus one of padding."""
-        array = self.emitter.variable(llvm.array(I64, words + 1))
+        array = self.emitter.alloca(llvm.array(I64, words + 1))
         zero = llvm.Constant(llvm.integer(32), 0)
         return self.builder.gep(array, [zero, zero])
 
-    def clear(self, memory: Value, words: int) -> None:
+    def zero_buffer(self, memory: Value, words: int) -> None:
         """Zero a buffer and its padding word."""
         for word in range(words + 1):
-            self.put_word(memory, word, self.emitter.number(0))
+            self.store_word(memory, word, self.emitter.constant(0))
 
-    def word(self, memory: Value, index: int | Value) -> Value:
-        return self.builder.load(self._word_at(memory, index))
+    def load_word(self, memory: Value, index: int | Value) -> Value:
+        return self.builder.load(self._word_address(memory, index))
 
-    def put_word(self, memory: Value, index: int | Value, value: Value) -> None:
-        self.builder.store(value, self._word_at(memory, index))
+    def store_word(self, memory: Value, index: int | Value, value: Value) -> None:
+        self.builder.store(value, self._word_address(memory, index))
 
-    def _word_at(self, memory: Value, index: int | Value) -> Value:
-        at = self.emitter.number(index) if isinstance(index, int) else index
+    def _word_address(self, memory: Value, index: int | Value) -> Value:
+        at = self.emitter.constant(index) if isinstance(index, int) else index
         return self.builder.gep(memory, [at])
 
-    def moved(self, address: BitAddress, index: Value, width: int) -> BitAddress:
+    def element_address(self, address: BitAddress, index: Value, width: int) -> BitAddress:
         """Return the address `index * width` bits further on."""
-        distance = self.builder.mul(index, self.emitter.number(width))
-        if address.moving is not None:
-            distance = self.builder.add(address.moving, distance)
-        return replace(address, moving=distance)
+        distance = self.builder.mul(index, self.emitter.constant(width))
+        if address.dynamic_offset is not None:
+            distance = self.builder.add(address.dynamic_offset, distance)
+        return replace(address, dynamic_offset=distance)
 
-    def read(self, address: BitAddress, width: int) -> Value:
+    def load_bits(self, address: BitAddress, width: int) -> Value:
         """Load `width` bits, at most 64, zero-extended to a word."""
         if width == 0:
-            return self.emitter.number(0)
-        builder, number = self.builder, self.emitter.number
-        if address.moving is None:
-            word, shift = divmod(address.static, WORD_BITS)
-            value = builder.lshr(self.word(address.base, word), number(shift))
+            return self.emitter.constant(0)
+        builder, number = self.builder, self.emitter.constant
+        if address.dynamic_offset is None:
+            word, shift = divmod(address.static_offset, WORD_BITS)
+            value = builder.lshr(self.load_word(address.base, word), number(shift))
             if shift + width > WORD_BITS:
-                rest = builder.shl(self.word(address.base, word + 1), number(WORD_BITS - shift))
+                rest = builder.shl(
+                    self.load_word(address.base, word + 1), number(WORD_BITS - shift)
+                )
                 value = builder.or_(value, rest)
         else:
-            word, shift = self._split(address)
-            value = builder.lshr(self.word(address.base, word), shift)
+            word, shift = self._word_and_shift(address)
+            value = builder.lshr(self.load_word(address.base, word), shift)
             if width > 1:
-                following = self.word(address.base, builder.add(word, number(1)))
+                following = self.load_word(address.base, builder.add(word, number(1)))
                 back = builder.sub(number(WORD_BITS - 1), shift)
                 rest = builder.shl(builder.shl(following, number(1)), back)
                 value = builder.or_(value, rest)
         return value if width == WORD_BITS else builder.and_(value, number((1 << width) - 1))
 
-    def fill(self, address: BitAddress, value: Value, width: int) -> None:
+    def store_bits(self, address: BitAddress, value: Value, width: int) -> None:
         """Store `width` bits, at most 64. The target bits must be 0."""
         if width == 0:
             return
-        builder, number = self.builder, self.emitter.number
-        if address.moving is None:
-            word, shift = divmod(address.static, WORD_BITS)
-            self._add(address.base, word, builder.shl(value, number(shift)))
+        builder, number = self.builder, self.emitter.constant
+        if address.dynamic_offset is None:
+            word, shift = divmod(address.static_offset, WORD_BITS)
+            self._or_into_word(address.base, word, builder.shl(value, number(shift)))
             if shift + width > WORD_BITS:
-                self._add(address.base, word + 1, builder.lshr(value, number(WORD_BITS - shift)))
+                self._or_into_word(
+                    address.base, word + 1, builder.lshr(value, number(WORD_BITS - shift))
+                )
             return
-        word, shift = self._split(address)
-        self._add(address.base, word, builder.shl(value, shift))
+        word, shift = self._word_and_shift(address)
+        self._or_into_word(address.base, word, builder.shl(value, shift))
         if width > 1:
             back = builder.sub(number(WORD_BITS - 1), shift)
             rest = builder.lshr(builder.lshr(value, number(1)), back)
-            self._add(address.base, builder.add(word, number(1)), rest)
+            self._or_into_word(address.base, builder.add(word, number(1)), rest)
 
-    def _split(self, address: BitAddress) -> tuple[Value, Value]:
-        offset = self.builder.add(address.moving, self.emitter.number(address.static))
+    def _word_and_shift(self, address: BitAddress) -> tuple[Value, Value]:
+        offset = self.builder.add(
+            address.dynamic_offset, self.emitter.constant(address.static_offset)
+        )
         return (
-            self.builder.lshr(offset, self.emitter.number(_SHIFT)),
-            self.builder.and_(offset, self.emitter.number(WORD_BITS - 1)),
+            self.builder.lshr(offset, self.emitter.constant(_SHIFT)),
+            self.builder.and_(offset, self.emitter.constant(WORD_BITS - 1)),
         )
 
-    def _add(self, memory: Value, index: int | Value, bits_: Value) -> None:
-        address = self._word_at(memory, index)
+    def _or_into_word(self, memory: Value, index: int | Value, bits_: Value) -> None:
+        address = self._word_address(memory, index)
         self.builder.store(self.builder.or_(self.builder.load(address), bits_), address)
 
-    def each_one(self, address: BitAddress, count: int, body: Callable[[Value], None]) -> None:
+    def for_each_member_rank(
+        self, address: BitAddress, count: int, body: Callable[[Value], None]
+    ) -> None:
         """Emit a loop over the indexes of the set bits among `count` bits at `address`."""
 
         def scan_word(word_start: BitAddress, first: Value, width: int) -> None:
-            mask = self.read(word_start, width)
+            mask = self.load_bits(word_start, width)
             for_each_set_bit(self.emitter, mask, lambda bit: body(self.builder.add(bit, first)))
 
         full_words = count // WORD_BITS
         if full_words <= _UNROLL_LIMIT:
             for word in range(full_words):
                 scan_word(
-                    address.after(word * WORD_BITS),
-                    self.emitter.number(word * WORD_BITS),
+                    address.offset_by(word * WORD_BITS),
+                    self.emitter.constant(word * WORD_BITS),
                     WORD_BITS,
                 )
         else:
-            self.emitter.count_up(
-                self.emitter.number(full_words),
+            self.emitter.for_range(
+                self.emitter.constant(full_words),
                 lambda n: scan_word(
-                    self.moved(address, n, WORD_BITS),
-                    self.builder.mul(n, self.emitter.number(WORD_BITS)),
+                    self.element_address(address, n, WORD_BITS),
+                    self.builder.mul(n, self.emitter.constant(WORD_BITS)),
                     WORD_BITS,
                 ),
             )
         if count % WORD_BITS:
-            word_start = address.after(full_words * WORD_BITS)
-            scan_word(word_start, self.emitter.number(full_words * WORD_BITS), count % WORD_BITS)
+            word_start = address.offset_by(full_words * WORD_BITS)
+            scan_word(word_start, self.emitter.constant(full_words * WORD_BITS), count % WORD_BITS)
 
     # Records and unions
 
-    def digits(self, rank: Value, type_: RecordType) -> Iterator[tuple[Value, Type, int]]:
+    def field_ranks(self, rank: Value, type_: RecordType) -> Iterator[tuple[Value, Type, int]]:
         """Yield the rank, type and stride of each field of the record that has this rank."""
-        for (_, part), stride in zip(type_.fields, strides(type_.fields), strict=True):
-            step = self.emitter.number(stride)
+        for (_, part), stride in zip(type_.fields, field_strides(type_.fields), strict=True):
+            step = self.emitter.constant(stride)
             yield self.builder.udiv(rank, step), part, stride
             rank = self.builder.urem(rank, step)
 
-    def where_option(
+    def switch_on_union_rank(
         self, rank: Value, type_: UnionType, body: Callable[[int, Value, Type, int], None]
     ) -> None:
         """Emit a switch on the union member of the value that has this rank.
@@ -172,36 +180,36 @@ class PackedAccess:
         """
         first_rank = 0
         for index, member in enumerate(union_members_in_order(type_)):
-            start = self.emitter.number(first_rank)
-            end = self.emitter.number(first_rank + cardinality(member))
+            start = self.emitter.constant(first_rank)
+            end = self.emitter.constant(first_rank + cardinality(member))
             from_here = self.builder.icmp_unsigned(">=", rank, start)
             is_active = self.builder.and_(from_here, self.builder.icmp_unsigned("<", rank, end))
-            with self.emitter.where(is_active):
+            with self.emitter.if_then(is_active):
                 body(index, self.builder.sub(rank, start), member, first_rank)
             first_rank += cardinality(member)
 
-    def where_tagged(
+    def switch_on_union_tag(
         self, address: BitAddress, type_: UnionType, body: Callable[[int, BitAddress, Type], None]
     ) -> None:
         """Emit a switch on the tag of the packed union at `address`."""
         members = union_members_in_order(type_)
         width = (len(members) - 1).bit_length()
-        tag = self.read(address, width)
+        tag = self.load_bits(address, width)
         for index, member in enumerate(members):
-            is_active = self.builder.icmp_unsigned("==", tag, self.emitter.number(index))
-            with self.emitter.where(is_active):
-                body(index, address.after(width), member)
+            is_active = self.builder.icmp_unsigned("==", tag, self.emitter.constant(index))
+            with self.emitter.if_then(is_active):
+                body(index, address.offset_by(width), member)
 
-    def chunks(self, address: BitAddress, width: int) -> Iterator[tuple[BitAddress, int]]:
+    def word_chunks(self, address: BitAddress, width: int) -> Iterator[tuple[BitAddress, int]]:
         """Split `width` bits into pieces of at most one word; yield each address and width."""
         for start in range(0, width, WORD_BITS):
-            yield address.after(start), min(WORD_BITS, width - start)
+            yield address.offset_by(start), min(WORD_BITS, width - start)
 
-    def boxed(self, code: Value) -> BitAddress:
+    def spill_to_stack(self, code: Value) -> BitAddress:
         """Spill the encoding of a nested collection to the stack, and return its address."""
-        memory = self.buffer(1)
-        self.put_word(memory, 0, code)
-        self.put_word(memory, 1, self.emitter.number(0))
+        memory = self.alloca_buffer(1)
+        self.store_word(memory, 0, code)
+        self.store_word(memory, 1, self.emitter.constant(0))
         return BitAddress(memory, 0)
 
 
@@ -211,4 +219,4 @@ def record_field_addresses(
     """Yield the address and type of each field of a packed record."""
     for _, part in type_.fields:
         yield address, part
-        address = address.after(bit_width(part))
+        address = address.offset_by(bit_width(part))

@@ -42,18 +42,18 @@ class PermutationEmitter(PackedAccess):
 
     def permute(self, type_: Type, source: BitAddress, target: BitAddress) -> None:
         """Emit a permuted copy of a value. The bits at `target` must be 0."""
-        if self._is_fixed(type_):
+        if self._has_no_permuted_sort(type_):
             for (source_part, width), (target_part, _) in zip(
-                self.chunks(source, bit_width(type_)),
-                self.chunks(target, bit_width(type_)),
+                self.word_chunks(source, bit_width(type_)),
+                self.word_chunks(target, bit_width(type_)),
                 strict=True,
             ):
-                self.fill(target_part, self.read(source_part, width), width)
+                self.store_bits(target_part, self.load_bits(source_part, width), width)
             return
         match type_:
             case SortType():
-                rank = self.read(source, bit_width(type_))
-                self.fill(target, self._image(rank, type_), bit_width(type_))
+                rank = self.load_bits(source, bit_width(type_))
+                self.store_bits(target, self._load_image(rank, type_), bit_width(type_))
             case RecordType():
                 pairs = zip(
                     record_field_addresses(source, type_),
@@ -64,19 +64,19 @@ class PermutationEmitter(PackedAccess):
                     self.permute(part, source_part, target_part)
             case UnionType(options=options):
                 tag = (len(options) - 1).bit_length()
-                self.fill(target, self.read(source, tag), tag)
-                self.where_tagged(
+                self.store_bits(target, self.load_bits(source, tag), tag)
+                self.switch_on_union_tag(
                     source,
                     type_,
                     lambda _, source_part, option: self.permute(
-                        option, source_part, target.after(tag)
+                        option, source_part, target.offset_by(tag)
                     ),
                 )
             case SetType(element=element):
-                self.each_one(
+                self.for_each_member_rank(
                     source,
                     cardinality(element),
-                    lambda n: self._mark(target, self.permuted_number(n, element)),
+                    lambda n: self._set_bit(target, self.permuted_rank(n, element)),
                 )
             case MapType():
                 self._permute_map(type_, source, target)
@@ -87,30 +87,34 @@ class PermutationEmitter(PackedAccess):
             case _:
                 raise Unsupported(type_)
 
-    def _mark(self, target: BitAddress, rank: Value) -> None:
-        self.fill(self.moved(target, rank, 1), self.emitter.number(1), 1)
+    def _set_bit(self, target: BitAddress, rank: Value) -> None:
+        self.store_bits(self.element_address(target, rank, 1), self.emitter.constant(1), 1)
 
     def _permute_map(self, type_: MapType, source: BitAddress, target: BitAddress) -> None:
         count, width = cardinality(type_.key), bit_width(type_.value)
 
         def move(key: Value) -> None:
-            image = self.permuted_number(key, type_.key)
-            self._mark(target, image)
-            source_part = self.moved(source.after(count), key, width)
-            self.permute(type_.value, source_part, self.moved(target.after(count), image, width))
+            image = self.permuted_rank(key, type_.key)
+            self._set_bit(target, image)
+            source_part = self.element_address(source.offset_by(count), key, width)
+            self.permute(
+                type_.value,
+                source_part,
+                self.element_address(target.offset_by(count), image, width),
+            )
 
-        self.each_one(source, count, move)
+        self.for_each_member_rank(source, count, move)
 
     def _permute_list(self, type_: ListType, source: BitAddress, target: BitAddress) -> None:
         start, width = (type_.max_length or 0).bit_length(), bit_width(type_.element)
-        length = self.read(source, start)
-        self.fill(target, length, start)
-        self.emitter.count_up(
+        length = self.load_bits(source, start)
+        self.store_bits(target, length, start)
+        self.emitter.for_range(
             length,
             lambda index: self.permute(
                 type_.element,
-                self.moved(source.after(start), index, width),
-                self.moved(target.after(start), index, width),
+                self.element_address(source.offset_by(start), index, width),
+                self.element_address(target.offset_by(start), index, width),
             ),
         )
 
@@ -118,48 +122,50 @@ class PermutationEmitter(PackedAccess):
         width = (type_.max_count or 0).bit_length()
 
         def move(rank: Value) -> None:
-            count = self.read(self.moved(source, rank, width), width)
-            with self.emitter.where(
-                self.builder.icmp_unsigned("!=", count, self.emitter.number(0))
+            count = self.load_bits(self.element_address(source, rank, width), width)
+            with self.emitter.if_then(
+                self.builder.icmp_unsigned("!=", count, self.emitter.constant(0))
             ):
-                image = self.permuted_number(rank, type_.element)
-                self.fill(self.moved(target, image, width), count, width)
+                image = self.permuted_rank(rank, type_.element)
+                self.store_bits(self.element_address(target, image, width), count, width)
 
-        self.emitter.count_up(self.emitter.number(cardinality(type_.element)), move)
+        self.emitter.for_range(self.emitter.constant(cardinality(type_.element)), move)
 
-    def permuted_number(self, rank: Value, type_: Type) -> Value:
+    def permuted_rank(self, rank: Value, type_: Type) -> Value:
         """Emit the rank of the image of the value that has this rank."""
-        if self._is_fixed(type_):
+        if self._has_no_permuted_sort(type_):
             return rank
         match type_:
             case SortType():
-                return self._image(rank, type_)
+                return self._load_image(rank, type_)
             case RecordType():
-                total = self.emitter.number(0)
-                for digit, part, stride in self.digits(rank, type_):
-                    image = self.permuted_number(digit, part)
-                    scaled = self.builder.mul(image, self.emitter.number(stride))
+                total = self.emitter.constant(0)
+                for digit, part, stride in self.field_ranks(rank, type_):
+                    image = self.permuted_rank(digit, part)
+                    scaled = self.builder.mul(image, self.emitter.constant(stride))
                     total = self.builder.add(total, scaled)
                 return total
             case UnionType():
-                result = self.emitter.variable(I64)
+                result = self.emitter.alloca(I64)
                 self.builder.store(rank, result)
 
                 def option(_: int, inner: Value, option: Type, first_rank: int) -> None:
-                    image = self.permuted_number(inner, option)
-                    total = self.builder.add(image, self.emitter.number(first_rank))
+                    image = self.permuted_rank(inner, option)
+                    total = self.builder.add(image, self.emitter.constant(first_rank))
                     self.builder.store(total, result)
 
-                self.where_option(rank, type_, option)
+                self.switch_on_union_rank(rank, type_, option)
                 return self.builder.load(result)
             case _:
-                target = self.boxed(self.emitter.number(0))
-                self.permute(type_, self.boxed(bits_of_rank(self.emitter, rank, type_)), target)
-                return rank_of_bits(self.emitter, self.read(target, bit_width(type_)), type_)
+                target = self.spill_to_stack(self.emitter.constant(0))
+                self.permute(
+                    type_, self.spill_to_stack(bits_of_rank(self.emitter, rank, type_)), target
+                )
+                return rank_of_bits(self.emitter, self.load_bits(target, bit_width(type_)), type_)
 
-    def _image(self, rank: Value, sort: SortType) -> Value:
-        base = self.emitter.number(self._bases[sort.name])
-        return self.word(self._images, self.builder.add(rank, base))
+    def _load_image(self, rank: Value, sort: SortType) -> Value:
+        base = self.emitter.constant(self._bases[sort.name])
+        return self.load_word(self._images, self.builder.add(rank, base))
 
-    def _is_fixed(self, type_: Type) -> bool:
+    def _has_no_permuted_sort(self, type_: Type) -> bool:
         return all(sort.name not in self._bases for sort in sorts_in(type_))

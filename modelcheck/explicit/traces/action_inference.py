@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.traces.replay import Accepted
+from modelcheck.explicit.traces.replay import AcceptedTrace
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.trace import Step, Trace
 
@@ -60,18 +60,18 @@ class _Path:
     A link that stutters repeats the step of its parent.
     """
 
-    __slots__ = ("is_stuttering", "parent", "taken")
+    __slots__ = ("is_stuttering", "parent", "transition")
 
     def __init__(
         self, transition: Transition, parent: _Path | None, *, is_stuttering: bool = False
     ) -> None:
-        self.taken = transition
+        self.transition = transition
         self.parent = parent
         self.is_stuttering = is_stuttering
 
     @property
     def outcome(self) -> Outcome:
-        return self.taken[3]
+        return self.transition[3]
 
     def prefixes(self) -> Iterator[_Path]:
         """Yield this path and its prefixes, longest first."""
@@ -83,7 +83,7 @@ class _Path:
 
 def infer_actions(
     program: Program, states: Sequence[PartialState], loop: int | None = None
-) -> Accepted | NoMatchingStep | Undecided:
+) -> AcceptedTrace | NoMatchingStep | Undecided:
     """Return an execution that matches `states`, or the first state that no execution reaches.
 
     Consecutive states are one step apart, or equal: TLA+ allows stuttering. If `loop` is given,
@@ -92,7 +92,7 @@ def infer_actions(
     """
     indexes = chain(range(len(states)), () if loop is None else cycle(range(loop, len(states))))
     system = TransitionSystem(program)
-    with use_context(system.run):
+    with use_context(system.context):
         candidates: list[_Path] = []
         loop_entries: dict[Outcome, set[_Path]] = {}
         rounds = 0
@@ -100,46 +100,48 @@ def infer_actions(
             rounds += index == loop and position > index
             if rounds > MAX_LOOP_ROUNDS:
                 return Undecided(MAX_LOOP_ROUNDS)
-            matching = _advance(system, candidates, states[index])
+            matching = _advance_candidates(system, candidates, states[index])
             if not matching:
-                return _mismatch(system, candidates, states[index], index, rounds)
+                return _closest_mismatch(system, candidates, states[index], index, rounds)
             candidates = matching
             if index == loop:
                 for path in candidates:
                     entries = loop_entries.setdefault(path.outcome, set())
                     for entry in path.prefixes() if entries else ():
                         if entry in entries:
-                            return _lasso(system, path, _trace(system, entry).depth)
+                            return _path_to_lasso(system, path, _path_to_trace(system, entry).depth)
                     entries.add(path)
-        return Accepted(_trace(system, candidates[0]))
+        return AcceptedTrace(_path_to_trace(system, candidates[0]))
 
 
-def _advance(
+def _advance_candidates(
     system: TransitionSystem, candidates: Sequence[_Path], state: PartialState
 ) -> list[_Path]:
     """Return one path to each state that matches `state`, one step or none after a candidate."""
     matching: dict[Outcome, _Path] = {}
     is_complete = len(state) == len(system.program.module.fields)
-    stuttering = (_Path(path.taken, path, is_stuttering=True) for path in candidates)
-    for path in chain(_extensions(system, candidates), stuttering):
-        if path.outcome not in matching and _matches(system, path.taken, state):
+    stuttering = (_Path(path.transition, path, is_stuttering=True) for path in candidates)
+    for path in chain(_extend_by_one_step(system, candidates), stuttering):
+        if path.outcome not in matching and _matches_observation(system, path.transition, state):
             matching[path.outcome] = path
             if is_complete:
                 break
     return list(matching.values())
 
 
-def _extensions(system: TransitionSystem, candidates: Sequence[_Path]) -> Iterator[_Path]:
+def _extend_by_one_step(system: TransitionSystem, candidates: Sequence[_Path]) -> Iterator[_Path]:
     """Yield each candidate extended by each step; without candidates, the initial states."""
     if not candidates:
-        yield from (_Path(transition, None) for transition in system.initial())
+        yield from (_Path(transition, None) for transition in system.initial_transitions())
     for path in candidates:
         source = path.outcome
         if not isinstance(source, StepError):
-            yield from [_Path(transition, path) for transition in system.steps(source)]
+            yield from [_Path(transition, path) for transition in system.successors(source)]
 
 
-def _matches(system: TransitionSystem, transition: Transition, state: PartialState) -> bool:
+def _matches_observation(
+    system: TransitionSystem, transition: Transition, state: PartialState
+) -> bool:
     """Check a step against an observation. One that leaves a bound must be seen to leave it."""
     if _mismatched_fields(system, transition, state) != ():
         return False
@@ -150,7 +152,7 @@ def _matches(system: TransitionSystem, transition: Transition, state: PartialSta
     )
 
 
-def _mismatch(
+def _closest_mismatch(
     system: TransitionSystem,
     candidates: Sequence[_Path],
     state: PartialState,
@@ -160,31 +162,33 @@ def _mismatch(
     """Return the rejection, with the step from any candidate that differs in the fewest fields."""
     misses = (
         (path, differing)
-        for path in _extensions(system, candidates)
-        if (differing := _mismatched_fields(system, path.taken, state)) is not None
+        for path in _extend_by_one_step(system, candidates)
+        if (differing := _mismatched_fields(system, path.transition, state)) is not None
     )
     nearest = min(misses, key=lambda miss: len(miss[1]), default=None)
     if nearest is None:
-        return NoMatchingStep(index, _trace(system, next(iter(candidates), None)), None, (), rounds)
+        return NoMatchingStep(
+            index, _path_to_trace(system, next(iter(candidates), None)), None, (), rounds
+        )
     path, differing = nearest
-    before = _trace(system, path.parent)
-    return NoMatchingStep(index, before, system.step(path.taken), differing, rounds)
+    before = _path_to_trace(system, path.parent)
+    return NoMatchingStep(index, before, system.to_step(path.transition), differing, rounds)
 
 
-def _trace(system: TransitionSystem, path: _Path | None) -> Trace:
+def _path_to_trace(system: TransitionSystem, path: _Path | None) -> Trace:
     if path is None:
         return Trace(())
-    steps = [system.step(each.taken) for each in path.prefixes() if not each.is_stuttering]
+    steps = [system.to_step(each.transition) for each in path.prefixes() if not each.is_stuttering]
     return Trace(tuple(reversed(steps)))
 
 
-def _lasso(system: TransitionSystem, path: _Path, loop: int) -> Accepted:
+def _path_to_lasso(system: TransitionSystem, path: _Path, loop: int) -> AcceptedTrace:
     """Return `path`, which ends in the state after step `loop`, with its stem made shortest."""
-    steps = [*_trace(system, path).steps]
+    steps = [*_path_to_trace(system, path).steps]
     while 0 < loop < len(steps) - 1 and steps[loop - 1].state == steps[-2].state:
         steps.pop()
         loop -= 1
-    return Accepted(Trace(tuple(steps)), loop)
+    return AcceptedTrace(Trace(tuple(steps)), loop)
 
 
 def _mismatched_fields(
@@ -192,7 +196,9 @@ def _mismatched_fields(
 ) -> tuple[tuple[str, Value, Value], ...] | None:
     """Return the observed fields that a transition contradicts; `None` if it has no state."""
     outcome = transition[3]
-    reached = outcome.state if isinstance(outcome, StepError) else system.instances.state(outcome)
+    reached = (
+        outcome.state if isinstance(outcome, StepError) else system.instances.to_values(outcome)
+    )
     if reached is None:
         return None
     names = [each.name for each in system.program.module.fields]

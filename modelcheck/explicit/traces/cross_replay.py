@@ -11,8 +11,8 @@ from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.traces.replay import (
     ActionDisabled,
-    Misplaced,
-    Refused,
+    MisplacedStep,
+    RejectedStep,
     RejectionReason,
     UnexpectedError,
     UnknownAction,
@@ -45,8 +45,8 @@ class CrossReplayResult:
     """
 
     trace: Trace
-    apart: Divergence | None
-    refused: Refused | None
+    divergence: Divergence | None
+    refused: RejectedStep | None
 
 
 def cross_replay(program: Program, attempts: Sequence[ProjectedStep]) -> CrossReplayResult:
@@ -55,10 +55,10 @@ def cross_replay(program: Program, attempts: Sequence[ProjectedStep]) -> CrossRe
     Where a step has several outcomes, those closest to the recorded state are followed.
     """
     system = TransitionSystem(program)
-    with use_context(system.run):
+    with use_context(system.context):
         paths: list[tuple[Transition, ...]] = [()]
         divergence: Divergence | None = None
-        refused: Refused | None = None
+        refused: RejectedStep | None = None
         for index, attempt in enumerate(attempts):
             matches = [(path, _candidate_steps(system, path, attempt)) for path in paths]
             extensions = [
@@ -69,10 +69,10 @@ def cross_replay(program: Program, attempts: Sequence[ProjectedStep]) -> CrossRe
             ]
             if not extensions:
                 reason = next(match for _, match in matches if not isinstance(match, list))
-                refused = Refused(index, attempt.action, reason)
+                refused = RejectedStep(index, attempt.action, reason)
                 break
             differences = [
-                _differences(system, transition, attempt) for _, transition in extensions
+                _differing_fields(system, transition, attempt) for _, transition in extensions
             ]
             fewest = min(map(len, differences))
             nearest = [
@@ -84,14 +84,14 @@ def cross_replay(program: Program, attempts: Sequence[ProjectedStep]) -> CrossRe
             for path, transition in (extensions[position] for position in nearest):
                 extended.setdefault(transition[3], (*path, transition))
             paths = list(extended.values())
-        return CrossReplayResult(Trace(tuple(map(system.step, paths[0]))), divergence, refused)
+        return CrossReplayResult(Trace(tuple(map(system.to_step, paths[0]))), divergence, refused)
 
 
 def _candidate_steps(
     system: TransitionSystem, path: tuple[Transition, ...], attempt: ProjectedStep
 ) -> list[Transition] | RejectionReason:
     """Return the transitions that match a step after `path`, at least one, or why none does."""
-    transitions = _by_arguments(system, path, attempt)
+    transitions = _match_action_and_arguments(system, path, attempt)
     if not isinstance(transitions, list):
         return transitions
     chosen = [each for each in transitions if tuple(map(to_value, each[2])) == attempt.choices]
@@ -104,14 +104,14 @@ def _candidate_steps(
     )
 
 
-def _by_arguments(
+def _match_action_and_arguments(
     system: TransitionSystem, path: tuple[Transition, ...], attempt: ProjectedStep
 ) -> list[Transition] | RejectionReason:
     """Return the action's transitions with these arguments; extra parameters are free."""
     if (attempt.action is None) is not (not path):
-        return Misplaced("a trace has one initial state, before its first step")
+        return MisplacedStep("a trace has one initial state, before its first step")
     if attempt.action is None:
-        return list(system.initial())
+        return list(system.initial_transitions())
     actions = system.program.module.actions
     action = next((n for n, each in enumerate(actions) if each.name == attempt.action), INIT_ACTION)
     if action == INIT_ACTION:
@@ -122,24 +122,24 @@ def _by_arguments(
         return WrongArguments(attempt.action, given, parameters)
     state = path[-1][3]
     if isinstance(state, StepError):
-        return Misplaced("the previous step is an evaluation error")
-    transitions = system.steps_by(action, state)
-    matches = [each for each in transitions if _has(each, parameters, attempt.arguments)]
+        return MisplacedStep("the previous step is an evaluation error")
+    transitions = system.action_successors(action, state)
+    matches = [each for each in transitions if _has_arguments(each, parameters, attempt.arguments)]
     return matches or ActionDisabled(attempt.action, attempt.arguments)
 
 
-def _has(transition: Transition, parameters: Sequence[str], arguments: Binding) -> bool:
+def _has_arguments(transition: Transition, parameters: Sequence[str], arguments: Binding) -> bool:
     actual = dict(zip(parameters, map(to_value, transition[1]), strict=False))
     return all(actual.get(name) == value for name, value in arguments)
 
 
-def _differences(
+def _differing_fields(
     system: TransitionSystem, transition: Transition, attempt: ProjectedStep
 ) -> tuple[tuple[str, Value, Value], ...]:
     """Return the fields that differ from the recorded state, with both values."""
     if isinstance(transition[3], StepError):
         return ()
     names = (each.name for each in system.program.module.fields)
-    actual = dict(zip(names, system.instances.state(transition[3]), strict=True))
+    actual = dict(zip(names, system.instances.to_values(transition[3]), strict=True))
     pairs = ((name, given, actual[name]) for name, given in attempt.fields)
     return tuple(each for each in pairs if each[1] != each[2])

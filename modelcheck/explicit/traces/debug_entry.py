@@ -12,7 +12,7 @@ from modelcheck.explicit.cpython.execution import InstanceFactory
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
-from modelcheck.explicit.traces.replay import Refused, replay
+from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import Value
 from modelcheck.lang.order import place_of
@@ -38,31 +38,33 @@ class DebugCall:
     """Returns the current state of `instance`, or `None` while a field has no value."""
 
 
-def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Refused:
+def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | RejectedStep:
     """Replay `trace` up to step `number`, 0 being `@init`, and prepare to run that step.
 
     Requires: 0 <= `number` <= the depth of the trace.
     """
-    replayed = replay(spec_model(program), replace(trace, steps=trace.steps[: number + 1]))
-    if isinstance(replayed, Refused):
+    replayed = replay_trace(spec_model(program), replace(trace, steps=trace.steps[: number + 1]))
+    if isinstance(replayed, RejectedStep):
         return replayed
     step = replayed.trace.steps[number]
     module = program.module
     function = module.init if step.action is None else module.action(step.action).function
     before = replayed.trace.steps[number - 1].state if number else None
-    return _entry(program, function, step.arguments, before, _ReplayContext(step.choices, before))
+    return _prepare_call(
+        program, function, step.arguments, before, _ReplayContext(step.choices, before)
+    )
 
 
 def prepare_claim(
     program: Program, trace: Trace, name: str, binding: Binding
-) -> DebugCall | Refused:
+) -> DebugCall | RejectedStep:
     """Replay `trace`, and prepare to evaluate the claim `name` on its last state or step.
 
     A refinement mapping is given a blank abstract instance to fill.
     Requires: the last step of the trace is not an evaluation error.
     """
-    replayed = replay(spec_model(program), trace)
-    if isinstance(replayed, Refused):
+    replayed = replay_trace(spec_model(program), trace)
+    if isinstance(replayed, RejectedStep):
         return replayed
     steps = replayed.trace.steps
     before = steps[-2].state if replayed.trace.depth else None
@@ -70,13 +72,15 @@ def prepare_claim(
     if abstract is not None:
         replay_context = _ReplayContext((), None)
         mapping = program.module.refinement(name).function
-        call = _entry(program, mapping, (), steps[-1].state, replay_context)
-        return replace(call, arguments=(InstanceFactory(abstract).blank(),))
+        call = _prepare_call(program, mapping, (), steps[-1].state, replay_context)
+        return replace(call, arguments=(InstanceFactory(abstract).blank_instance(),))
     claim = next(each for each in program.module.claims if each.name == name)
-    return _entry(program, claim.function, binding, steps[-1].state, _ReplayContext((), before))
+    return _prepare_call(
+        program, claim.function, binding, steps[-1].state, _ReplayContext((), before)
+    )
 
 
-def _entry(
+def _prepare_call(
     program: Program,
     function: Function,
     binding: Binding,
@@ -84,10 +88,14 @@ def _entry(
     replay_context: _ReplayContext,
 ) -> DebugCall:
     instances = InstanceFactory(program)
-    instance = instances.blank() if state is None else _thawed(program, instances, state)
-    if replay_context.before_it is not None:
-        replay_context.previous = _thawed(program, instances, replay_context.before_it)
-    replay_context.ways = ActionPredicates(program, instances)
+    instance = (
+        instances.blank_instance() if state is None else _thawed_instance(program, instances, state)
+    )
+    if replay_context.previous_state is not None:
+        replay_context.previous = _thawed_instance(
+            program, instances, replay_context.previous_state
+        )
+    replay_context.predicates = ActionPredicates(program, instances)
     context = copy_context()
     context.run(current_run.set, replay_context)
     pairs = zip(binding, function.parameters, strict=False)
@@ -96,12 +104,12 @@ def _entry(
         attrgetter(function.name)(instance),
         tuple(to_object(value, each.type, program.classes) for (_, value), each in pairs),
         context,
-        lambda: instances.values_left(instance),
+        lambda: instances.unchecked_values(instance),
     )
 
 
-def _thawed(program: Program, instances: InstanceFactory, state: State) -> PyObject:
-    instance = instances.over(instances.packed(state))
+def _thawed_instance(program: Program, instances: InstanceFactory, state: State) -> PyObject:
+    instance = instances.instance_over(instances.intern_values(state))
     for each in program.module.fields:
         path, _, name = each.name.rpartition(".")
         owner = attrgetter(path)(instance) if path else instance
@@ -114,9 +122,9 @@ class _ReplayContext:
 
     def __init__(self, choices: tuple[Value, ...], previous_state: State | None) -> None:
         self._choices = list(choices)
-        self.before_it = previous_state
+        self.previous_state = previous_state
         self.previous: PyObject = None
-        self.ways: ActionPredicates | None = None
+        self.predicates: ActionPredicates | None = None
         """Set by `_prepare_call`."""
 
     def choose(self, options: Sequence[PyObject]) -> PyObject:
@@ -131,9 +139,9 @@ class _ReplayContext:
         return self.previous
 
     def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
-        if action is None or self.previous is None or self.ways is None:
+        if action is None or self.previous is None or self.predicates is None:
             return self.previous is not None
-        return self.ways.happened(self.previous, action, first)
+        return self.predicates.happened(self.previous, action, first)
 
     def possible(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
-        return self.ways is not None and self.ways.possible(action, first)
+        return self.predicates is not None and self.predicates.possible(action, first)

@@ -31,42 +31,42 @@ class SafetyMonitor:
         self._claims = ClaimEvaluator(system, None if self._monitors_errors else frozenset({name}))
         self._cache: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
 
-    def after(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
+    def check_step(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
         """Return the claim's hit on a step, if any; `before` is `None` for an initial state."""
         if isinstance(outcome, StepError):
             kind = ClaimKind.EVALUATION
             return Hit(self._name, kind, message=outcome.message) if self._monitors_errors else None
-        key = before if self._claims.looks_at_steps or self._monitors_errors else None, outcome
+        key = before if self._claims.checks_steps or self._monitors_errors else None, outcome
         if key not in self._cache:
-            self._cache[key] = self._asked(before, outcome)
+            self._cache[key] = self._evaluate_uncached(before, outcome)
         return self._cache[key]
 
-    def _asked(self, before: InternedState | None, after: InternedState) -> Hit | None:
+    def _evaluate_uncached(self, before: InternedState | None, after: InternedState) -> Hit | None:
         claims = self._claims
-        hits = claims.of_state(after) + claims.outside(after)[1]
+        hits = claims.check_state(after) + claims.check_state_constraints(after)[1]
         if before is None:
-            hits += claims.of_start(after)
-        elif claims.looks_at_steps:
-            hits += claims.of_step(before, after)
-        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._system.steps(after)):
-            hits += claims.of_stuck(after)
+            hits += claims.check_initial_state(after)
+        elif claims.checks_steps:
+            hits += claims.check_step(before, after)
+        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._system.successors(after)):
+            hits += claims.check_deadlock(after)
         return next((each for each in hits if each.name == self._name), None)
 
-    def leaves(self, before: InternedState | None, state: InternedState) -> bool:
+    def excludes_step_or_state(self, before: InternedState | None, state: InternedState) -> bool:
         """Return whether a constraint excludes the step or the state that it leads to."""
-        return self._claims.leaves(before, state)
+        return self._claims.excludes_step_or_state(before, state)
 
-    def along(self, trace: Trace) -> int | None:
+    def first_hit_index(self, trace: Trace) -> int | None:
         """Return the index of the first step with a hit, if any.
 
         Requires: `trace` is a behaviour of the program.
         """
         if trace.steps[-1].error is not None and self._monitors_errors:
             return trace.depth
-        intern = self._system.instances.packed
+        intern = self._system.instances.intern_values
         completed = [each.state for each in trace.steps if each.error is None]
         states = [None, *(intern(each) for each in completed if each is not None)]
         for index, (before, after) in enumerate(pairwise(states)):
-            if after is not None and self.after(before, after) is not None:
+            if after is not None and self.check_step(before, after) is not None:
                 return index
         return None

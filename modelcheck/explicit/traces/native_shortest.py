@@ -14,7 +14,7 @@ from enum import IntEnum, auto
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.abi.search_context import ACTION, DEADLOCK, RAISED, SearchField
+from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, DEADLOCK, RAISED, SearchField
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
 from modelcheck.explicit.codegen.llvm.dsl import (
@@ -22,18 +22,23 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     Array,
     FunctionBuilder,
     Loop,
-    declare,
-    define,
+    declare_function,
+    define_function,
 )
 from modelcheck.explicit.jit.compiler import OptLevel, load_objects
-from modelcheck.explicit.jit.tiered_compilation import object_code
+from modelcheck.explicit.jit.tiered_compilation import compile_cached
 from modelcheck.explicit.kernel.hash_table import define_find
 from modelcheck.explicit.kernel.state_vector import hash_state
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.search.initial_states import each_state
+from modelcheck.explicit.search.initial_states import iter_packed_states
 from modelcheck.explicit.store.memory import Region
 from modelcheck.explicit.store.worker_buffers import U64Array
-from modelcheck.explicit.traces.shortest import BEAM_WIDTH, NextStep, Target, steps_on
+from modelcheck.explicit.traces.shortest import (
+    BEAM_WIDTH,
+    NextStep,
+    TraceTarget,
+    steps_on_shortest_paths,
+)
 
 if TYPE_CHECKING:
     from modelcheck.explicit.abi.state_ids import StateIdFormat
@@ -46,15 +51,15 @@ if TYPE_CHECKING:
     from modelcheck.explicit.search.fallback import ReferenceFallback
     from modelcheck.explicit.search.initial_states import InitialStates
     from modelcheck.explicit.search.interface import SearchResult
-    from modelcheck.explicit.traces.shortest import StepsOf
+    from modelcheck.explicit.traces.shortest import SuccessorFunction
 
 _MAX_SUCCESSORS: Final = 1 << 14
 """A state with more successors is expanded by the Python engine."""
 _BATCH_SIZE: Final = 1 << 14
 """The number of states in one uninterruptible native call."""
-_LARGEST: Final = (1 << 63) - 1
+_MAX_I64: Final = (1 << 63) - 1
 """Larger values are negative, which is how `expand` bails out."""
-_FAULTS: Final = 32
+_FAULT_BITS: Final = 32
 """The width of a fault count."""
 
 
@@ -76,7 +81,7 @@ class _SweepField(IntEnum):
     END = auto()
 
 
-_PLACES: Final = 9
+_SWEEP_CONTEXT_WORDS: Final = 9
 
 _Sweep: TypeAlias = Callable[[int, int, int, int], int]
 """Labels a range of state ids; returns its end, or the first id on which it bails out."""
@@ -87,13 +92,13 @@ class SweepFunctions:
     """The compiled sweeps, which take addresses and state ids."""
 
     engine: LLVMObject  # # owns the code; llvmlite is untyped
-    ends: _Sweep
+    label_deadlocks: _Sweep
     """Labels the non-final states without successors."""
-    last: _Sweep
+    label_last_steps: _Sweep
     """Labels the states with a step that hits the target."""
-    near: _Sweep
+    label_level: _Sweep
     """Labels the states with a step to a labelled state of the next level."""
-    number: Callable[[int, int], int]
+    find_state_id: Callable[[int, int], int]
     """Returns the id of a packed state's canonical form."""
 
 
@@ -105,9 +110,9 @@ class NativePathOracle:
         functions: SweepFunctions,
         search: SearchResult,
         fallback: ReferenceFallback,
-        successors: StepsOf,
+        successors: SuccessorFunction,
         initial: InitialStates,
-        target: Target,
+        target: TraceTarget,
     ) -> None:
         """Sweep backward from `target`.
 
@@ -115,27 +120,27 @@ class NativePathOracle:
         """
         self._functions, self._search, self._target = functions, search, target
         self._initial, self._successors = initial, successors
-        self._fallback, self._system = fallback, fallback.machine
+        self._fallback, self._system = fallback, fallback.system
         is_fault = bytes(each.fault for each in self._system.program.module.actions)
         arrays = search.arrays
         self._levels = [arrays.level(depth) for depth in range(len(arrays.level_starts))]
-        self._context = U64Array(_PLACES)
+        self._context = U64Array(_SWEEP_CONTEXT_WORDS)
         sizes = {
-            _SweepField.FAULTS: arrays.stored * _FAULTS // 8,
+            _SweepField.FAULTS: arrays.stored_count * _FAULT_BITS // 8,
             _SweepField.IS_FAULT: len(is_fault),
             _SweepField.OUT: _MAX_SUCCESSORS * arrays.words * 8,
-            _SweepField.ACTIONS: _MAX_SUCCESSORS * ACTION // 8,
+            _SweepField.ACTIONS: _MAX_SUCCESSORS * ACTION_ID_BITS // 8,
         }
         self._regions = {field: Region(max(1, size)) for field, size in sizes.items()}
         for field, region in self._regions.items():
             self._context[field] = region.address
-        self._faults = (ctypes.c_uint32 * arrays.stored).from_address(
+        self._faults = (ctypes.c_uint32 * arrays.stored_count).from_address(
             self._context[_SweepField.FAULTS]
         )
         ctypes.memmove(self._context[_SweepField.IS_FAULT], is_fault, len(is_fault))
-        self._look_back()
+        self._sweep_backward()
 
-    def _look_back(self) -> None:
+    def _sweep_backward(self) -> None:
         target, functions, bits = self._target, self._functions, self._fallback.bits
         state_bits = {each.name: 1 << bit for bit, each in enumerate(bits.states)}
         self._context[_SweepField.BITS] = (state_bits | {"deadlock": 1 << DEADLOCK}).get(
@@ -144,18 +149,22 @@ class NativePathOracle:
         step_bits = {each.name: 1 << bit for bit, each in enumerate(bits.steps)}
         self._context[_SweepField.STEP_BITS] = step_bits.get(target.key[1], 0)
         depth = target.depth
-        if target.is_over:
-            self._sweep(functions.ends, depth, partial(self._shown, None))
+        if target.is_terminal:
+            self._sweep_level(functions.label_deadlocks, depth, partial(self._faults_if_hit, None))
         elif depth > 0:
             depth -= 1
-            self._sweep(functions.last, depth, partial(self._fewest, depth + 1))
+            self._sweep_level(
+                functions.label_last_steps, depth, partial(self._fewest_faults_from, depth + 1)
+            )
         for level in reversed(range(depth)):
             following = self._levels[level + 1]
             self._context[_SweepField.BEGIN] = following.start
             self._context[_SweepField.END] = following.stop
-            self._sweep(functions.near, level, partial(self._fewest, level + 1))
+            self._sweep_level(
+                functions.label_level, level, partial(self._fewest_faults_from, level + 1)
+            )
 
-    def _sweep(
+    def _sweep_level(
         self, function: _Sweep, level: int, slow_path: Callable[[InternedState], int | None]
     ) -> None:
         """Label the states of a level, calling `slow_path` where compiled code bails out."""
@@ -165,33 +174,35 @@ class NativePathOracle:
             until = min(state_id + _BATCH_SIZE, end)
             state_id = function(*contexts, state_id, until)
             if state_id < until:
-                faults = slow_path(self._fallback.known(self._search.state(state_id)))
+                faults = slow_path(self._fallback.to_interned(self._search.state(state_id)))
                 self._faults[state_id] = 0 if faults is None else faults + 1
                 state_id += 1
 
-    def _shown(self, before: InternedState | None, after: Outcome) -> int | None:
-        return None if self._target.shown(before, after) is None else 0
+    def _faults_if_hit(self, before: InternedState | None, after: Outcome) -> int | None:
+        return None if self._target.hit_on_step(before, after) is None else 0
 
-    def _fewest(self, depth: int, state: InternedState) -> int | None:
+    def _fewest_faults_from(self, depth: int, state: InternedState) -> int | None:
         is_fault = self._system.is_fault
         steps = self.next_steps(depth, state)
-        return min((each.left + is_fault(each.taken) for each in steps), default=None)
+        return min((each.faults_ahead + is_fault(each.transition) for each in steps), default=None)
 
     def next_steps(self, depth: int, state: PyObject) -> Sequence[NextStep]:
         """Return the steps that continue a shortest path."""
         if depth == 0:
-            return self._starts()
-        is_last = depth == self._target.depth and not self._target.is_over
-        faults_after = partial(self._shown if is_last else partial(self._after, depth), state)
-        return steps_on(self._successors(state), faults_after)
+            return self._best_initial_steps()
+        is_last = depth == self._target.depth and not self._target.is_terminal
+        faults_after = partial(
+            self._faults_if_hit if is_last else partial(self._faults_after_step, depth), state
+        )
+        return steps_on_shortest_paths(self._successors(state), faults_after)
 
-    def _starts(self) -> Sequence[NextStep]:
+    def _best_initial_steps(self) -> Sequence[NextStep]:
         """Return up to `BEAM_WIDTH` of the initial states with the fewest faults ahead."""
         fewest = 0
         candidates: dict[bytes, int] = {}
         size = self._search.arrays.words * 8
-        for index, packed in enumerate(each_state(self._initial, size)):
-            faults = self._known(0, packed)
+        for index, packed in enumerate(iter_packed_states(self._initial, size)):
+            faults = self._lookup_faults(0, packed)
             if faults is None:
                 continue
             if faults < fewest or not candidates:
@@ -200,19 +211,21 @@ class NativePathOracle:
             if faults == fewest and len(candidates) < BEAM_WIDTH:
                 candidates.setdefault(packed, index)
         id_format = list(candidates.values())
-        pairs = zip(id_format, self._initial.taken(id_format), strict=True)
+        pairs = zip(id_format, self._initial.transitions_at(id_format), strict=True)
         return [NextStep(index, transition, transition[3], fewest) for index, transition in pairs]
 
-    def _after(self, depth: int, before: InternedState, state: Outcome) -> int | None:
+    def _faults_after_step(self, depth: int, before: InternedState, state: Outcome) -> int | None:
         """Return the fewest faults ahead of a step's target, if it is on a shortest path."""
         if isinstance(state, StepError):
             return None
         size = self._search.arrays.words * 8
-        return self._known(depth, self._fallback.after(before, state).to_bytes(size, "little"))
+        return self._lookup_faults(
+            depth, self._fallback.pack_successor(before, state).to_bytes(size, "little")
+        )
 
-    def _known(self, depth: int, packed: bytes) -> int | None:
+    def _lookup_faults(self, depth: int, packed: bytes) -> int | None:
         buffer = ctypes.create_string_buffer(packed, len(packed))
-        state_id = self._functions.number(
+        state_id = self._functions.find_state_id(
             self._search.arrays.context_address, ctypes.addressof(buffer)
         )
         if state_id not in self._levels[depth]:
@@ -220,14 +233,16 @@ class NativePathOracle:
         return self._faults[state_id] - 1 if self._faults[state_id] else None
 
 
-def functions_for(code: SpecCode, spec_engine: LLVMObject, cache: Cache) -> SweepFunctions:
+def compile_sweep_functions(
+    code: SpecCode, spec_engine: LLVMObject, cache: Cache
+) -> SweepFunctions:
     """Compile the sweeps against the spec's functions in `spec_engine`.
 
     Requires: `spec_engine` outlives the result.
     """
     has_orbits, has_steps = code.kernel.canonical is not None, bool(code.bits.steps)
     imports = {
-        "expand": (64, 64, ACTION, 0),
+        "expand": (64, 64, ACTION_ID_BITS, 0),
         "judge": (64,),
         **({"judge_step": (64, 64)} if has_steps else {}),
         **({"canonical": (64,)} if has_orbits else {}),
@@ -235,14 +250,14 @@ def functions_for(code: SpecCode, spec_engine: LLVMObject, cache: Cache) -> Swee
     module = llvm.Module("backward_sweep")
     for name, arguments in imports.items():
         binding.add_symbol(name, spec_engine.get_function_address(name))
-        declare(module, name, arguments)
-    words, id_format = code.layout.words, code.kernel.indexes
+        declare_function(module, name, arguments)
+    words, id_format = code.layout.words, code.kernel.id_format
     define_find(module, words, id_format)
-    _define_number(module, words, has_orbits=has_orbits)
-    _define_ends(module, words, id_format)
-    _define_near(module, words, id_format)
-    _define_last(module, words, id_format, has_steps=has_steps)
-    engine = load_objects([object_code(str(module), OptLevel.PLAIN, cache)])
+    _define_find_state_id(module, words, has_orbits=has_orbits)
+    _define_deadlock_sweep(module, words, id_format)
+    _define_level_sweep(module, words, id_format)
+    _define_last_step_sweep(module, words, id_format, has_steps=has_steps)
+    engine = load_objects([compile_cached(str(module), OptLevel.LIGHT, cache)])
 
     def load_function(name: str, arguments: int) -> Callable[..., int]:
         prototype = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * arguments)
@@ -252,17 +267,19 @@ def functions_for(code: SpecCode, spec_engine: LLVMObject, cache: Cache) -> Swee
     return SweepFunctions(engine, deadlocks, last_steps, level, load_function("number", 2))
 
 
-def _define_number(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
+def _define_find_state_id(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
     """Emit `number(search, state)`: the id of the state's canonical form, or `NOWHERE`."""
 
     def emit(code: FunctionBuilder, search: Array, state: Array) -> None:
         if has_orbits:
             code.call("canonical", state)
-        table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        store, hash_ = search.array(SearchField.STORE), hash_state(code, words, state)
-        code.give(code.call("kernel.find", table, buckets, store, hash_, state, code.scratch(1)))
+        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        store, hash_ = search.load_array(SearchField.STORE), hash_state(code, words, state)
+        code.ret(
+            code.call("kernel.find", table, buckets, store, hash_, state, code.alloca_array(1))
+        )
 
-    define(module, "number", (64, 64), emit, is_public=True)
+    define_function(module, "number", (64, 64), emit, is_public=True)
 
 
 def _define_sweep(
@@ -280,26 +297,29 @@ def _define_sweep(
 
     def emit(code: FunctionBuilder, search: Array, sweep: Array, start: U64, until: U64) -> None:
         store, parents = (
-            search.array(SearchField.STORE),
-            search.array(SearchField.PARENTS, id_format.bits),
+            search.load_array(SearchField.STORE),
+            search.load_array(SearchField.PARENTS, id_format.bits),
         )
-        out, actions = sweep.array(_SweepField.OUT), sweep.array(_SweepField.ACTIONS, ACTION)
+        out, actions = (
+            sweep.load_array(_SweepField.OUT),
+            sweep.load_array(_SweepField.ACTIONS, ACTION_ID_BITS),
+        )
         cursor = code.variable(start)
         with code.loop() as loop:
             state = cursor.get()
-            loop.leave_if(state >= until)
-            with code.when(parents[state] < id_format.outside):
-                source = store.from_(state * words)
-                count = code.call("expand", source, out, actions, code.number(_MAX_SUCCESSORS))
-                loop.leave_if(count > _LARGEST)
+            loop.break_if(state >= until)
+            with code.when(parents[state] < id_format.excluded_flag):
+                source = store.offset(state * words)
+                count = code.call("expand", source, out, actions, code.u64(_MAX_SUCCESSORS))
+                loop.break_if(count > _MAX_I64)
                 emit_body(code, loop, search, sweep, state, source, count)
             cursor.set(state + 1)
-        code.give(cursor.get())
+        code.ret(cursor.get())
 
-    define(module, name, (64, 64, 0, 0), emit, is_public=True)
+    define_function(module, name, (64, 64, 0, 0), emit, is_public=True)
 
 
-def _define_ends(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+def _define_deadlock_sweep(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
     def emit_body(
         code: FunctionBuilder,
         loop: Loop,
@@ -311,17 +331,17 @@ def _define_ends(module: LLVMObject, words: int, id_format: StateIdFormat) -> No
     ) -> None:
         with code.when(count.equals(0)):
             claim_bits = code.call("judge", source)
-            loop.leave_if((claim_bits >> RAISED).differs(0))
+            loop.break_if((claim_bits >> RAISED).differs(0))
             targets_deadlock = (sweep[_SweepField.BITS] >> DEADLOCK).differs(0)
             with code.when(
                 (claim_bits & search[SearchField.FINAL_MASK]).equals(0) & targets_deadlock
             ):
-                sweep.array(_SweepField.FAULTS, _FAULTS)[state] = 1
+                sweep.load_array(_SweepField.FAULTS, _FAULT_BITS)[state] = 1
 
     _define_sweep(module, "ends", words, id_format, emit_body)
 
 
-def _define_near(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+def _define_level_sweep(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
     def emit_body(
         code: FunctionBuilder,
         _: Loop,
@@ -331,20 +351,23 @@ def _define_near(module: LLVMObject, words: int, id_format: StateIdFormat) -> No
         __: Array,
         count: U64,
     ) -> None:
-        faults, out = sweep.array(_SweepField.FAULTS, _FAULTS), sweep.array(_SweepField.OUT)
-        with code.span(0, count) as step:
-            target_id = code.call("number", search, out.from_(step * words))
+        faults, out = (
+            sweep.load_array(_SweepField.FAULTS, _FAULT_BITS),
+            sweep.load_array(_SweepField.OUT),
+        )
+        with code.for_range(0, count) as step:
+            target_id = code.call("number", search, out.offset(step * words))
             with code.when(
                 (target_id >= sweep[_SweepField.BEGIN]) & (target_id < sweep[_SweepField.END])
             ):
                 remaining = faults[target_id]
                 with code.when(remaining.differs(0)):
-                    _relax(code, sweep, state, step, remaining)
+                    _emit_relaxation(code, sweep, state, step, remaining)
 
     _define_sweep(module, "near", words, id_format, emit_body)
 
 
-def _define_last(
+def _define_last_step_sweep(
     module: LLVMObject, words: int, id_format: StateIdFormat, *, has_steps: bool
 ) -> None:
     def emit_body(
@@ -356,28 +379,30 @@ def _define_last(
         source: Array,
         count: U64,
     ) -> None:
-        with code.span(0, count) as step:
-            after = sweep.array(_SweepField.OUT).from_(step * words)
+        with code.for_range(0, count) as step:
+            after = sweep.load_array(_SweepField.OUT).offset(step * words)
             state_bits = code.call("judge", after)
-            step_bits = code.call("judge_step", source, after) if has_steps else code.number(0)
-            loop.leave_if(((state_bits | step_bits) >> RAISED).differs(0))
+            step_bits = code.call("judge_step", source, after) if has_steps else code.u64(0)
+            loop.break_if(((state_bits | step_bits) >> RAISED).differs(0))
             hit_bits = (state_bits & sweep[_SweepField.BITS]) | (
                 step_bits & sweep[_SweepField.STEP_BITS]
             )
             with code.when(hit_bits.differs(0)):
-                _relax(code, sweep, state, step, code.number(1))
+                _emit_relaxation(code, sweep, state, step, code.u64(1))
 
     _define_sweep(module, "last", words, id_format, emit_body)
 
 
-def _relax(code: FunctionBuilder, sweep: Array, state: U64, step: U64, remaining: U64) -> None:
+def _emit_relaxation(
+    code: FunctionBuilder, sweep: Array, state: U64, step: U64, remaining: U64
+) -> None:
     """Lower the state's label to `remaining` plus the step's own fault, if that is less."""
     faults, actions = (
-        sweep.array(_SweepField.FAULTS, _FAULTS),
-        sweep.array(_SweepField.ACTIONS, ACTION),
+        sweep.load_array(_SweepField.FAULTS, _FAULT_BITS),
+        sweep.load_array(_SweepField.ACTIONS, ACTION_ID_BITS),
     )
     candidate, current = (
-        remaining + sweep.array(_SweepField.IS_FAULT, 8)[actions[step]],
+        remaining + sweep.load_array(_SweepField.IS_FAULT, 8)[actions[step]],
         faults[state],
     )
     with code.when(current.equals(0) | (candidate < current)):

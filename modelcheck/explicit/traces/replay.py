@@ -105,7 +105,7 @@ class MissingError:
 
 
 @dataclass(frozen=True, slots=True)
-class Misplaced:
+class MisplacedStep:
     """An initial state after a step, a step before any state, or a step after an error."""
 
     message: str
@@ -119,12 +119,12 @@ RejectionReason: TypeAlias = (
     | StateMismatch
     | UnexpectedError
     | MissingError
-    | Misplaced
+    | MisplacedStep
 )
 
 
 @dataclass(frozen=True, slots=True)
-class Accepted:
+class AcceptedTrace:
     """The model allows every step; `trace` has all choices and states filled in.
 
     `loop` is set for an inferred lasso: the step to whose state the last step returns.
@@ -135,26 +135,30 @@ class Accepted:
 
 
 @dataclass(frozen=True, slots=True)
-class Refused:
+class RejectedStep:
     """The first step that the model rejects, 0 being the initial state."""
 
     step: int
     action: str | None
-    why: RejectionReason
+    reason: RejectionReason
 
 
-def replay(model: Model, trace: Trace) -> Accepted | Refused:
+def replay_trace(model: Model, trace: Trace) -> AcceptedTrace | RejectedStep:
     """Check that `trace` is a behaviour of `model`, and fill in its missing states and choices.
 
     A step without a state may lead to any; one without choices may make any that lead to its
     state.  If several paths match, the first in the model's order is accepted.
     """
     path = replay_transitions(model, trace)
-    return path if isinstance(path, Refused) else Accepted(Trace(tuple(map(model.to_step, path))))
+    return (
+        path
+        if isinstance(path, RejectedStep)
+        else AcceptedTrace(Trace(tuple(map(model.to_step, path))))
+    )
 
 
-def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | Refused:
-    """Like `replay`, but return the model's own transitions."""
+def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | RejectedStep:
+    """Like `replay_trace`, but return the model's own transitions."""
     with model.activate():
         paths: list[tuple[Transition, ...]] = [()]
         for index, step in enumerate(trace.steps):
@@ -168,7 +172,7 @@ def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | R
                 else:
                     reasons.append(matches)
             if not extended:
-                return Refused(index, step.action, reasons[0])
+                return RejectedStep(index, step.action, reasons[0])
             paths = list(extended.values())
         return paths[0]
 
@@ -227,7 +231,7 @@ def _match_action_and_arguments(
 ) -> list[Transition] | RejectionReason:
     if step.action is None:
         if before is not None:
-            return Misplaced("the trace has a second initial state")
+            return MisplacedStep("the trace has a second initial state")
         return list(model.initial_transitions())
     actions = model.signature.actions
     action = _action_index(model, step.action)
@@ -238,9 +242,9 @@ def _match_action_and_arguments(
     if given != parameters[: len(given)]:
         return WrongArguments(step.action, given, parameters)
     if before is None:
-        return Misplaced("the trace begins with a step, not with an initial state")
+        return MisplacedStep("the trace begins with a step, not with an initial state")
     if isinstance(before, StepError):
-        return Misplaced("the trace continues after an evaluation error")
+        return MisplacedStep("the trace continues after an evaluation error")
     # A transition lacks the arguments from the first one whose domain raised.
     transitions = [
         each

@@ -29,7 +29,7 @@ class Shrinker:
         self._claims = model.claims(None)
         self._steps_left = 0
 
-    def shortened(self, path: tuple[Transition, ...], hit: Hit) -> tuple[Transition, ...]:
+    def shrink(self, path: tuple[Transition, ...], hit: Hit) -> tuple[Transition, ...]:
         """Return a subtrace with the same hit, from which no single step can be removed.
 
         A long trace may exhaust the budget of steps, which is the same on every machine, before it
@@ -42,7 +42,7 @@ class Shrinker:
             start = len(best) - size
             is_shorter = False
             while start >= 1:
-                candidate = self._without(best, start, start + size, hit)
+                candidate = self._try_removing_steps(best, start, start + size, hit)
                 if candidate is not None:
                     best, is_shorter = candidate, True
                 start = min(start - size, len(best) - size)
@@ -50,7 +50,7 @@ class Shrinker:
                 size //= 2
         return best
 
-    def _without(
+    def _try_removing_steps(
         self, path: tuple[Transition, ...], start: int, end: int, hit: Hit
     ) -> tuple[Transition, ...] | None:
         """Replay `path` without `path[start:end]`; return the result if it still ends in `hit`."""
@@ -67,25 +67,27 @@ class Shrinker:
                 return None
             kept.append(replayed)
         candidate = tuple(kept)
-        return candidate if self._shows(candidate, hit) else None
+        return candidate if self._ends_in_hit(candidate, hit) else None
 
-    def _shows(self, path: tuple[Transition, ...], hit: Hit) -> bool:
+    def _ends_in_hit(self, path: tuple[Transition, ...], hit: Hit) -> bool:
         expected = hit.kind, hit.name, hit.raiser
-        return any((each.kind, each.name, each.raiser) == expected for each in self._hits(path))
+        return any(
+            (each.kind, each.name, each.raiser) == expected for each in self._hits_at_end(path)
+        )
 
-    def _hits(self, path: tuple[Transition, ...]) -> Iterator[Hit]:
+    def _hits_at_end(self, path: tuple[Transition, ...]) -> Iterator[Hit]:
         claims, last = self._claims, path[-1][3]
         if isinstance(last, StepError):
             yield Hit("evaluation", ClaimKind.EVALUATION, (), last.message)
             return
-        yield from claims.of_state(last) + claims.outside(last)[1]
+        yield from claims.check_state(last) + claims.check_state_constraints(last)[1]
         before = path[-2][3] if len(path) > 1 else None
         if before is None:
-            yield from claims.of_start(last)
+            yield from claims.check_initial_state(last)
         elif not isinstance(before, StepError):
-            yield from claims.of_step(before, last)
+            yield from claims.check_step(before, last)
         if not list(self._model.successors(last)):
-            yield from claims.of_stuck(last)
+            yield from claims.check_deadlock(last)
 
 
 def _remove_cycles(path: Iterable[Transition]) -> tuple[Transition, ...]:

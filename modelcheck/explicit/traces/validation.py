@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.traces.replay import InvalidChoice, Refused, replay_transitions
+from modelcheck.explicit.traces.replay import InvalidChoice, RejectedStep, replay_transitions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
@@ -43,7 +43,7 @@ def complete_by_replay(model: Model, trace: Trace, hit: Hit) -> tuple[Trace, Hit
     """
     model = model.fresh_copy()
     outcome = replay_transitions(model, trace)
-    if isinstance(outcome, Refused) and isinstance(outcome.why, InvalidChoice):
+    if isinstance(outcome, RejectedStep) and isinstance(outcome.reason, InvalidChoice):
         without_choices = Trace(tuple(replace(step, choices=()) for step in trace.steps))
         outcome = replay_transitions(model, without_choices)
     path = _require_accepted(outcome, hit.name)
@@ -72,19 +72,23 @@ def _hits_at_end(
         return [Hit("evaluation", ClaimKind.EVALUATION, (), last.message)]
     claims = model.claims(names)
     with model.activate():
-        hits = claims.of_state(last) + claims.outside(last)[1]
-        hits += claims.of_step(path[-2][3], last) if len(path) > 1 else claims.of_start(last)
+        hits = claims.check_state(last) + claims.check_state_constraints(last)[1]
+        hits += (
+            claims.check_step(path[-2][3], last)
+            if len(path) > 1
+            else claims.check_initial_state(last)
+        )
         checks_deadlock = names is None or "deadlock" in names
         if checks_deadlock and not any(True for _ in model.successors(last)):
-            hits += claims.of_stuck(last)
+            hits += claims.check_deadlock(last)
     return hits
 
 
 def _require_accepted(
-    outcome: tuple[Transition, ...] | Refused, claim: str
+    outcome: tuple[Transition, ...] | RejectedStep, claim: str
 ) -> tuple[Transition, ...]:
-    if isinstance(outcome, Refused):
-        message = f"step {outcome.step} of the trace for {claim}: {outcome.why.message}"
+    if isinstance(outcome, RejectedStep):
+        message = f"step {outcome.step} of the trace for {claim}: {outcome.reason.message}"
         raise InternalError(message)
     return outcome
 

@@ -7,7 +7,12 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.vacuity.hidden_deadlock import is_deadlock_and_error_free
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.free_variables import free_variables
-from modelcheck.semantics.results.vacuity import MaskedDeadlock, NeverFinal, Unread, Untested
+from modelcheck.semantics.results.vacuity import (
+    MaskedDeadlock,
+    NeverFinal,
+    UnusedParameter,
+    VacuousPass,
+)
 from modelcheck.semantics.results.verdict import Holds
 from modelcheck.semantics.trace import Trace
 
@@ -27,7 +32,7 @@ def vacuity_diagnostics(
     uncovered: AbstractSet[int],
     never_final: Iterable[str],
     properties: tuple[PropertyResult, ...],
-) -> tuple[Untested, ...]:
+) -> tuple[VacuousPass, ...]:
     """Return the vacuity notes on the claims that hold, in source order, and then on finals.
 
     `uncovered` has the coverage probes that were never hit. `never_final` names the `@final`
@@ -36,25 +41,27 @@ def vacuity_diagnostics(
     Requires: the search was exhaustive.
     """
     holding = {each.name for each in properties if isinstance(each.verdict, Holds)}
-    clauses = [Untested(name, why) for name, why in instrumented.told(uncovered)]
-    notes: list[Untested] = []
+    clauses = [VacuousPass(name, why) for name, why in instrumented.unreached_clauses(uncovered)]
+    notes: list[VacuousPass] = []
     for claim in module.claims:
         if claim.name in holding:
             notes += [each for each in clauses if each.name == claim.name]
-            notes += [Untested(claim.name, Unread(each)) for each in _unused_parameters(claim)]
+            notes += [
+                VacuousPass(claim.name, UnusedParameter(each)) for each in _unused_parameters(claim)
+            ]
     never = set(never_final) if is_deadlock_and_error_free(properties) else set[str]()
-    finals = (each.name for each in module.of_kind(ClaimKind.FINAL))
-    return *notes, *(Untested(name, NeverFinal()) for name in finals if name in never)
+    finals = (each.name for each in module.claims_of_kind(ClaimKind.FINAL))
+    return *notes, *(VacuousPass(name, NeverFinal()) for name in finals if name in never)
 
 
 def hidden_deadlock_diagnostic(
     machine: TransitionSystem, trace: Iterable[Transition], masking: Iterable[int]
-) -> Untested:
+) -> VacuousPass:
     """Return the note for a deadlock, at the end of `trace`, that `masking` actions hide."""
     names = tuple(
         machine.program.module.actions[action_id].name for action_id in dict.fromkeys(masking)
     )
-    return Untested("deadlock", MaskedDeadlock(Trace(tuple(map(machine.step, trace))), names))
+    return VacuousPass("deadlock", MaskedDeadlock(Trace(tuple(map(machine.to_step, trace))), names))
 
 
 def _unused_parameters(claim: Claim) -> Iterator[str]:

@@ -32,7 +32,9 @@ CYCLE_SEARCH_LIMIT: Final = 4096
 """The number of leading states that are searched for a cycle."""
 
 
-def may_be_hidden(properties: tuple[PropertyResult, ...], names: frozenset[str] | None) -> bool:
+def should_check_hidden_deadlock(
+    properties: tuple[PropertyResult, ...], names: frozenset[str] | None
+) -> bool:
     """Return whether deadlock checking is selected and found no deadlock or error."""
     return is_deadlock_and_error_free(properties) and (
         names is None or ClaimKind.DEADLOCK.value in names
@@ -50,42 +52,42 @@ class HiddenDeadlockDetector(Generic[_S]):
 
     def __init__(self, masking: AbstractSet[int], *, has_finals: bool) -> None:
         """Start with the ids of all actions that may mask a deadlock."""
-        self._always = set(masking)
+        self._always_enabled = set(masking)
         self._taken = set[int]()
         self._has_finals = has_finals
-        self._noted: dict[_S, tuple[tuple[int, _S], ...]] = {}
+        self._candidates: dict[_S, tuple[tuple[int, _S], ...]] = {}
 
-    def look(
+    def record_state(
         self, state: _S, edges: Sequence[tuple[int, _S]], is_final: Callable[[], bool]
     ) -> None:
         """Record the (action, successor) edges of a state, which must have at least one."""
         enabled = {action for action, _ in edges}
         self._taken |= enabled
-        if not self._always <= enabled and not is_final():
-            self._always &= enabled
+        if not self._always_enabled <= enabled and not is_final():
+            self._always_enabled &= enabled
         if self._is_idle(state, edges):
-            self._noted[state] = tuple(edges)
+            self._candidates[state] = tuple(edges)
 
     def _is_idle(self, state: _S, edges: Iterable[tuple[int, _S]]) -> bool:
         return all(
-            action in self._always or (self._has_finals and after == state)
+            action in self._always_enabled or (self._has_finals and after == state)
             for action, after in edges
         )
 
     @property
-    def is_all_always(self) -> bool:
+    def are_all_always_enabled(self) -> bool:
         """Whether every action that was ever taken is always enabled."""
-        return self._taken <= self._always
+        return self._taken <= self._always_enabled
 
-    def is_other(self, action: int, before: _S, after: _S) -> bool:
+    def is_progress_step(self, action: int, before: _S, after: _S) -> bool:
         """Return whether a step changes the state, by an action that is not always enabled."""
-        return action not in self._always and after != before
+        return action not in self._always_enabled and after != before
 
-    def found(self, is_final: Callable[[_S], bool]) -> set[_S]:
+    def hidden_deadlocks(self, is_final: Callable[[_S], bool]) -> set[_S]:
         """Return the hidden deadlocks, once every state has been recorded."""
         successors = {
             state: {after for _, after in edges}
-            for state, edges in self._noted.items()
+            for state, edges in self._candidates.items()
             if self._is_idle(state, edges) and not is_final(state)
         }
         return closed_subset(successors)
@@ -128,4 +130,6 @@ def masking_actions(module: Module) -> frozenset[int]:
     Without final states, only actions that nothing else observes count.
     """
     tracked = frozenset(range(min(len(module.actions), MAX_TRACKED_ACTIONS)))
-    return tracked if module.of_kind(ClaimKind.FINAL) else tracked & unobserved_actions(module)
+    return (
+        tracked if module.claims_of_kind(ClaimKind.FINAL) else tracked & unobserved_actions(module)
+    )

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.coverage_bitmap import COVERAGE_SYMBOL, bitmap_words
-from modelcheck.explicit.vacuity.hidden_deadlock import may_be_hidden
+from modelcheck.explicit.vacuity.hidden_deadlock import should_check_hidden_deadlock
 from modelcheck.explicit.vacuity.native_hidden_deadlock import first_hidden_deadlock
 from modelcheck.ir.claims import ClaimKind
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.semantics.results.verdict import PropertyResult
 
-_WORD: Final = 64
+_WORD_BITS: Final = 64
 
 
 @dataclass(frozen=True)
@@ -28,9 +28,9 @@ class CoverageGaps:
     found.
     """
 
-    unasked: frozenset[int]
+    uncovered: frozenset[int]
     finals: tuple[str, ...]
-    rest: tuple[int, ...] | None
+    hidden_deadlock_path: tuple[int, ...] | None
 
 
 def coverage_gaps(
@@ -48,11 +48,11 @@ def coverage_gaps(
     finals = tuple(
         claim.name
         for bit, claim in enumerate(code.bits.states)
-        if claim.kind is ClaimKind.FINAL and bit not in result.first
+        if claim.kind is ClaimKind.FINAL and bit not in result.first_states
     )
     deadlock = None
-    if may_be_hidden(properties, names):
-        deadlock = first_hidden_deadlock(result, code, code.bits.meaning(None).final)
+    if should_check_hidden_deadlock(properties, names):
+        deadlock = first_hidden_deadlock(result, code, code.bits.masks(None).final)
     return CoverageGaps(
         uncovered, finals, None if deadlock is None else tuple(result.path(deadlock))
     )
@@ -72,4 +72,4 @@ def _read_uncovered_probes(kernel: Kernel, probe_count: int) -> frozenset[int]:
         return frozenset()
     address = kernel.engine.get_global_value_address(COVERAGE_SYMBOL)
     words = (ctypes.c_uint64 * bitmap_words(probe_count)).from_address(address)
-    return frozenset(n for n in range(probe_count) if words[n // _WORD] >> n % _WORD & 1)
+    return frozenset(n for n in range(probe_count) if words[n // _WORD_BITS] >> n % _WORD_BITS & 1)

@@ -9,10 +9,16 @@ from __future__ import annotations
 import ctypes
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.search_context import ACTION, MAX_TRACKED_ACTIONS, SearchField
+from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, MAX_TRACKED_ACTIONS, SearchField
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, declare, define
+from modelcheck.explicit.codegen.llvm.dsl import (
+    U64,
+    Array,
+    FunctionBuilder,
+    declare_function,
+    define_function,
+)
 from modelcheck.explicit.jit.compiler import OptLevel, compile_module, load_objects
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND, define_find
 from modelcheck.explicit.kernel.state_vector import hash_state, states_differ
@@ -44,9 +50,9 @@ def prune_to_fixpoint(result: SearchResult, code: SpecCode, final: int) -> None:
         ctypes.addressof(actions),
         final,
     )
-    batches = range(0, result.arrays.stored, _BATCH_SIZE)
+    batches = range(0, result.arrays.stored_count, _BATCH_SIZE)
     while sum(
-        clear(*arguments, begin, min(begin + _BATCH_SIZE, result.arrays.stored))
+        clear(*arguments, begin, min(begin + _BATCH_SIZE, result.arrays.stored_count))
         for begin in reversed(batches)
     ):
         pass
@@ -61,13 +67,13 @@ def _compile_pruner(
     for name in ("expand", "judge", *(["canonical"] if has_orbits else [])):
         binding.add_symbol(name, spec.get_function_address(name))
     module = llvm.Module("settling")
-    declare(module, "expand", (64, 64, ACTION, 0))
-    declare(module, "judge", (64,))
+    declare_function(module, "expand", (64, 64, ACTION_ID_BITS, 0))
+    declare_function(module, "judge", (64,))
     if has_orbits:
-        declare(module, "canonical", (64,))
-    define_find(module, code.layout.words, code.kernel.indexes)
+        declare_function(module, "canonical", (64,))
+    define_find(module, code.layout.words, code.kernel.id_format)
     _define_prune(module, code.layout.words, has_orbits=has_orbits)
-    engine = load_objects([compile_module(str(module), OptLevel.PLAIN)])
+    engine = load_objects([compile_module(str(module), OptLevel.LIGHT)])
     function_type = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * 6)
     return engine, function_type(engine.get_function_address("clear"))
 
@@ -84,23 +90,26 @@ def _define_prune(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
         start: U64,
         until: U64,
     ) -> None:
-        store, is_candidate = search.array(SearchField.STORE), search.array(SearchField.RESTING, 8)
-        table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        always = search[SearchField.ALWAYS]
-        free_bucket = code.scratch(1)
+        store, is_candidate = (
+            search.load_array(SearchField.STORE),
+            search.load_array(SearchField.DEADLOCK_CANDIDATES, 8),
+        )
+        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        always = search[SearchField.ALWAYS_ENABLED]
+        free_bucket = code.alloca_array(1)
         cursor, cleared = code.variable(until), code.variable(0)
 
         def check_step(state: Array, position: U64) -> None:
             """Set `is_removed` if the step makes progress or leads to a non-candidate."""
-            after = out.from_(position * words)
+            after = out.offset(position * words)
             action = actions[position]
-            bit = code.either(
+            bit = code.select(
                 action < MAX_TRACKED_ACTIONS,
-                code.number(1) << (action & MAX_TRACKED_ACTIONS - 1),
+                code.u64(1) << (action & MAX_TRACKED_ACTIONS - 1),
                 0,
             )
             is_self_loop = states_differ(code, words, after, state).equals(0) & final.differs(0)
-            with code.when(((always & bit).differs(0) | is_self_loop).number().equals(0)):
+            with code.when(((always & bit).differs(0) | is_self_loop).as_u64().equals(0)):
                 is_removed.set(1)
             if has_orbits:
                 code.call("canonical", after)
@@ -120,28 +129,28 @@ def _define_prune(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
 
         is_removed = code.variable(0)
         with code.loop() as states:
-            states.leave_if(cursor.get() <= start)
+            states.break_if(cursor.get() <= start)
             cursor.set(cursor.get() - 1)
             with code.when(is_candidate[cursor.get()].differs(0)):
-                state = store.from_(cursor.get() * words)
+                state = store.offset(cursor.get() * words)
                 successor_count = code.call(
-                    "expand", state, out, actions, code.number(_MAX_SUCCESSORS)
+                    "expand", state, out, actions, code.u64(_MAX_SUCCESSORS)
                 )
                 # Remove a state that has no successor, or whose expansion bails out.
-                is_removed.set(((successor_count - 1) >= _MAX_SUCCESSORS).number())
+                is_removed.set(((successor_count - 1) >= _MAX_SUCCESSORS).as_u64())
                 position = code.variable(0)
                 with code.loop() as steps:
-                    steps.leave_if(
+                    steps.break_if(
                         (position.get() >= successor_count) | is_removed.get().differs(0)
                     )
                     check_step(state, position.get())
                     position.set(position.get() + 1)
                 with code.when(is_removed.get().equals(0)):
                     is_final = (code.call("judge", state) & final).differs(0)
-                    is_removed.set(is_final.number())
+                    is_removed.set(is_final.as_u64())
                 with code.when(is_removed.get().differs(0)):
                     is_candidate[cursor.get()] = 0
                     cleared.set(cleared.get() + 1)
-        code.give(cleared.get())
+        code.ret(cleared.get())
 
-    define(module, "clear", (64, 64, ACTION, 0, 0, 0), emit_body, is_public=True)
+    define_function(module, "clear", (64, 64, ACTION_ID_BITS, 0, 0, 0), emit_body, is_public=True)

@@ -34,28 +34,33 @@ def first_hidden_deadlock(result: SearchResult, code: CompiledSpec, final: int) 
     stepper = _SingleStepper(code)
 
     def is_always_enabled(action: int) -> bool:
-        return action < MAX_TRACKED_ACTIONS and bool(result.always >> action & 1)
+        return action < MAX_TRACKED_ACTIONS and bool(result.always_enabled >> action & 1)
 
-    is_reached = any(final >> bit & 1 for bit in result.first)
+    is_reached = any(final >> bit & 1 for bit in result.first_states)
     if not is_reached and all(
-        is_always_enabled(action_id) for action_id, taken in enumerate(result.taken) if taken
+        is_always_enabled(action_id)
+        for action_id, taken in enumerate(result.action_counts)
+        if taken
     ):
         return None
-    if sum(1 for _ in islice(result.store.resting(), NATIVE_THRESHOLD)) == NATIVE_THRESHOLD:
+    if (
+        sum(1 for _ in islice(result.store.hidden_deadlock_candidates(), NATIVE_THRESHOLD))
+        == NATIVE_THRESHOLD
+    ):
         from modelcheck.explicit.vacuity.native_fixpoint import (
             prune_to_fixpoint,  # rarely needed
         )
 
         prune_to_fixpoint(result, code, final)
-        first = next(result.store.resting(), None)
+        first = next(result.store.hidden_deadlock_candidates(), None)
     else:
-        first = _first_in_python(result, code, stepper, final, is_always_enabled)
+        first = _first_hidden_deadlock_in_python(result, code, stepper, final, is_always_enabled)
     if first is None or final:
         return first
     progress_graph = {
         state: {
-            code.canonical(after)
-            for action, after in stepper.of(state)
+            code.canonicalise(after)
+            for action, after in stepper.successors(state)
             if after != state and not is_always_enabled(action)
         }
         for state in islice(result.states(), CYCLE_SEARCH_LIMIT)
@@ -63,7 +68,7 @@ def first_hidden_deadlock(result: SearchResult, code: CompiledSpec, final: int) 
     return first if has_cycle(progress_graph) else None
 
 
-def _first_in_python(
+def _first_hidden_deadlock_in_python(
     result: SearchResult,
     code: CompiledSpec,
     stepper: _SingleStepper,
@@ -73,12 +78,12 @@ def _first_in_python(
     """Compute the fixpoint in Python, and return its first state."""
     ids: dict[int, int] = {}
     successors: dict[int, set[int]] = {}
-    for index in result.store.resting():
+    for index in result.store.hidden_deadlock_candidates():
         state = result.state(index)
-        edges = stepper.of(state)
+        edges = stepper.successors(state)
         idle = (is_always_enabled(action) or (final and after == state) for action, after in edges)
-        if edges and all(idle) and not stepper.judge(state) & final:
-            ids[state], successors[state] = index, {code.canonical(after) for _, after in edges}
+        if edges and all(idle) and not stepper.claim_bits(state) & final:
+            ids[state], successors[state] = index, {code.canonicalise(after) for _, after in edges}
     return min((ids[state] for state in closed_subset(successors)), default=None)
 
 
@@ -96,16 +101,16 @@ class _SingleStepper:
         self._out = (ctypes.c_uint64 * (self._words * _MAX_SUCCESSORS))()
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
 
-    def judge(self, state: int) -> int:
+    def claim_bits(self, state: int) -> int:
         """Return the claim bits of a packed state."""
-        bits: int = self._judge(self._put(state))
+        bits: int = self._judge(self._write_state_buffer(state))
         return bits
 
-    def of(self, state: int) -> list[tuple[int, int]]:
+    def successors(self, state: int) -> list[tuple[int, int]]:
         """Return the (action id, successor) edges of a packed state."""
         out, size = ctypes.addressof(self._out), self._words * WORD_BITS // 8
         count = self._expand(
-            self._put(state), out, ctypes.addressof(self._actions), _MAX_SUCCESSORS
+            self._write_state_buffer(state), out, ctypes.addressof(self._actions), _MAX_SUCCESSORS
         )
         return [
             (
@@ -115,7 +120,7 @@ class _SingleStepper:
             for index in range(count)
         ]
 
-    def _put(self, state: int) -> int:
+    def _write_state_buffer(self, state: int) -> int:
         size = self._words * WORD_BITS // 8
         address = ctypes.addressof(self._state)
         ctypes.memmove(address, state.to_bytes(size, "little"), size)

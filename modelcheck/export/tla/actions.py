@@ -12,16 +12,16 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.expressions.choices import contains_choice, possible_values
-from modelcheck.export.tla.expressions.let_bindings import define
-from modelcheck.export.tla.syntax.identifiers import string
-from modelcheck.export.tla.syntax.pretty_printer import Doc, concat, filled, hung
+from modelcheck.export.tla.expressions.let_bindings import define_local
+from modelcheck.export.tla.syntax.identifiers import string_literal
+from modelcheck.export.tla.syntax.pretty_printer import Doc, concat, fill_words, hanging_indent
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_operator,
     binder,
     if_then_else,
-    infix,
+    infix_operation,
     junction,
     let_in,
 )
@@ -54,48 +54,52 @@ Updates = tuple[tuple[str, Expr], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class _Step:
+class _StepKind:
     """Distinguishes an action from `Init`: the fields of its frame, and their suffix."""
 
     fields: tuple[str, ...]
-    mark: str
+    suffix: str
     """A prime in an action; empty in `Init`."""
 
 
-def action(
+def translate_action(
     step: GuardedCommand, fields: Sequence[str], scope: Scope, leading: Sequence[Term] = ()
 ) -> Term:
     """Translate an action's body, with the conjuncts `leading` before its own."""
-    return _body(step, _Step(tuple(fields), "'"), scope, leading)
+    return _translate_step(step, _StepKind(tuple(fields), "'"), scope, leading)
 
 
-def init_body(step: GuardedCommand, scope: Scope) -> Term:
+def translate_init(step: GuardedCommand, scope: Scope) -> Term:
     """Translate the initial-state predicate."""
-    return _body(step, _Step((), ""), scope, ())
+    return _translate_step(step, _StepKind((), ""), scope, ())
 
 
-def _body(step: GuardedCommand, kind: _Step, scope: Scope, leading: Sequence[Term]) -> Term:
+def _translate_step(
+    step: GuardedCommand, kind: _StepKind, scope: Scope, leading: Sequence[Term]
+) -> Term:
     changed = {name for name, _ in step.updates}
-    conjuncts = [*leading, *_conjuncts(list(step.clauses), step.updates, kind, scope)]
+    conjuncts = [*leading, *_translate_clauses(list(step.clauses), step.updates, kind, scope)]
     unchanged = [name for name in kind.fields if name not in changed]
     if unchanged:
-        conjuncts.append(_unchanged(unchanged, scope))
+        conjuncts.append(_unchanged_conjunct(unchanged, scope))
     return junction("/\\", conjuncts, always=True) if len(conjuncts) > 1 else conjuncts[0]
 
 
-def _unchanged(names: list[str], scope: Scope) -> Term:
-    variables = [scope.world.names[name] for name in names]
+def _unchanged_conjunct(names: list[str], scope: Scope) -> Term:
+    variables = [scope.values.names[name] for name in names]
     if len(variables) == 1:
         return Term(f"UNCHANGED {variables[0]}", Precedence.APPLIED)
-    return Term(concat("UNCHANGED ", _filled("<<", variables, ">>")), Precedence.APPLIED)
+    return Term(concat("UNCHANGED ", _fill_bracketed("<<", variables, ">>")), Precedence.APPLIED)
 
 
-def _filled(left: str, names: list[str], right: str) -> Doc:
+def _fill_bracketed(left: str, names: list[str], right: str) -> Doc:
     """Join names with commas between brackets, filling each line."""
-    return concat(left, filled([*(f"{each}," for each in names[:-1]), names[-1]]), right)
+    return concat(left, fill_words([*(f"{each}," for each in names[:-1]), names[-1]]), right)
 
 
-def _conjuncts(clauses: list[Clause], updates: Updates, kind: _Step, scope: Scope) -> list[Term]:
+def _translate_clauses(
+    clauses: list[Clause], updates: Updates, kind: _StepKind, scope: Scope
+) -> list[Term]:
     """Translate the clauses of a step, defining each binding just before its first use."""
     conjuncts: list[Term] = []
     pending: list[Bind] = []
@@ -104,57 +108,66 @@ def _conjuncts(clauses: list[Clause], updates: Updates, kind: _Step, scope: Scop
             pending.append(clause)
             continue
         rest = clauses[index + 1 :]
-        needed = _needed(pending, [clause])
+        needed = _required_bindings(pending, [clause])
         if needed:
             pending = [each for each in pending if each not in needed]
             after = [*pending, clause, *rest]
-            definitions, inner_scope = _defined(needed, [*after, *_values(updates)], scope)
-            inner = _conjuncts(after, updates, kind, inner_scope)
-            return [*conjuncts, let_in(definitions, _joined(inner))]
+            definitions, inner_scope = _define_bindings(
+                needed, [*after, *_update_values(updates)], scope
+            )
+            inner = _translate_clauses(after, updates, kind, inner_scope)
+            return [*conjuncts, let_in(definitions, _conjoin(inner))]
         match clause:
             case Guard(test):
                 for each in test.operands if isinstance(test, And) else (test,):
                     conjuncts.append(scope(each))
-                    scope = scope.given(each)
+                    scope = scope.assuming(each)
             case FailIf(test, message):
-                assertion = applied("Assert", scope(negation(test)), Term(string(message)))
+                assertion = apply_operator(
+                    "Assert", scope(negation(test)), Term(string_literal(message))
+                )
                 conjuncts.append(assertion)
-                scope = scope.given(negation(test))
+                scope = scope.assuming(negation(test))
             case Bind():
-                return [*conjuncts, *_chosen(clause, [*pending, *rest], updates, kind, scope)]
-    return [*conjuncts, *_changes(pending, updates, kind, scope)]
+                return [
+                    *conjuncts,
+                    *_translate_choice(clause, [*pending, *rest], updates, kind, scope),
+                ]
+    return [*conjuncts, *_translate_updates(pending, updates, kind, scope)]
 
 
-def _chosen(
-    bind: Bind, rest: list[Clause], updates: Updates, kind: _Step, scope: Scope
+def _translate_choice(
+    bind: Bind, rest: list[Clause], updates: Updates, kind: _StepKind, scope: Scope
 ) -> list[Term]:
     r"""Translate a choice to `\E`, or to `x' \in S` if it is a variable's new value."""
     options = possible_values(bind.value, scope)
-    direct = next((name for name, value in updates if _is(value, bind.name)), None)
+    direct = next((name for name, value in updates if _is_local_named(value, bind.name)), None)
     if direct is not None:
-        variable = Term(scope.world.names[direct] + kind.mark)
+        variable = Term(scope.values.names[direct] + kind.suffix)
         others = tuple(each for each in updates if each[0] != direct)
-        inner_scope = scope.where(bind.name, variable)
-        chosen = infix(variable, r"\in", options, Precedence.COMPARE)
-        return [chosen, *_conjuncts(rest, others, kind, inner_scope)]
+        inner_scope = scope.with_term(bind.name, variable)
+        chosen = infix_operation(variable, r"\in", options, Precedence.COMPARE)
+        return [chosen, *_translate_clauses(rest, others, kind, inner_scope)]
     name, inner_scope = scope.binding(bind.name)
-    body = _joined(_conjuncts(rest, updates, kind, inner_scope))
-    return [binder(concat(rf"\E {name} \in ", options.at(Precedence.MERGE), " :"), body)]
+    body = _conjoin(_translate_clauses(rest, updates, kind, inner_scope))
+    return [
+        binder(concat(rf"\E {name} \in ", options.parenthesized_for(Precedence.MERGE), " :"), body)
+    ]
 
 
-def _is(node: object, name: str) -> bool:
+def _is_local_named(node: object, name: str) -> bool:
     return isinstance(node, Local) and node.name == name
 
 
-def _values(updates: Updates) -> list[Expr]:
+def _update_values(updates: Updates) -> list[Expr]:
     return [value for _, value in updates]
 
 
-def _joined(conjuncts: list[Term]) -> Term:
+def _conjoin(conjuncts: list[Term]) -> Term:
     return junction("/\\", conjuncts, always=len(conjuncts) > 1) if conjuncts else Term("TRUE")
 
 
-def _needed(pending: list[Bind], nodes: Sequence[Clause | Expr]) -> list[Bind]:
+def _required_bindings(pending: list[Bind], nodes: Sequence[Clause | Expr]) -> list[Bind]:
     """Return the bindings that `nodes` depend on, transitively and in their original order."""
     names = {node.name for each in nodes for node in walk(each) if isinstance(node, Local)}
     result: list[Bind] = []
@@ -165,54 +178,68 @@ def _needed(pending: list[Bind], nodes: Sequence[Clause | Expr]) -> list[Bind]:
     return result
 
 
-def _defined(
+def _define_bindings(
     binds: Sequence[Bind], rest: Sequence[Clause | Expr], scope: Scope
 ) -> tuple[list[Doc], Scope]:
     definitions: list[Doc] = []
     for index, each in enumerate(binds):
-        result, scope = define(each.name, each.value, [*binds[index + 1 :], *rest], scope)
+        result, scope = define_local(each.name, each.value, [*binds[index + 1 :], *rest], scope)
         definitions += result
     return definitions, scope
 
 
-def _changes(pending: list[Bind], updates: Updates, kind: _Step, scope: Scope) -> list[Term]:
+def _translate_updates(
+    pending: list[Bind], updates: Updates, kind: _StepKind, scope: Scope
+) -> list[Term]:
     """Translate the updates, factoring out a test that several of them share."""
-    pending, updates = _inlined(_needed(pending, _values(updates)), updates)
+    pending, updates = _inline_generated_bindings(
+        _required_bindings(pending, _update_values(updates)), updates
+    )
     test = _common_test(updates)
     if test is None:
-        definitions, inner_scope = _defined(pending, _values(updates), scope)
-        conjuncts = [_change(name, value, kind, inner_scope) for name, value in updates]
-        return [let_in(definitions, _joined(conjuncts))] if definitions else conjuncts
-    guarded = tuple(each for each in updates if _depends(each[1], test))
+        definitions, inner_scope = _define_bindings(pending, _update_values(updates), scope)
+        conjuncts = [
+            _translate_assignment(name, value, kind, inner_scope) for name, value in updates
+        ]
+        return [let_in(definitions, _conjoin(conjuncts))] if definitions else conjuncts
+    guarded = tuple(each for each in updates if _has_leading_test(each[1], test))
     others = tuple(each for each in updates if each not in guarded)
-    shared = [each for each in pending if each in _needed(pending, [test, *_values(others)])]
-    condition = _resolved(test, shared, others)
-    early = _needed(pending, [condition, *_values(others)])
+    shared = [
+        each
+        for each in pending
+        if each in _required_bindings(pending, [test, *_update_values(others)])
+    ]
+    condition = _inline_test_binding(test, shared, others)
+    early = _required_bindings(pending, [condition, *_update_values(others)])
     later = [each for each in pending if each not in early]
-    definitions, inner_scope = _defined(early, [condition, *later, *_values(updates)], scope)
+    definitions, inner_scope = _define_bindings(
+        early, [condition, *later, *_update_values(updates)], scope
+    )
     branches: list[Term] = []
     for holds in (True, False):
         simplified = tuple(
             (name, _simplify_under(value, test, holds=holds)) for name, value in guarded
         )
-        changed = tuple((name, value) for name, value in simplified if not _is_same(name, value))
-        unchanged = [name for name, value in simplified if _is_same(name, value)]
-        binds = [_decided(each, test, holds=holds) for each in later]
-        branch_scope = inner_scope.given(condition if holds else negation(condition))
-        conjuncts = _changes(binds, changed, kind, branch_scope) if changed else []
-        branches.append(
-            _joined([*conjuncts, *([_unchanged(unchanged, scope)] if unchanged else [])])
+        changed = tuple(
+            (name, value) for name, value in simplified if not _is_identity_update(name, value)
         )
-    conjuncts = [_change(name, value, kind, inner_scope) for name, value in others]
+        unchanged = [name for name, value in simplified if _is_identity_update(name, value)]
+        binds = [_simplify_binding_under(each, test, holds=holds) for each in later]
+        branch_scope = inner_scope.assuming(condition if holds else negation(condition))
+        conjuncts = _translate_updates(binds, changed, kind, branch_scope) if changed else []
+        branches.append(
+            _conjoin([*conjuncts, *([_unchanged_conjunct(unchanged, scope)] if unchanged else [])])
+        )
+    conjuncts = [_translate_assignment(name, value, kind, inner_scope) for name, value in others]
     conjuncts.append(if_then_else(inner_scope(condition), *branches))
-    return [let_in(definitions, _joined(conjuncts))] if definitions else conjuncts
+    return [let_in(definitions, _conjoin(conjuncts))] if definitions else conjuncts
 
 
-def _inlined(pending: list[Bind], updates: Updates) -> tuple[list[Bind], Updates]:
+def _inline_generated_bindings(pending: list[Bind], updates: Updates) -> tuple[list[Bind], Updates]:
     """Inline compiler-generated bindings that are used once (twice for a `Store`)."""
     remaining: list[Bind] = []
     for bind in reversed(pending):
-        expressions = [*_values(updates), *(each.value for each in remaining)]
+        expressions = [*_update_values(updates), *(each.value for each in remaining)]
         max_uses = 2 if isinstance(bind.value, Store) else 1
         if not (
             0 < sum(_count_uses(each, bind.name) for each in expressions) <= max_uses
@@ -244,24 +271,26 @@ def _is_compiler_generated(bind: Bind) -> bool:
     return "." in bind.name or bind.name.startswith("new_") or bind.name[-2:-1] == "_"
 
 
-def _change(name: str, value: Expr, kind: _Step, scope: Scope) -> Term:
-    head = f"{scope.world.names[name]}{kind.mark} ="
+def _translate_assignment(name: str, value: Expr, kind: _StepKind, scope: Scope) -> Term:
+    head = f"{scope.values.names[name]}{kind.suffix} ="
     term = scope(value)
-    text = term.text if term.level is Precedence.OPEN else term.at(Precedence.COMPARE)
-    return Term(hung(head, text), Precedence.COMPARE)
+    text = (
+        term.text if term.level is Precedence.OPEN else term.parenthesized_for(Precedence.COMPARE)
+    )
+    return Term(hanging_indent(head, text), Precedence.COMPARE)
 
 
-def _is_same(name: str, value: Expr) -> bool:
+def _is_identity_update(name: str, value: Expr) -> bool:
     return isinstance(value, FieldRead) and value.name == name
 
 
 def _common_test(updates: Updates) -> Expr | None:
     """Return the first leading test that several updates share, or `None`."""
-    tests = [each for _, value in updates for each in _tests(value)[:1]]
+    tests = [each for _, value in updates for each in _condition_conjuncts(value)[:1]]
     return next((each for each in tests if tests.count(each) > 1), None)
 
 
-def _tests(value: Expr) -> tuple[Expr, ...]:
+def _condition_conjuncts(value: Expr) -> tuple[Expr, ...]:
     """Return the conjuncts of a conditional value's test."""
     match value:
         case Conditional(And(operands)):
@@ -272,16 +301,16 @@ def _tests(value: Expr) -> tuple[Expr, ...]:
             return ()
 
 
-def _depends(value: Expr, test: Expr) -> bool:
-    return test in _tests(value)[:1]
+def _has_leading_test(value: Expr, test: Expr) -> bool:
+    return test in _condition_conjuncts(value)[:1]
 
 
-def _resolved(test: Expr, pending: list[Bind], others: Updates) -> Expr:
+def _inline_test_binding(test: Expr, pending: list[Bind], others: Updates) -> Expr:
     """Replace a generated `test` name by its definition, unless `others` use it."""
     name = test.operand if isinstance(test, Narrow) else test
     for each in pending:
-        is_unused = not any(use_count(value, each.name) for value in _values(others))
-        if _is(name, each.name) and each.name.startswith("test") and is_unused:
+        is_unused = not any(use_count(value, each.name) for value in _update_values(others))
+        if _is_local_named(name, each.name) and each.name.startswith("test") and is_unused:
             return each.value
     return test
 
@@ -298,5 +327,5 @@ def _simplify_under(value: Expr, test: Expr, *, holds: bool) -> Expr:
     return simplify(rewrite(value, rule))
 
 
-def _decided(bind: Bind, test: Expr, *, holds: bool) -> Bind:
+def _simplify_binding_under(bind: Bind, test: Expr, *, holds: bool) -> Bind:
     return replace(bind, value=_simplify_under(bind.value, test, holds=holds))

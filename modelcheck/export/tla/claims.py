@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.definitions import Definition, define
-from modelcheck.export.tla.expressions.comprehensions import subset
+from modelcheck.export.tla.definitions import Definition, define_operator
+from modelcheck.export.tla.expressions.comprehensions import set_filter
 from modelcheck.export.tla.expressions.temporal import quantify_parameters, temporal_property
 from modelcheck.export.tla.stuttering import holds_when_unchanged
 from modelcheck.export.tla.syntax.pretty_printer import concat
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_operator,
     binder,
-    infix,
+    infix_operation,
     junction,
-    prefixed,
+    prefix_operation,
 )
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
@@ -47,35 +47,37 @@ _EXISTENTIAL_KINDS = {ClaimKind.COVER, ClaimKind.FINAL}
 """Claim kinds whose parameters are existentially quantified."""
 
 
-def helpers(context: ExportContext) -> Iterator[Definition]:
+def helper_definitions(context: ExportContext) -> Iterator[Definition]:
     for name, function in context.helpers():
-        body = context.within(function.parameters)(function_as_expression(context.module, function))
-        names = context.arguments(function.parameters)
-        yield define(context.name(name), body, function.doc, function.span, names)
+        body = context.scope_with(function.parameters)(
+            function_as_expression(context.module, function)
+        )
+        names = context.parameter_terms(function.parameters)
+        yield define_operator(context.name(name), body, function.doc, function.span, names)
 
 
-def claims(context: ExportContext) -> Iterator[Definition]:
+def claim_definitions(context: ExportContext) -> Iterator[Definition]:
     """Yield the definitions of the state claims, step claims and assumptions."""
     for claim, normal in zip(context.module.claims, context.normal.claims, strict=True):
         name = context.name(claim.name)
-        scope = replace(context.within(claim.function.parameters), primed=claim.over_steps)
+        scope = replace(context.scope_with(claim.function.parameters), primed=claim.over_steps)
         operator = r"\E" if claim.kind in _EXISTENTIAL_KINDS else r"\A"
         body = quantify_parameters(operator, normal.parameters, scope, scope(normal.condition))
         if claim.kind is ClaimKind.STEP_INVARIANT:
-            yield from _step_invariant(claim, body, normal.condition, context)
+            yield from _step_invariant_definitions(claim, body, normal.condition, context)
             continue
-        definition = define(name, body, claim.function.doc, claim.function.span)
-        if claim.kind is ClaimKind.ASSUME and claim.name not in context.false:
+        definition = define_operator(name, body, claim.function.doc, claim.function.span)
+        if claim.kind is ClaimKind.ASSUME and claim.name not in context.false_assumptions:
             definition = replace(definition, text=f"{definition.text}\nASSUME {name}")
         yield definition
 
 
-def step_name(claim: Claim) -> str:
+def step_formula_key(claim: Claim) -> str:
     """Return the key in `ValueEncoding.names` of a step invariant's action formula."""
     return f".{claim.name}_step"
 
 
-def _step_invariant(
+def _step_invariant_definitions(
     claim: Claim, body: Term, condition: Expr, context: ExportContext
 ) -> Iterator[Definition]:
     """Yield the definitions for the property that every step satisfies `body`.
@@ -85,43 +87,54 @@ def _step_invariant(
     """
     name, doc, span = context.name(claim.name), claim.function.doc, claim.function.span
     if holds_when_unchanged(condition):
-        yield define(name, Term(concat("[][", body.text, "]_vars")), doc, span)
+        yield define_operator(name, Term(concat("[][", body.text, "]_vars")), doc, span)
         return
-    step = context.scope.world.reference(step_name(claim))
-    yield define(context.name(step_name(claim)), body, doc, span)
+    step = context.scope.values.reference(step_formula_key(claim))
+    yield define_operator(context.name(step_formula_key(claim)), body, doc, span)
     # With `UNCHANGED vars`, TLC warns of each step of `Next` that changes a variable.
-    violation = [applied("Next"), Term("vars' = vars"), prefixed("~", step, Precedence.APPLIED)]
+    violation = [
+        apply_operator("Next"),
+        Term("vars' = vars"),
+        prefix_operation("~", step, Precedence.APPLIED),
+    ]
     no_violation = Term(concat("~ENABLED (", junction("/\\", violation).text, ")"), Precedence.NOT)
-    terms = [Term(concat("[][", step.text, "]_vars")), *_in_explored_states(no_violation, context)]
+    terms = [
+        Term(concat("[][", step.text, "]_vars")),
+        *_restrict_to_explored_states(no_violation, context),
+    ]
     doc = "Also of an action that changes nothing."
-    yield define(name, junction("/\\", terms, always=True), doc, span)
+    yield define_operator(name, junction("/\\", terms, always=True), doc, span)
 
 
-def _in_explored_states(condition: Term, context: ExportContext) -> list[Term]:
+def _restrict_to_explored_states(condition: Term, context: ExportContext) -> list[Term]:
     """Return the conjuncts of a property: `condition` holds wherever the search takes steps.
 
     TLC also evaluates invariants in the states at which a constraint stops the search.
     """
-    condition = _within_constraints(condition, context)
-    step_constraints = _constraints(context, over_steps=True)
+    condition = _assume_constraints(condition, context)
+    step_constraints = _constraint_references(context, over_steps=True)
     if not step_constraints:
         return [Term(concat("[](", condition.text, ")"))]
     after = Term(concat("(", condition.text, ")'"))
-    step = infix(junction("/\\", step_constraints), "=>", after, Precedence.IMPLIES)
+    step = infix_operation(junction("/\\", step_constraints), "=>", after, Precedence.IMPLIES)
     return [condition, Term(concat("[][", step.text, "]_vars"))]
 
 
-def _within_constraints(condition: Term, context: ExportContext) -> Term:
-    tests = _constraints(context, over_steps=False)
+def _assume_constraints(condition: Term, context: ExportContext) -> Term:
+    tests = _constraint_references(context, over_steps=False)
     return (
-        infix(junction("/\\", tests), "=>", condition, Precedence.IMPLIES) if tests else condition
+        infix_operation(junction("/\\", tests), "=>", condition, Precedence.IMPLIES)
+        if tests
+        else condition
     )
 
 
-def _constraints(context: ExportContext, *, over_steps: bool) -> list[Term]:
-    constraints = context.module.of_kind(ClaimKind.CONSTRAINT)
+def _constraint_references(context: ExportContext, *, over_steps: bool) -> list[Term]:
+    constraints = context.module.claims_of_kind(ClaimKind.CONSTRAINT)
     return [
-        applied(context.name(each.name)) for each in constraints if each.over_steps == over_steps
+        apply_operator(context.name(each.name))
+        for each in constraints
+        if each.over_steps == over_steps
     ]
 
 
@@ -130,45 +143,47 @@ def deadlock_invariant(context: ExportContext) -> Iterator[Definition]:
 
     It is an invariant, or a property if the spec has a step constraint.
     """
-    finals = context.module.of_kind(ClaimKind.FINAL)
+    finals = context.module.claims_of_kind(ClaimKind.FINAL)
     if finals:
-        terms = [applied(context.name(each.name)) for each in finals]
+        terms = [apply_operator(context.name(each.name)) for each in finals]
         body = junction("\\/", [*terms, Term("ENABLED Next", Precedence.APPLIED)])
-        if _constraints(context, over_steps=True):
-            body = junction("/\\", _in_explored_states(body, context))
+        if _constraint_references(context, over_steps=True):
+            body = junction("/\\", _restrict_to_explored_states(body, context))
         else:
-            body = _within_constraints(body, context)
-        yield define("NoDeadlock", body, "A run ends only where that is fine.")
+            body = _assume_constraints(body, context)
+        yield define_operator("NoDeadlock", body, "A run ends only where that is fine.")
 
 
 def temporal_definitions(context: ExportContext) -> Iterator[Definition]:
     """Yield the definitions of the temporal claims."""
     for claim in context.module.temporal:
-        body = temporal_property(claim, context.module, context.within(claim.parameters))
-        yield define(context.name(claim.name), body, claim.doc, claim.span)
+        body = temporal_property(claim, context.module, context.scope_with(claim.parameters))
+        yield define_operator(context.name(claim.name), body, claim.doc, claim.span)
 
 
-def fairness(context: ExportContext) -> Iterator[Definition]:
+def fairness_definitions(context: ExportContext) -> Iterator[Definition]:
     """Yield the `Fairness` definition, if the spec has any fairness condition."""
     terms: list[Term] = []
     for action, step in zip(context.module.actions, context.normal.actions, strict=True):
         if action.fair is not None:
             operator = "WF" if action.fair == "weak" else "SF"
-            names = context.arguments(step.parameters)
-            body = applied(f"{operator}_vars", applied(context.name(action.name), *names))
-            terms.append(_for_all_bindings(step, 0, context.within(step.parameters), body))
+            names = context.parameter_terms(step.parameters)
+            body = apply_operator(
+                f"{operator}_vars", apply_operator(context.name(action.name), *names)
+            )
+            terms.append(_for_all_bindings(step, 0, context.scope_with(step.parameters), body))
     for constraint in context.module.fair:
         parameters = constraint.function.parameters
-        scope = replace(context.within(parameters), primed=True)
+        scope = replace(context.scope_with(parameters), primed=True)
         condition = function_as_expression(context.module, constraint.function)
         conjuncts = [scope(condition)]
         if not _starts_with_action(condition):
-            conjuncts.insert(0, applied("Next"))
+            conjuncts.insert(0, apply_operator("Next"))
         operator = "WF" if constraint.kind == "weak" else "SF"
-        step = applied(f"{operator}_vars", junction("/\\", conjuncts))
+        step = apply_operator(f"{operator}_vars", junction("/\\", conjuncts))
         terms.append(quantify_parameters(r"\A", parameters, scope, step))
     if terms:
-        yield define("Fairness", junction("/\\", terms, always=True))
+        yield define_operator("Fairness", junction("/\\", terms, always=True))
 
 
 def _starts_with_action(condition: Expr) -> bool:
@@ -197,15 +212,15 @@ def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term
     for index, parameter in enumerate(step.parameters[start:], start):
         if parameter.domain is None:
             continue
-        preceding, name = step.parameters[start:index], scope.names[parameter.name].shown
+        preceding, name = step.parameters[start:index], scope.names[parameter.name].flat_text
         tests = [
             scope(each)
             for each in _equality_guards(step, parameter.name, {each.name for each in preceding})
         ]
-        domain = scope.world.set_of(parameter.type, parameter.span)
+        domain = scope.values.type_set(parameter.type, parameter.span)
         if tests:
-            domain = subset(name, domain, junction("/\\", tests))
-        head = concat(rf"\A {name} \in ", domain.at(Precedence.MERGE), " :")
+            domain = set_filter(name, domain, junction("/\\", tests))
+        head = concat(rf"\A {name} \in ", domain.parenthesized_for(Precedence.MERGE), " :")
         return quantify_parameters(
             r"\A", preceding, scope, binder(head, _for_all_bindings(step, index + 1, scope, body))
         )

@@ -11,13 +11,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.definitions import Definition, define
+from modelcheck.export.tla.definitions import Definition, define_operator
 from modelcheck.export.tla.encoding import element_names
-from modelcheck.export.tla.expressions.comprehensions import function, subset
-from modelcheck.export.tla.expressions.ordering import is_numeric, lexicographic
-from modelcheck.export.tla.syntax.pretty_printer import concat, listed, one_line
-from modelcheck.export.tla.syntax.terms import Precedence, Term, applied, indexed, infix, junction
-from modelcheck.export.tla.value_encoding import sequence, union
+from modelcheck.export.tla.expressions.comprehensions import function_constructor, set_filter
+from modelcheck.export.tla.expressions.ordering import is_numeric, lexicographic_less_than
+from modelcheck.export.tla.syntax.pretty_printer import bracketed_list, concat, one_line
+from modelcheck.export.tla.syntax.terms import (
+    Precedence,
+    Term,
+    apply_function,
+    apply_operator,
+    infix_operation,
+    junction,
+)
+from modelcheck.export.tla.value_encoding import sequence_literal, set_union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.source.span import NO_SPAN
@@ -41,39 +48,41 @@ class Constant:
 
 def type_definitions(context: ExportContext) -> Iterator[Definition]:
     """Yield the sets for record and enum types, and the `<` operators of ordered types."""
-    values = context.scope.world
+    values = context.scope.values
     for each in context.module.named:
         name, type_ = values.names[each.type.name], each.type
         if isinstance(type_, RecordType):
-            yield define(name, values.fields_of(type_), each.doc)
+            yield define_operator(name, values.record_set(type_), each.doc)
         elif isinstance(type_, EnumType):
             members = [values.member(type_.name, member).text for member in type_.members]
-            yield define(name, Term(one_line(listed("{", members, "}"))), each.doc)
+            yield define_operator(name, Term(one_line(bracketed_list("{", members, "}"))), each.doc)
         if type_.name in values.orders and not is_numeric(type_, context.scope):
-            yield _order(type_, context)
+            yield _order_definition(type_, context)
 
 
-def _order(type_: SortType | EnumType | RecordType, context: ExportContext) -> Definition:
+def _order_definition(
+    type_: SortType | EnumType | RecordType, context: ExportContext
+) -> Definition:
     """Return the `<` operator of a record, or of an ordered sort of model values."""
-    values = context.scope.world
-    a, scope = context.scope.free("a")
-    b, scope = scope.free("b")
+    values = context.scope.values
+    a, scope = context.scope.fresh_name("a")
+    b, scope = scope.fresh_name("b")
     first, second = Term(a), Term(b)
     if isinstance(type_, RecordType):
-        body = lexicographic(type_, first, second, scope, NO_SPAN)
+        body = lexicographic_less_than(type_, first, second, scope, NO_SPAN)
     else:
-        order = sequence([values.member(type_.name, each) for each in element_names(type_)])
-        left, right = (applied("Position", order, each) for each in (first, second))
-        body = infix(left, "<", right, Precedence.COMPARE)
-    return define(values.orders[type_.name], body, parameters=(first, second))
+        order = sequence_literal([values.member(type_.name, each) for each in element_names(type_)])
+        left, right = (apply_operator("Position", order, each) for each in (first, second))
+        body = infix_operation(left, "<", right, Precedence.COMPARE)
+    return define_operator(values.orders[type_.name], body, parameters=(first, second))
 
 
 def constant_tables(context: ExportContext) -> Iterator[Definition]:
     """Yield definitions for the constants that `.cfg` syntax cannot express."""
     for each in context.module.constants:
         if not _fits_configuration(each.value):
-            doc = context.texts.get(each.name, "")
-            yield define(context.name(each.name), _table(each.value, context), doc)
+            doc = context.docs.get(each.name, "")
+            yield define_operator(context.name(each.name), _table_literal(each.value, context), doc)
 
 
 def _fits_configuration(value: Value) -> bool:
@@ -83,8 +92,8 @@ def _fits_configuration(value: Value) -> bool:
     return value >= 0 if isinstance(value, int) else value is None or isinstance(value, Atom)
 
 
-def _table(value: Value, context: ExportContext) -> Term:
-    values = context.scope.world
+def _table_literal(value: Value, context: ExportContext) -> Term:
+    values = context.scope.values
     if not isinstance(value, MapValue):
         return values.literal(value)
     atoms = [(key, item) for key, item in value.items if isinstance(key, Atom)]
@@ -92,32 +101,32 @@ def _table(value: Value, context: ExportContext) -> Term:
     if not isinstance(sort, SortType) or len(atoms) != sort.size:
         return values.literal(value)
     if len({item for _, item in atoms}) == 1:
-        head = concat(rf"{values.local('x')} \in ", values.reference(sort.name).text)
-        return Term(one_line(function(head, values.literal(atoms[0][1])).text))
+        head = concat(rf"{values.local_name('x')} \in ", values.reference(sort.name).text)
+        return Term(one_line(function_constructor(head, values.literal(atoms[0][1])).text))
     if is_numeric(sort, context.scope):
         return values.literal(tuple(item for _, item in atoms))
     return values.literal(value)
 
 
-def constants(context: ExportContext, symbols: frozenset[str]) -> list[Constant]:
+def used_constants(context: ExportContext, symbols: frozenset[str]) -> list[Constant]:
     """Return the constants that are among `symbols`."""
-    return [each for each in _constants(context) if each.name in symbols]
+    return [each for each in _all_constants(context) if each.name in symbols]
 
 
-def _constants(context: ExportContext) -> Iterator[Constant]:
-    values, module = context.scope.world, context.module
+def _all_constants(context: ExportContext) -> Iterator[Constant]:
+    values, module = context.scope.values, context.module
     for each in module.named:
         if isinstance(each.type, SortType):
             names = enumerate(element_names(each.type))
             atoms = frozenset(Atom(each.type.name, name, index) for index, name in names)
             yield Constant(
-                context.name(each.type.name), atoms, values.literal(atoms).shown, each.doc
+                context.name(each.type.name), atoms, values.literal(atoms).flat_text, each.doc
             )
     for each in module.constants:
         if each.name not in values.encoding.types and _fits_configuration(each.value):
-            doc = context.texts.get(each.name, "")
+            doc = context.docs.get(each.name, "")
             yield Constant(
-                context.name(each.name), each.value, values.literal(each.value).shown, doc
+                context.name(each.name), each.value, values.literal(each.value).flat_text, doc
             )
     for type_name, type_ in values.encoding.types.items():
         if type_name in values.encoding.model_values:
@@ -127,37 +136,48 @@ def _constants(context: ExportContext) -> Iterator[Constant]:
     yield Constant("None", None, "None", "no value")
 
 
-def symmetry(context: ExportContext) -> Definition | None:
+def symmetry_definition(context: ExportContext) -> Definition | None:
     """Return the `Symmetry` definition, or `None` if no sort is symmetric."""
     sorts = [each.type for each in context.module.named if isinstance(each.type, SortType)]
-    groups = [_permutations(each, context) for each in sorts if each.symmetric and each.size > 1]
+    groups = [
+        _symmetry_permutations(each, context) for each in sorts if each.symmetric and each.size > 1
+    ]
     if not groups:
         return None
     doc = "No claim can tell these elements apart: TLC need not visit what is equal up to them."
-    return define("Symmetry", union(groups), doc)
+    return define_operator("Symmetry", set_union(groups), doc)
 
 
-def _permutations(sort: SortType, context: ExportContext) -> Term:
+def _symmetry_permutations(sort: SortType, context: ExportContext) -> Term:
     """Return the permutations of a sort that preserve every constant."""
-    values = context.scope.world
+    values = context.scope.values
     elements = values.reference(sort.name)
-    all_permutations = applied("Permutations", elements)
-    p, x = Term(values.local("p")), Term(values.local("x"))
+    all_permutations = apply_operator("Permutations", elements)
+    p, x = Term(values.local_name("p")), Term(values.local_name("x"))
     tests: list[Term] = []
     for each in context.module.constants:
         constant = values.reference(each.name)
         match each.value:
             case Atom(type_name) if type_name == sort.name:
-                tests.append(infix(indexed(p, constant), "=", constant, Precedence.COMPARE))
+                tests.append(
+                    infix_operation(apply_function(p, constant), "=", constant, Precedence.COMPARE)
+                )
             case MapValue(items) if any(
                 isinstance(key, Atom) and key.type_name == sort.name for key, _ in items
             ):
                 if len({value for _, value in items}) > 1:
-                    permuted, original = indexed(constant, indexed(p, x)), indexed(constant, x)
+                    permuted, original = (
+                        apply_function(constant, apply_function(p, x)),
+                        apply_function(constant, x),
+                    )
                     head = concat(r"\A ", x.text, r" \in ", elements.text, " : ")
                     tests.append(
                         Term(concat(head, permuted.text, " = ", original.text), Precedence.OPEN)
                     )
             case _:
                 pass
-    return subset(p.shown, all_permutations, junction("/\\", tests)) if tests else all_permutations
+    return (
+        set_filter(p.flat_text, all_permutations, junction("/\\", tests))
+        if tests
+        else all_permutations
+    )

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.syntax.identifiers import comment_text
-from modelcheck.export.tla.syntax.pretty_printer import filled, group, render_lines, symbols_in
-from modelcheck.export.tla.syntax.terms import Term, applied
+from modelcheck.export.tla.syntax.identifiers import escape_comment
+from modelcheck.export.tla.syntax.pretty_printer import fill_words, group, render_lines, symbols_in
+from modelcheck.export.tla.syntax.terms import Term, apply_operator
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
@@ -41,50 +41,50 @@ class ExportContext:
     scope: Scope
     """The top-level scope."""
     helpers: Callable[[], Iterable[tuple[str, Function]]]
-    texts: Mapping[str, str] = field(default_factory=dict[str, str])
+    docs: Mapping[str, str] = field(default_factory=dict[str, str])
     """The docstrings of constants and fields, by name."""
-    false: frozenset[str] = frozenset()
+    false_assumptions: frozenset[str] = frozenset()
     """Assumptions that are false under these parameters, and so get no `ASSUME`."""
 
     def name(self, spec_name: str) -> str:
         """Return the TLA+ identifier for a name of the spec."""
-        return self.scope.world.names[spec_name]
+        return self.scope.values.names[spec_name]
 
-    def within(self, parameters: Iterable[Parameter]) -> Scope:
+    def scope_with(self, parameters: Iterable[Parameter]) -> Scope:
         """Return the scope of a definition with these parameters."""
         return self.scope.with_parameters(parameters)
 
-    def arguments(self, parameters: Sequence[Parameter]) -> list[Term]:
+    def parameter_terms(self, parameters: Sequence[Parameter]) -> list[Term]:
         """Return the TLA+ names that `scope_with` binds these parameters to."""
-        return [self.within(parameters).names[each.name] for each in parameters]
+        return [self.scope_with(parameters).names[each.name] for each in parameters]
 
 
-def define(
+def define_operator(
     name: str, body: Term, doc: str = "", span: Span = NO_SPAN, parameters: Sequence[Term] = ()
 ) -> Definition:
     """Return the definition of an operator, below its documentation."""
-    head = applied(name, *parameters).shown
-    lines = render_lines(group(f"{head} ==", body.text, by=4), COLUMNS)
-    return Definition(name, "\n".join([*comment(doc), *lines]), symbols_in(body.text), span)
+    head = apply_operator(name, *parameters).flat_text
+    lines = render_lines(group(f"{head} ==", body.text, indent=4), COLUMNS)
+    return Definition(name, "\n".join([*comment_lines(doc), *lines]), symbols_in(body.text), span)
 
 
-def comment(doc: str) -> list[str]:
+def comment_lines(doc: str) -> list[str]:
     r"""Format a docstring as `\*` comment lines."""
-    return [f"\\* {line}".rstrip() for line in _wrapped(doc, COLUMNS - 3)]
+    return [f"\\* {line}".rstrip() for line in _wrap_paragraphs(doc, COLUMNS - 3)]
 
 
 def boxed_comment(text: str) -> list[str]:
     """Format text as the boxed comment that conventionally heads a TLA+ module."""
     border = f"({'*' * (COLUMNS - 2)})"
-    lines = _wrapped(text, COLUMNS - 6)
+    lines = _wrap_paragraphs(text, COLUMNS - 6)
     return [border, *(f"(* {line:<{COLUMNS - 6}} *)" for line in lines), border]
 
 
-def _wrapped(text: str, width: int) -> list[str]:
+def _wrap_paragraphs(text: str, width: int) -> list[str]:
     """Wrap paragraphs to `width`, leaving indented and bulleted lines as they are."""
     lines: list[str] = []
     paragraph: list[str] = []
-    for line in [*textwrap.dedent(comment_text(text)).strip().splitlines(), ""]:
+    for line in [*textwrap.dedent(escape_comment(text)).strip().splitlines(), ""]:
         if line and not line.startswith((" ", "-", "*")):
             paragraph.append(line)
             continue
@@ -102,13 +102,13 @@ def declaration_lines(keyword: str, entries: Sequence[tuple[str, str]]) -> list[
         names = [*(f"{name}," for name, _ in entries[:-1]), entries[-1][0]]
         return [
             f"{keyword} {line}" if not n else f"{' ' * len(keyword)} {line}"
-            for n, line in enumerate(render_lines(filled(names), COLUMNS - len(keyword) - 1))
+            for n, line in enumerate(render_lines(fill_words(names), COLUMNS - len(keyword) - 1))
         ]
     name_width = max(len(name) for name, _ in entries) + 1
     lines = [keyword]
     for index, (name, doc) in enumerate(entries):
         text = f"    {name + (',' if index + 1 < len(entries) else ''):<{name_width}}"
-        first = comment_text(doc).strip().splitlines()[:1]
+        first = escape_comment(doc).strip().splitlines()[:1]
         wrapped = textwrap.wrap(first[0], COLUMNS - len(text) - 5) if first else []
         lines.append(f"{text}  \\* {wrapped[0]}" if wrapped else text.rstrip())
         lines += [f"{' ' * len(text)}  \\* {each}" for each in wrapped[1:]]

@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.syntax.identifiers import ascii_text, identifier, unique
+from modelcheck.export.tla.syntax.identifiers import escape_non_ascii, to_identifier, unique_name
 from modelcheck.export.tla.syntax.prelude import KEYWORDS, RESERVED
 from modelcheck.ir.expr import BagBinary, Call, Compare, Membership, SetBinary
 from modelcheck.ir.traversal import is_expr, walk
@@ -61,20 +61,20 @@ class Encoding:
 
         A member that shares its name with another element is written as `Enum.member`.
         """
-        spellings = {ascii_text(name): name for name in self.tagged}
+        spellings = {escape_non_ascii(name): name for name in self.tagged}
         spellings |= {spelling: name for name, spelling in self.fields.items()}
         for (type_name, name), spelling in self.atoms.items():
             spellings[spelling] = f"{type_name}.{name}" if type_name in self.qualified else name
         return {spelling: name for spelling, name in spellings.items() if spelling != name}
 
 
-def encoding_of(module: Module) -> Encoding:
+def choose_encoding(module: Module) -> Encoding:
     """Return the encoding for `module` and the specs that it refines."""
     types: dict[str, SortType | EnumType | RecordType] = {}
     tagged: set[str] = set()
     model_values: set[str] = set()
     qualified: set[str] = set()
-    for options in _alternatives(_type_groups(module)):
+    for options in _comparable_type_sets(_type_groups(module)):
         named = {
             each.name: each
             for each in options
@@ -110,7 +110,7 @@ def overlapping_alternatives(type_: Type) -> list[Type]:
 
     Lists, tuples, dicts and bags are all functions in TLA+: `[]` and `{}` are both `<<>>`.
     """
-    for options in _alternatives([(type_,)]):
+    for options in _comparable_type_sets([(type_,)]):
         functions = {
             type(each): each
             for each in options
@@ -160,7 +160,7 @@ def _atom_spellings(
         for name in element_names(type_):
             spelling = f"{type_name}_{name}" if type_name in qualified else name
             if is_model_value or spelling != name or not name.isascii():
-                spelling = unique(identifier(spelling), taken)
+                spelling = unique_name(to_identifier(spelling), taken)
                 taken.add(spelling)
             spellings[type_name, name] = spelling
     return spellings
@@ -170,8 +170,8 @@ def _field_spellings(types: Iterable[Type]) -> dict[str, str]:
     records = (each for each in types if isinstance(each, RecordType) and not is_tuple(each.name))
     spellings = {name: name for each in records for name, _ in each.fields}
     for name in spellings:
-        if name in KEYWORDS or identifier(name) != name:
-            spellings[name] = unique(identifier(name), KEYWORDS, spellings.values())
+        if name in KEYWORDS or to_identifier(name) != name:
+            spellings[name] = unique_name(to_identifier(name), KEYWORDS, spellings.values())
     return spellings
 
 
@@ -209,7 +209,7 @@ def _operand_types(node: Node) -> tuple[Type, ...]:
             return ()
 
 
-def _alternatives(groups: Iterable[tuple[Type, ...]]) -> Iterator[tuple[Type, ...]]:
+def _comparable_type_sets(groups: Iterable[tuple[Type, ...]]) -> Iterator[tuple[Type, ...]]:
     """Yield the sets of non-union types whose values TLC may compare with each other."""
     pending = list(dict.fromkeys(groups))
     seen = set(pending)
@@ -217,7 +217,7 @@ def _alternatives(groups: Iterable[tuple[Type, ...]]) -> Iterator[tuple[Type, ..
         options = tuple(dict.fromkeys(each for type_ in group for each in union_members(type_)))
         yield options
         by_position: dict[str, list[Type]] = {}
-        for position, part in (part for each in options for part in _parts(each)):
+        for position, part in (part for each in options for part in _component_types(each)):
             by_position.setdefault(position, []).append(part)
         for parts in map(tuple, by_position.values()):
             if parts not in seen:
@@ -225,7 +225,7 @@ def _alternatives(groups: Iterable[tuple[Type, ...]]) -> Iterator[tuple[Type, ..
                 pending.append(parts)
 
 
-def _parts(type_: Type) -> Iterable[tuple[str, Type]]:
+def _component_types(type_: Type) -> Iterable[tuple[str, Type]]:
     """Return the component types with their positions: TLC compares those in equal positions."""
     match type_:
         case RecordType(fields=fields):

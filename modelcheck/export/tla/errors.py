@@ -11,8 +11,8 @@ class UnsupportedInTla(Diagnostic):
     """The spec uses a construct that TLA+ or TLC cannot express."""
 
     code: ClassVar[str] = "MC610"
-    says: ClassVar[str] = "TLA+ cannot say {what}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "TLA+ cannot say {what}"
+    help_template: ClassVar[str] = "{advice}"
 
     what: str
     advice: str

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.expressions.temporal import expressions_in
+from modelcheck.export.tla.expressions.temporal import formula_expressions
 from modelcheck.export.tla.refinement import mapped_fields
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call
@@ -35,39 +35,39 @@ class HelperNames:
         self._by_identity: dict[int, str] = {}
         self._kept: list[Function] = []
         taken = {each.name for each in (*module.actions, *module.fields, *module.temporal)}
-        for function in _callees(module, normal):
-            self._name(function, taken)
+        for function in _called_helpers(module, normal):
+            self._assign_name(function, taken)
 
     @property
     def names(self) -> tuple[str, ...]:
         """The assigned names."""
         return tuple(self._named)
 
-    def own(self) -> Iterator[tuple[str, Function]]:
+    def non_claim_helpers(self) -> Iterator[tuple[str, Function]]:
         """Yield (name, function) for the helpers that are not also claims."""
         for name, function in self._named.items():
             if self._claims.get(name) is None:
                 yield name, function
 
-    def name_of(self, function: Function) -> str:
+    def operator_name(self, function: Function) -> str:
         """Return the operator name of a helper."""
         assigned = self._by_identity.get(id(function))
         if assigned is not None:
             return assigned
         return next(name for name, other in self._named.items() if other == function)
 
-    def _name(self, function: Function, taken: set[str]) -> None:
+    def _assign_name(self, function: Function, taken: set[str]) -> None:
         if id(function) in self._by_identity:
             return
         self._kept.append(function)  # keeps it alive, so that its id is not reused
         name, number = function.name, 1
-        while not self._fits(name, function, taken):
+        while not self._can_use_name(name, function, taken):
             number += 1
             name = f"{function.name}_{number}"
         self._named.setdefault(name, function)
         self._by_identity[id(function)] = name
 
-    def _fits(self, name: str, function: Function, taken: set[str]) -> bool:
+    def _can_use_name(self, name: str, function: Function, taken: set[str]) -> bool:
         if name in taken:
             return False
         claim = self._claims.get(name)
@@ -76,14 +76,14 @@ class HelperNames:
         return name not in self._named or self._named[name] == function
 
 
-def _callees(module: Typed, normal: NormalModule) -> Iterator[Function]:
+def _called_helpers(module: Typed, normal: NormalModule) -> Iterator[Function]:
     """Yield the transitive callees, callers first and with repeats."""
     roots: list[Node] = []
     for step in (normal.init, *normal.actions):
         roots += [*step.clauses, *(value for _, value in step.updates)]
         roots += [each.domain for each in step.parameters if each.domain is not None]
     roots += [each.condition for each in normal.claims]
-    roots += [x for each in module.temporal for x in expressions_in(each.formula, module)]
+    roots += [x for each in module.temporal for x in formula_expressions(each.formula, module)]
     roots += [function_as_expression(module, each.function) for each in module.fair]
     roots += [value for each in module.refinements for _, value in mapped_fields(each, module)]
     seen: set[int] = set()

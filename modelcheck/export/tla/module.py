@@ -10,9 +10,9 @@ from modelcheck.export.tla import claims, state_machine
 from modelcheck.export.tla.constants import (
     Constant,
     constant_tables,
-    constants,
-    symmetry,
+    symmetry_definition,
     type_definitions,
+    used_constants,
 )
 from modelcheck.export.tla.definitions import (
     COLUMNS,
@@ -23,10 +23,10 @@ from modelcheck.export.tla.definitions import (
     dependency_closure,
     sort_by_dependency,
 )
-from modelcheck.export.tla.encoding import Encoding, encoding_of
+from modelcheck.export.tla.encoding import Encoding, choose_encoding
 from modelcheck.export.tla.expressions.translator import translate
 from modelcheck.export.tla.helper_names import HelperNames
-from modelcheck.export.tla.refinement import instance_name, refinement
+from modelcheck.export.tla.refinement import instance_name, refinement_definitions
 from modelcheck.export.tla.scope import Scope
 from modelcheck.export.tla.syntax.identifiers import module_name
 from modelcheck.export.tla.syntax.prelude import (
@@ -35,10 +35,10 @@ from modelcheck.export.tla.syntax.prelude import (
     required_modules,
     with_dependencies,
 )
-from modelcheck.export.tla.syntax.pretty_printer import filled, render_lines
+from modelcheck.export.tla.syntax.pretty_printer import fill_words, render_lines
 from modelcheck.export.tla.tlc_config import GENERATED_MARKER, TlcConfig
 from modelcheck.export.tla.total_maps import field_total_depths
-from modelcheck.export.tla.value_encoding import build_encoding
+from modelcheck.export.tla.value_encoding import build_value_encoding
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normal_form import normalise
 
@@ -70,12 +70,12 @@ class TlaModule:
         )
 
 
-def export(
+def export_module(
     module: Typed,
     *,
     about: str = "",
-    texts: Mapping[str, str] | None = None,
-    false: Iterable[str] = (),
+    docs: Mapping[str, str] | None = None,
+    false_assumptions: Iterable[str] = (),
     with_symmetry: bool = True,
     encoding: Encoding | None = None,
 ) -> TlaModule:
@@ -85,16 +85,17 @@ def export(
     get no `ASSUME`. An abstract spec takes the `encoding` of the spec that refines it.
     Raises: `SpecError` (MC610) for a construct that TLA+ cannot express.
     """
-    encoding = encoding or encoding_of(module)
-    context = _source(module, texts or {}, frozenset(false), encoding)
+    encoding = encoding or choose_encoding(module)
+    context = _create_context(module, docs or {}, frozenset(false_assumptions), encoding)
     abstract = tuple(
-        export(each.abstract, with_symmetry=False, encoding=encoding) for each in module.refinements
+        export_module(each.abstract, with_symmetry=False, encoding=encoding)
+        for each in module.refinements
     )
-    first, steps, last = _parts(context, abstract)
-    symmetric = symmetry(context) if with_symmetry else None
+    first, steps, last = _definition_sections(context, abstract)
+    symmetric = symmetry_definition(context) if with_symmetry else None
     if symmetric is not None:
         last = [*last, symmetric]
-    symbols = _symbols([*first, *steps, *last])
+    symbols = _referenced_symbols([*first, *steps, *last])
     tables, type_sets = (
         list(constant_tables(context)),
         sort_by_dependency(type_definitions(context), module.path),
@@ -103,16 +104,16 @@ def export(
     tables, type_sets = (
         [each for each in section if each.name in used] for section in (tables, type_sets)
     )
-    symbols = with_dependencies(symbols | _symbols([*tables, *type_sets]))
+    symbols = with_dependencies(symbols | _referenced_symbols([*tables, *type_sets]))
     library = [[text.strip("\n")] for name, text in DEFINITIONS.items() if name in symbols]
-    parameters = constants(context, symbols)
+    parameters = used_constants(context, symbols)
     declarations = [
         declaration_lines("CONSTANTS", [(each.name, each.doc) for each in parameters]),
         *([each.text] for each in tables),
     ]
     is_shadowed = any(each.name in BOUND_NAMES for each in (*parameters, *tables))
     variables = [
-        (context.name(each.name), context.texts.get(each.name, "")) for each in module.fields
+        (context.name(each.name), context.docs.get(each.name, "")) for each in module.fields
     ]
     blocks = [
         [f"EXTENDS {', '.join(required_modules(symbols))}"],
@@ -129,76 +130,80 @@ def export(
         _header_comment(about or module.doc, context),
         body,
         {each.name: each.text for each in (*tables, *type_sets, *first, *steps, *last)},
-        _configuration(context, tuple(parameters), {each.name for each in last}),
+        _build_tlc_config(context, tuple(parameters), {each.name for each in last}),
         abstract,
     )
 
 
-def _symbols(definitions: Iterable[Definition]) -> frozenset[str]:
+def _referenced_symbols(definitions: Iterable[Definition]) -> frozenset[str]:
     return frozenset(name for each in definitions for name in each.symbols)
 
 
-def _source(
+def _create_context(
     module: Typed, docs: Mapping[str, str], false_assumptions: frozenset[str], encoding: Encoding
 ) -> ExportContext:
-    normal = normalise(module, keeps=True)
+    normal = normalise(module, keep_calls=True)
     helpers = HelperNames(module, normal)
     others = [each.name for each in (*module.actions, *module.claims, *module.temporal)]
     others += [
         each for one in module.refinements for each in (instance_name(one, module), one.name)
     ]
-    steps = map(claims.step_name, module.of_kind(ClaimKind.STEP_INVARIANT))
-    values = build_encoding(module, [*others, *helpers.names, *steps], encoding)
+    steps = map(claims.step_formula_key, module.claims_of_kind(ClaimKind.STEP_INVARIANT))
+    values = build_value_encoding(module, [*others, *helpers.names, *steps], encoding)
     scope = Scope(
         translate,
         values,
-        lambda each: values.names[helpers.name_of(each)],
+        lambda each: values.names[helpers.operator_name(each)],
         {each.name: each.function.parameters for each in module.actions},
         field_total_depths(normal),
     )
-    return ExportContext(module, normal, scope, helpers.own, docs, false_assumptions)
+    return ExportContext(module, normal, scope, helpers.non_claim_helpers, docs, false_assumptions)
 
 
-def _parts(
+def _definition_sections(
     context: ExportContext, abstract: tuple[TlaModule, ...]
 ) -> tuple[list[Definition], list[Definition], list[Definition]]:
     """Return the definitions in three sections: state and `Init`, actions and `Spec`, claims."""
-    init = state_machine.init(context)
-    action_definitions = list(state_machine.actions(context))
+    init = state_machine.init_definition(context)
+    action_definitions = list(state_machine.action_definitions(context))
     others = sort_by_dependency(
-        [*claims.helpers(context), *action_definitions, *claims.claims(context)],
+        [
+            *claims.helper_definitions(context),
+            *action_definitions,
+            *claims.claim_definitions(context),
+        ],
         context.module.init.span.path,
     )
-    fair = list(claims.fairness(context))
+    fair = list(claims.fairness_definitions(context))
     next_ = state_machine.next_relation(context)
-    needed_by_spec = dependency_closure(_symbols([init, next_, *fair]), others)
+    needed_by_spec = dependency_closure(_referenced_symbols([init, next_, *fair]), others)
     names = [context.name(each.name) for each in context.module.fields]
     variables = f"vars == <<{', '.join(names)}>>"
     if len(variables) > COLUMNS:
-        variables = "vars ==\n    <<" + _wrapped(names) + ">>"
+        variables = "vars ==\n    <<" + _wrap_variable_list(names) + ">>"
     spec = r"Spec == Init /\ [][Next]_vars" + (r" /\ Fairness" if fair else "")
     steps = [each for each in others if each.name in needed_by_spec]
     needed_by_init = dependency_closure(init.symbols, others)
-    first = [Definition("vars", variables), state_machine.type_ok(context)]
+    first = [Definition("vars", variables), state_machine.type_ok_definition(context)]
     first += [*(each for each in steps if each.name in needed_by_init), init]
     steps = [each for each in steps if each.name not in needed_by_init]
     steps += [next_, *fair, Definition("Spec", spec)]
     last = [each for each in others if each.name not in needed_by_spec]
     last += [*claims.deadlock_invariant(context), *claims.temporal_definitions(context)]
     for mapping, abstract_module in zip(context.module.refinements, abstract, strict=True):
-        last += refinement(mapping, context, abstract_module.config.constants)
+        last += refinement_definitions(mapping, context, abstract_module.config.constants)
     return first, steps, last
 
 
-def _wrapped(names: list[str]) -> str:
+def _wrap_variable_list(names: list[str]) -> str:
 
     words = [*(f"{each}," for each in names[:-1]), names[-1]]
-    return "\n      ".join(render_lines(filled(words), COLUMNS - 8))
+    return "\n      ".join(render_lines(fill_words(words), COLUMNS - 8))
 
 
 def _header_comment(text: str, context: ExportContext) -> str:
     """Return the header comment, followed by the names that are spelled differently in TLA+."""
-    values = context.scope.world
+    values = context.scope.values
     names = [(context.module.name, module_name(context.module.name)), *values.names.items()]
     names += [
         (f"{type_name}.{name}", new)
@@ -213,19 +218,19 @@ def _header_comment(text: str, context: ExportContext) -> str:
     return "\n".join([text.strip(), "", "Names that are others here:", *rows])
 
 
-def _configuration(
+def _build_tlc_config(
     context: ExportContext, constant_values: tuple[Constant, ...], defined: set[str]
 ) -> TlcConfig:
     module = context.module
-    constraints = module.of_kind(ClaimKind.CONSTRAINT)
+    constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
     invariants, properties = ["TypeOK"], list[str]()
     if "NoDeadlock" in defined:
         (properties if any(each.over_steps for each in constraints) else invariants).append(
             "NoDeadlock"
         )
-    invariants += [context.name(each.name) for each in module.of_kind(ClaimKind.INVARIANT)]
+    invariants += [context.name(each.name) for each in module.claims_of_kind(ClaimKind.INVARIANT)]
     property_names = [
-        each.name for each in (*module.of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)
+        each.name for each in (*module.claims_of_kind(ClaimKind.STEP_INVARIANT), *module.temporal)
     ]
     property_names += [each.name for each in module.refinements]
     return TlcConfig(

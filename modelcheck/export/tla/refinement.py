@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.constants import constants
-from modelcheck.export.tla.definitions import Definition, comment
+from modelcheck.export.tla.constants import used_constants
+from modelcheck.export.tla.definitions import Definition, comment_lines
 from modelcheck.export.tla.syntax.identifiers import module_name
 from modelcheck.export.tla.syntax.pretty_printer import concat, group, render_lines, symbols_in
-from modelcheck.export.tla.value_encoding import build_encoding, unsupported_error
+from modelcheck.export.tla.value_encoding import build_value_encoding, unsupported_error
 from modelcheck.ir.expr import Expr, Local
 from modelcheck.ir.stmt import Return
 from modelcheck.passes.normal_form import function_as_expression
@@ -24,24 +24,24 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module, Refinement, Typed
 
 
-def refinement(
+def refinement_definitions(
     mapping: Refinement, context: ExportContext, abstract_constants: Iterable[Constant]
 ) -> Iterator[Definition]:
     """Yield the `INSTANCE` definition and the property that the spec implements it.
 
     `abstract_constants` that this module also has, with the same value, need no substitution.
     """
-    values, abstract_constants = context.scope.world, tuple(abstract_constants)
-    own = {each.name: each.value for each in constants(context, values.taken)}
+    values, abstract_constants = context.scope.values, tuple(abstract_constants)
+    own = {each.name: each.value for each in used_constants(context, values.taken)}
     shared = {each.name for each in abstract_constants if own.get(each.name) == each.value}
     substitutions: list[Doc] = [
         concat(f"{each.name} <- ", values.literal(each.value).text)
         for each in abstract_constants
         if each.name not in shared
     ]
-    variables = build_encoding(mapping.abstract, (), values.encoding).names
+    variables = build_value_encoding(mapping.abstract, (), values.encoding).names
     for name, value in mapped_fields(mapping, context.module):
-        substitutions.append(group(f"{variables[name]} <-", context.scope(value).text, by=4))
+        substitutions.append(group(f"{variables[name]} <-", context.scope(value).text, indent=4))
     if not substitutions:
         raise SpecError(unsupported_error("a refinement of nothing", mapping.function.span))
     *others, last = substitutions
@@ -56,7 +56,7 @@ def refinement(
     steps = rf"{name} == {instance_id}!Init /\ [][{instance_id}!Next]_({instance_id}!vars)"
     # `Spec` has the fairness of the abstract module as well.
     claim = f"{name} == {instance_id}!Spec" if mapping.compares_fairness else steps
-    text = "\n".join([*comment(mapping.function.doc), claim])
+    text = "\n".join([*comment_lines(mapping.function.doc), claim])
     yield Definition(name, text, frozenset({instance_id}), mapping.function.span)
 
 

@@ -11,7 +11,7 @@ from modelcheck.export.tla.total_maps import TotalDepths, bind_total_depth
 from modelcheck.ir.expr import And, Compare, Expr, Literal, Local, Relation
 from modelcheck.ir.types import IntType, Type
 from modelcheck.passes.expr_properties import use_count
-from modelcheck.passes.range_analysis import bounds_of
+from modelcheck.passes.range_analysis import infer_bounds
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.value_encoding import ValueEncoding
@@ -24,13 +24,13 @@ Translator: TypeAlias = "Callable[[Expr, Scope], Term]"
 class Scope:
     """An immutable translation environment. Calling it translates an expression."""
 
-    write: Translator = field(repr=False)
-    world: ValueEncoding = field(repr=False)
-    helper: Callable[[Function], str] = field(repr=False)
+    translator: Translator = field(repr=False)
+    values: ValueEncoding = field(repr=False)
+    helper_name: Callable[[Function], str] = field(repr=False)
     """Returns the operator name of a helper."""
     actions: Mapping[str, tuple[Parameter, ...]]
     """The parameters of each action."""
-    levels: TotalDepths
+    total_depths: TotalDepths
     """How many nesting levels of each dict-valued field or local are total."""
     bounds: Mapping[str, Type] = field(default_factory=dict[str, Type])
     """The interval types of locals."""
@@ -44,89 +44,93 @@ class Scope:
     """The enclosing bound variables, which TLA+ does not allow to be shadowed."""
     rigid: frozenset[str] = frozenset()
     """The names whose value a prime does not change: bound variables, but not definitions."""
-    known: frozenset[Expr] = frozenset()
+    facts: frozenset[Expr] = frozenset()
     """The path condition."""
     primed: bool = False
     """Whether this is an action formula, in which the current state's variables are primed."""
-    held: Expr | None = None
+    old_value: Expr | None = None
     """What `@` stands for in an `EXCEPT` clause."""
 
     def __call__(self, expr: Expr) -> Term:
         """Translate `expr` in this scope."""
-        return self.write(expr, self)
+        return self.translator(expr, self)
 
     def binding(self, name: str) -> tuple[str, Scope]:
         """Bind `name` to a fresh rigid variable; return its TLA+ name and the new scope."""
-        tla_name, inner_scope = self.free(name)
-        return tla_name, inner_scope.where(name, Term(tla_name), is_rigid=True)
+        tla_name, inner_scope = self.fresh_name(name)
+        return tla_name, inner_scope.with_term(name, Term(tla_name), is_rigid=True)
 
     def with_parameters(self, parameters: Iterable[Parameter]) -> Scope:
         """Return the scope in which `parameters` are bound."""
         scope = self
         for each in parameters:
-            scope = scope.binding(each.name)[1].within(each.name, each.type)
+            scope = scope.binding(each.name)[1].with_bounds(each.name, each.type)
         return scope
 
-    def free(self, hint: str) -> tuple[str, Scope]:
+    def fresh_name(self, hint: str) -> tuple[str, Scope]:
         """Return a fresh TLA+ name based on `hint`, and the scope in which it is taken."""
-        tla_name = stem = self.world.local(hint)
+        tla_name = stem = self.values.local_name(hint)
         number = 1
-        while tla_name in self.taken or tla_name in self.world.taken:
+        while tla_name in self.taken or tla_name in self.values.taken:
             number += 1
             tla_name = f"{stem}{number}"
         return tla_name, replace(self, taken=self.taken | {tla_name})
 
-    def where(self, name: str, term: Term, *, is_rigid: bool = False) -> Scope:
+    def with_term(self, name: str, term: Term, *, is_rigid: bool = False) -> Scope:
         """Return the scope in which `name` translates to `term`."""
         rigid = self.rigid | {name} if is_rigid else self.rigid - {name}
         aliases = {each: translate for each, translate in self.aliases.items() if each != name}
         names = {**self.names, name: term}
-        return replace(self._forgetting(name), names=names, aliases=aliases, rigid=rigid)
+        return replace(self._without_facts_about(name), names=names, aliases=aliases, rigid=rigid)
 
-    def aliasing(self, name: str, translate: Callable[[Scope], Term], origin: Scope) -> Scope:
+    def with_alias(self, name: str, translate: Callable[[Scope], Term], origin: Scope) -> Scope:
         """Return the scope in which `name` stands for what `translate` returns in `origin`."""
 
         def alias(taken: frozenset[str]) -> Term:
-            return translate(replace(origin, taken=taken, held=None))
+            return translate(replace(origin, taken=taken, old_value=None))
 
         aliases = {**self.aliases, name: alias}
-        return replace(self._forgetting(name), aliases=aliases, rigid=self.rigid - {name})
+        return replace(self._without_facts_about(name), aliases=aliases, rigid=self.rigid - {name})
 
-    def _forgetting(self, name: str) -> Scope:
+    def _without_facts_about(self, name: str) -> Scope:
         """Return the scope without the facts about an outer `name`, which is being hidden."""
         if name not in self.names and name not in self.aliases:
             return self
         return replace(
             self,
             bounds={each: type_ for each, type_ in self.bounds.items() if each != name},
-            known=frozenset(each for each in self.known if not use_count(each, name)),
-            held=None if self.held is not None and use_count(self.held, name) else self.held,
+            facts=frozenset(each for each in self.facts if not use_count(each, name)),
+            old_value=None
+            if self.old_value is not None and use_count(self.old_value, name)
+            else self.old_value,
         )
 
     def lookup(self, name: str) -> Term:
         """Return what stands for a local name."""
         return self.aliases[name](self.taken) if name in self.aliases else self.names[name]
 
-    def defining(self, name: str, value: Expr) -> tuple[str, Scope]:
+    def bind_definition(self, name: str, value: Expr) -> tuple[str, Scope]:
         """Declare a `LET` name for `value`; return its TLA+ name and the new scope."""
-        tla_name, inner_scope = self.free(name)
-        inner_scope = inner_scope.where(name, Term(tla_name)).within(
-            name, bounds_of(value, self.bounds)
+        tla_name, inner_scope = self.fresh_name(name)
+        inner_scope = inner_scope.with_term(name, Term(tla_name)).with_bounds(
+            name, infer_bounds(value, self.bounds)
         )
-        return tla_name, replace(inner_scope, levels=bind_total_depth(name, value, self.levels))
+        return tla_name, replace(
+            inner_scope, total_depths=bind_total_depth(name, value, self.total_depths)
+        )
 
-    def within(self, name: str, type_: Type) -> Scope:
+    def with_bounds(self, name: str, type_: Type) -> Scope:
         """Return the scope in which `name` has the bounds of `type_`."""
         return replace(self, bounds={**self.bounds, name: type_})
 
-    def is_from(self, minimum: int, expr: Expr) -> bool:
+    def is_at_least(self, minimum: int, expr: Expr) -> bool:
         """Return whether interval analysis shows that `expr >= minimum`."""
-        type_ = bounds_of(expr, self.bounds)
+        type_ = infer_bounds(expr, self.bounds)
         return isinstance(type_, IntType) and type_.low is not None and type_.low >= minimum
 
-    def given(self, *conditions: Expr) -> Scope:
+    def assuming(self, *conditions: Expr) -> Scope:
         """Return the scope in which `conditions` are assumed as well."""
-        facts, bounds = set(self.known), dict(self.bounds)
+        facts, bounds = set(self.facts), dict(self.bounds)
         pending = list(conditions)
         while pending:
             each = pending.pop()
@@ -135,13 +139,13 @@ class Scope:
             facts.add(each)
             match each:
                 case Compare(Relation.GT, Local(name) as local, Literal(int() as limit)):
-                    type_ = bounds_of(local, bounds)
+                    type_ = infer_bounds(local, bounds)
                     if isinstance(type_, IntType) and (type_.low is None or type_.low <= limit):
                         bounds[name] = replace(type_, low=limit + 1)
                 case _:
                     pass
-        return replace(self, known=frozenset(facts), bounds=bounds)
+        return replace(self, facts=frozenset(facts), bounds=bounds)
 
-    def holding(self, expr: Expr | None) -> Scope:
+    def with_old_value(self, expr: Expr | None) -> Scope:
         """Return the scope in which `@` stands for `expr`."""
-        return replace(self, held=expr)
+        return replace(self, old_value=expr)

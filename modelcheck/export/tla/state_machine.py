@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.actions import action, init_body
-from modelcheck.export.tla.definitions import Definition, define
+from modelcheck.export.tla.actions import translate_action, translate_init
+from modelcheck.export.tla.definitions import Definition, define_operator
 from modelcheck.export.tla.encoding import overlapping_alternatives
-from modelcheck.export.tla.expressions.temporal import for_some_step
-from modelcheck.export.tla.syntax.terms import Term, applied, junction
+from modelcheck.export.tla.expressions.temporal import exists_action_parameters
+from modelcheck.export.tla.syntax.terms import Term, apply_operator, junction
 from modelcheck.export.tla.type_invariant import type_constraints
 from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.expr import IsInstance, Local
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Parameter
 
 
-def type_ok(context: ExportContext) -> Definition:
+def type_ok_definition(context: ExportContext) -> Definition:
     """Return the type invariant `TypeOK`."""
     terms: list[Term] = []
     for each in context.module.fields:
@@ -33,23 +33,26 @@ def type_ok(context: ExportContext) -> Definition:
             raise SpecError(unsupported_error(what, each.span, "use one field for each of them"))
         variable = Term(context.name(each.name))
         terms += type_constraints(
-            variable, each.type, context.scope.levels[each.name], context.scope
+            variable, each.type, context.scope.total_depths[each.name], context.scope
         )
-    return define("TypeOK", junction("/\\", terms, always=True))
+    return define_operator("TypeOK", junction("/\\", terms, always=True))
 
 
-def init(context: ExportContext) -> Definition:
-    body = init_body(context.normal.init, context.scope)
-    return define("Init", body, context.module.init.doc)
+def init_definition(context: ExportContext) -> Definition:
+    body = translate_init(context.normal.init, context.scope)
+    return define_operator("Init", body, context.module.init.doc)
 
 
-def actions(context: ExportContext) -> Iterator[Definition]:
+def action_definitions(context: ExportContext) -> Iterator[Definition]:
     fields = [each.name for each in context.module.fields]
     for declaration, step in zip(context.module.actions, context.normal.actions, strict=True):
-        scope = context.within(step.parameters)
+        scope = context.scope_with(step.parameters)
         type_guards = [guard for each in step.parameters for guard in _type_guard(each, scope)]
-        body, names = action(step, fields, scope, type_guards), context.arguments(step.parameters)
-        yield define(
+        body, names = (
+            translate_action(step, fields, scope, type_guards),
+            context.parameter_terms(step.parameters),
+        )
+        yield define_operator(
             context.name(declaration.name),
             body,
             declaration.function.doc,
@@ -70,6 +73,10 @@ def next_relation(context: ExportContext) -> Definition:
     """Return `Next`, the disjunction of all actions."""
     terms: list[Term] = []
     for declaration, step in zip(context.module.actions, context.normal.actions, strict=True):
-        body = applied(context.name(declaration.name), *context.arguments(step.parameters))
-        terms.append(for_some_step(step.parameters, context.within(step.parameters), body))
-    return define("Next", junction("\\/", terms, always=True))
+        body = apply_operator(
+            context.name(declaration.name), *context.parameter_terms(step.parameters)
+        )
+        terms.append(
+            exists_action_parameters(step.parameters, context.scope_with(step.parameters), body)
+        )
+    return define_operator("Next", junction("\\/", terms, always=True))

@@ -24,7 +24,7 @@ class TlcConfig:
     step_constraints: tuple[str, ...] = ()
     has_symmetry: bool = False
 
-    def only(self, claims: Collection[str]) -> TlcConfig:
+    def restricted_to(self, claims: Collection[str]) -> TlcConfig:
         """Return a copy that checks only `claims`."""
         return replace(
             self,
@@ -37,11 +37,11 @@ class TlcConfig:
         """The contents of the `.cfg` file."""
         blocks = [
             ["SPECIFICATION Spec"],
-            _block("CONSTANTS", [f"{each.name} = {each.text}" for each in self.constants]),
-            _block("INVARIANTS", self.invariants),
-            _block("PROPERTIES", self.properties),
-            _block("CONSTRAINTS", self.constraints),
-            _block("ACTION_CONSTRAINTS", self.step_constraints),
+            _format_section("CONSTANTS", [f"{each.name} = {each.text}" for each in self.constants]),
+            _format_section("INVARIANTS", self.invariants),
+            _format_section("PROPERTIES", self.properties),
+            _format_section("CONSTRAINTS", self.constraints),
+            _format_section("ACTION_CONSTRAINTS", self.step_constraints),
         ]
         if "NoDeadlock" in (*self.invariants, *self.properties):
             blocks.insert(0, [r"\* Run TLC with -deadlock: NoDeadlock says where a run may end."])
@@ -54,6 +54,6 @@ class TlcConfig:
         return "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
 
 
-def _block(keyword: str, entries: Iterable[str]) -> list[str]:
+def _format_section(keyword: str, entries: Iterable[str]) -> list[str]:
     lines = [f"    {each}" for each in entries]
     return [keyword, *lines] if lines else []

@@ -48,7 +48,7 @@ def field_total_depths(normal: NormalModule) -> dict[str, int]:
     while True:
         before = dict(field_depths)
         for step in (normal.init, *normal.actions):
-            _lower(step, field_depths)
+            _apply_step_to_depths(step, field_depths)
         if field_depths == before:
             return field_depths
 
@@ -60,7 +60,7 @@ def dict_nesting_depth(type_: Type) -> int:
     return depth
 
 
-def _lower(step: GuardedCommand, field_depths: dict[str, int]) -> None:
+def _apply_step_to_depths(step: GuardedCommand, field_depths: dict[str, int]) -> None:
     depths = dict(field_depths)
     for clause in step.clauses:
         if isinstance(clause, Bind):
@@ -95,14 +95,14 @@ def total_depth(expr: Expr, depths: TotalDepths) -> int:
         case MapComprehension(Local(key), value, (Generator((target,), _, Domain(of), ()),), type_):
             return 1 + total_depth(value, depths) if key == target and of == type_.key else 0
         case TupleItem(Fold() as fold, index):
-            return carried_levels(fold, depths)[index]
+            return carried_total_depths(fold, depths)[index]
         case TupleItem(Local(name), index):
             return depths.get(f"{name}[{index}]", 0)
         case _:
             return 0
 
 
-def carried_levels(fold: Fold, depths: TotalDepths) -> list[int]:
+def carried_total_depths(fold: Fold, depths: TotalDepths) -> list[int]:
     """Return the total depths of a loop's carried values, at the fixed point."""
     current = [total_depth(each, depths) for each in fold.initial]
     while True:
@@ -110,7 +110,7 @@ def carried_levels(fold: Fold, depths: TotalDepths) -> list[int]:
         after = [
             min(before, each)
             for before, each in zip(
-                current, _of_tuple(fold.step, len(current), inside), strict=True
+                current, _tuple_total_depths(fold.step, len(current), inside), strict=True
             )
         ]
         if after == current:
@@ -118,17 +118,19 @@ def carried_levels(fold: Fold, depths: TotalDepths) -> list[int]:
         current = after
 
 
-def _of_tuple(step: Expr, size: int, depths: TotalDepths) -> list[int]:
+def _tuple_total_depths(step: Expr, size: int, depths: TotalDepths) -> list[int]:
     match step:
         case MakeTuple(items):
             return [total_depth(each, depths) for each in items]
         case Conditional(_, then, otherwise):
             pairs = zip(
-                _of_tuple(then, size, depths), _of_tuple(otherwise, size, depths), strict=True
+                _tuple_total_depths(then, size, depths),
+                _tuple_total_depths(otherwise, size, depths),
+                strict=True,
             )
             return [min(pair) for pair in pairs]
         case Let(name, value, body):
-            return _of_tuple(body, size, {**depths, name: total_depth(value, depths)})
+            return _tuple_total_depths(body, size, {**depths, name: total_depth(value, depths)})
         case _:
             return [0] * size
 
@@ -138,7 +140,9 @@ def bind_total_depth(name: str, value: Expr, depths: TotalDepths) -> dict[str, i
     inner = value.then if isinstance(value, Conditional) else value
     extended = {**depths, name: total_depth(value, depths)}
     if isinstance(inner, Fold):
-        extended |= {f"{name}[{n}]": each for n, each in enumerate(carried_levels(inner, depths))}
+        extended |= {
+            f"{name}[{n}]": each for n, each in enumerate(carried_total_depths(inner, depths))
+        }
     return extended
 
 

@@ -8,12 +8,12 @@ from modelcheck.export.tla.syntax.pretty_printer import concat
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     binder,
-    indexed,
-    infix,
+    infix_operation,
     junction,
-    prefixed,
+    prefix_operation,
 )
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type, UnionType
 
@@ -23,55 +23,71 @@ if TYPE_CHECKING:
 
 def type_constraints(value: Term, type_: Type, total_depth: int, scope: Scope) -> list[Term]:
     """Return the conjuncts that `value` has `type_`, with `total_depth` levels of total dicts."""
-    values = scope.world
+    values = scope.values
     if isinstance(type_, MapType):
-        keys = values.set_of(type_.key)
+        keys = values.type_set(type_.key)
         if total_depth and _is_simple_type_set(type_.value, total_depth - 1):
             value_set = concat(
-                "[", keys.text, " -> ", _set_of(type_.value, total_depth - 1, scope).text, "]"
+                "[",
+                keys.text,
+                " -> ",
+                _total_type_set(type_.value, total_depth - 1, scope).text,
+                "]",
             )
-            return [infix(value, r"\in", Term(value_set), Precedence.COMPARE)]
-        domain = prefixed("DOMAIN ", value, Precedence.APPLIED)
+            return [infix_operation(value, r"\in", Term(value_set), Precedence.COMPARE)]
+        domain = prefix_operation("DOMAIN ", value, Precedence.APPLIED)
         name, scope = _key_variable_name(type_.key, scope)
         inner = type_constraints(
-            indexed(value, Term(name)), type_.value, max(total_depth - 1, 0), scope
+            apply_function(value, Term(name)), type_.value, max(total_depth - 1, 0), scope
         )
         value_set = keys if total_depth else domain
         quantified = binder(
-            concat(rf"\A {name} \in ", value_set.at(Precedence.MERGE), " :"), junction("/\\", inner)
+            concat(rf"\A {name} \in ", value_set.parenthesized_for(Precedence.MERGE), " :"),
+            junction("/\\", inner),
         )
         return [
-            infix(domain, "=" if total_depth else r"\subseteq", keys, Precedence.COMPARE),
+            infix_operation(domain, "=" if total_depth else r"\subseteq", keys, Precedence.COMPARE),
             quantified,
         ]
     if isinstance(type_, SetType):
-        return [infix(value, r"\subseteq", values.set_of(type_.element), Precedence.COMPARE)]
+        return [
+            infix_operation(value, r"\subseteq", values.type_set(type_.element), Precedence.COMPARE)
+        ]
     if isinstance(type_, ListType):
-        elements = applied("Seq", values.set_of(type_.element))
-        conjuncts = [infix(value, r"\in", elements, Precedence.COMPARE)]
+        elements = apply_operator("Seq", values.type_set(type_.element))
+        conjuncts = [infix_operation(value, r"\in", elements, Precedence.COMPARE)]
         if type_.max_length is not None:
             limit = Term(str(type_.max_length))
-            conjuncts.append(infix(applied("Len", value), "<=", limit, Precedence.COMPARE))
+            conjuncts.append(
+                infix_operation(apply_operator("Len", value), "<=", limit, Precedence.COMPARE)
+            )
         return conjuncts
     if isinstance(type_, BagType):
-        domain = prefixed("DOMAIN ", value, Precedence.APPLIED)
-        conjuncts = [infix(domain, r"\subseteq", values.set_of(type_.element), Precedence.COMPARE)]
+        domain = prefix_operation("DOMAIN ", value, Precedence.APPLIED)
+        conjuncts = [
+            infix_operation(
+                domain, r"\subseteq", values.type_set(type_.element), Precedence.COMPARE
+            )
+        ]
         if type_.max_count is not None:
             name, _ = _key_variable_name(type_.element, scope)
-            limit = infix(
-                indexed(value, Term(name)), "<=", Term(str(type_.max_count)), Precedence.COMPARE
+            limit = infix_operation(
+                apply_function(value, Term(name)),
+                "<=",
+                Term(str(type_.max_count)),
+                Precedence.COMPARE,
             )
             conjuncts.append(binder(concat(rf"\A {name} \in ", domain.text, " :"), limit))
         return conjuncts
-    return [infix(value, r"\in", values.set_of(type_), Precedence.COMPARE)]
+    return [infix_operation(value, r"\in", values.type_set(type_), Precedence.COMPARE)]
 
 
-def _set_of(type_: Type, total_depth: int, scope: Scope) -> Term:
+def _total_type_set(type_: Type, total_depth: int, scope: Scope) -> Term:
     """Return the set of all values of a type, with `total_depth` levels of total dicts."""
     if isinstance(type_, MapType) and total_depth:
-        inner = _set_of(type_.value, total_depth - 1, scope)
-        return Term(concat("[", scope.world.set_of(type_.key).text, " -> ", inner.text, "]"))
-    return scope.world.set_of(type_)
+        inner = _total_type_set(type_.value, total_depth - 1, scope)
+        return Term(concat("[", scope.values.type_set(type_.key).text, " -> ", inner.text, "]"))
+    return scope.values.type_set(type_)
 
 
 def _is_simple_type_set(type_: Type, total_depth: int) -> bool:
@@ -90,4 +106,4 @@ def _is_simple_type_set(type_: Type, total_depth: int) -> bool:
 def _key_variable_name(key: Type, scope: Scope) -> tuple[str, Scope]:
     """Return a bound variable named after the initial of `key`, and the scope that has it."""
     first = getattr(key, "name", "k")[:1].lower()
-    return scope.free(first if first.isalpha() else "k")
+    return scope.fresh_name(first if first.isalpha() else "k")

@@ -13,19 +13,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.encoding import Encoding, encoding_of
+from modelcheck.export.tla.encoding import Encoding, choose_encoding
 from modelcheck.export.tla.errors import UnsupportedInTla
-from modelcheck.export.tla.syntax.identifiers import identifier, string, unique
+from modelcheck.export.tla.syntax.identifiers import string_literal, to_identifier, unique_name
 from modelcheck.export.tla.syntax.prelude import RESERVED
-from modelcheck.export.tla.syntax.pretty_printer import concat, listed
+from modelcheck.export.tla.syntax.pretty_printer import bracketed_list, concat
 from modelcheck.export.tla.syntax.terms import (
     EMPTY_SET,
     Precedence,
     Term,
-    applied,
-    indexed,
-    infix,
-    prefixed,
+    apply_function,
+    apply_operator,
+    infix_operation,
+    prefix_operation,
 )
 from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module
 
-NONE = applied("None")
+NONE = apply_operator("None")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,24 +76,26 @@ class ValueEncoding:
 
     def reference(self, name: str) -> Term:
         """Return a reference to a type, constant, field or method of the spec."""
-        return applied(self.names[name])
+        return apply_operator(self.names[name])
 
-    def local(self, name: str) -> str:
+    def local_name(self, name: str) -> str:
         """Return an identifier for a local that does not clash with a top-level name."""
-        plain = identifier(name)
-        return unique(f"the_{plain}", self.taken) if plain in self.taken else plain
+        plain = to_identifier(name)
+        return unique_name(f"the_{plain}", self.taken) if plain in self.taken else plain
 
     def member(self, type_name: str, name: str) -> Term:
         """Return a member of an enum, or an element of a sort of model values."""
         spelling = self.encoding.atoms.get((type_name, name), name)
         is_model_value = type_name in self.encoding.model_values
-        return applied(spelling) if is_model_value else Term(string(spelling))
+        return apply_operator(spelling) if is_model_value else Term(string_literal(spelling))
 
     def attribute(self, value: Term, name: str) -> Term:
         """Return the field `name` of a record or tuple."""
         if name.isdecimal():
-            return indexed(value, Term(str(int(name) + 1)))
-        return Term(concat(value.at(Precedence.APPLIED), f".{self.encoding.fields[name]}"))
+            return apply_function(value, Term(str(int(name) + 1)))
+        return Term(
+            concat(value.parenthesized_for(Precedence.APPLIED), f".{self.encoding.fields[name]}")
+        )
 
     def literal(self, value: Value, span: Span = NO_SPAN) -> Term:
         """Translate a constant value."""
@@ -113,9 +115,11 @@ class ValueEncoding:
                 parts = [self.literal(each, span) for each in values]
                 return self.record(type_name, names, parts)
             case frozenset():
-                return _braced([self.literal(each, span) for each in sorted_canonically(value)])
+                return _set_literal(
+                    [self.literal(each, span) for each in sorted_canonically(value)]
+                )
             case tuple():
-                return sequence([self.literal(each, span) for each in value])
+                return sequence_literal([self.literal(each, span) for each in value])
             case MapValue(items):
                 pairs = [(self.literal(k, span), self.literal(v, span)) for k, v in items]
                 return function_literal(pairs)
@@ -126,16 +130,20 @@ class ValueEncoding:
     def record(self, type_name: str, names: Iterable[str], values: Iterable[Term]) -> Term:
         """Return a record or tuple constructor."""
         if is_tuple(type_name):
-            return sequence(list(values))
+            return sequence_literal(list(values))
         encoding = self.encoding
-        parts = [f"{encoding.tag} |-> {string(type_name)}"] if type_name in encoding.tagged else []
+        parts = (
+            [f"{encoding.tag} |-> {string_literal(type_name)}"]
+            if type_name in encoding.tagged
+            else []
+        )
         pairs = zip(names, values, strict=True)
         rows = [concat(f"{encoding.fields[name]} |-> ", value.text) for name, value in pairs]
-        return Term(listed("[", [*parts, *rows], "]"))
+        return Term(bracketed_list("[", [*parts, *rows], "]"))
 
     # Types as sets
 
-    def set_of(self, type_: Type, span: Span = NO_SPAN) -> Term:
+    def type_set(self, type_: Type, span: Span = NO_SPAN) -> Term:
         """Return the set of all values of a type."""
         match type_:
             case BoolType():
@@ -143,7 +151,9 @@ class ValueEncoding:
             case NoneType():
                 return Term(concat("{", NONE.text, "}"))
             case IntType(low=int() as low, high=int() as high):
-                return infix(self.literal(low), "..", self.literal(high), Precedence.RANGE)
+                return infix_operation(
+                    self.literal(low), "..", self.literal(high), Precedence.RANGE
+                )
             case IntType(low):
                 return Term("Int" if low is None or low < 0 else "Nat")
             case EnumType(name) | SortType(name):
@@ -151,9 +161,9 @@ class ValueEncoding:
             case RecordType(name) if not is_tuple(name):
                 return self.reference(name)
             case RecordType(fields=fields):
-                sets = [self.set_of(each, span) for _, each in fields]
+                sets = [self.type_set(each, span) for _, each in fields]
                 texts = [
-                    concat(r"\X " if n else "", each.at(Precedence.ATOM))
+                    concat(r"\X " if n else "", each.parenthesized_for(Precedence.ATOM))
                     for n, each in enumerate(sets)
                 ]
                 return Term(
@@ -161,24 +171,28 @@ class ValueEncoding:
                     Precedence.PRODUCT,
                 )
             case UnionType(options):
-                return union([self.set_of(each, span) for each in options])
+                return set_union([self.type_set(each, span) for each in options])
             case SetType(element):
-                return prefixed("SUBSET ", self.set_of(element, span), Precedence.APPLIED)
+                return prefix_operation("SUBSET ", self.type_set(element, span), Precedence.APPLIED)
             case MapType(key, value):
-                keys, values = self.set_of(key, span), self.set_of(value, span)
-                d = self.local("d" * _nesting(type_))
+                keys, values = self.type_set(key, span), self.type_set(value, span)
+                d = self.local_name("d" * _nesting_depth(type_))
                 inner = concat(f"[{d} -> ", values.text, "]")
                 return Term(
                     concat(
-                        "UNION {", inner, rf" : {d} \in SUBSET ", keys.at(Precedence.APPLIED), "}"
+                        "UNION {",
+                        inner,
+                        rf" : {d} \in SUBSET ",
+                        keys.parenthesized_for(Precedence.APPLIED),
+                        "}",
                     ),
                     Precedence.APPLIED,
                 )
             case ListType(element, max_length):
                 if max_length is None:
-                    return applied("Seq", self.set_of(element, span))
-                n = self.local("n" * _nesting(type_))
-                inner = concat(f"[1..{n} -> ", self.set_of(element, span).text, "]")
+                    return apply_operator("Seq", self.type_set(element, span))
+                n = self.local_name("n" * _nesting_depth(type_))
+                inner = concat(f"[1..{n} -> ", self.type_set(element, span).text, "]")
                 return Term(
                     concat("UNION {", inner, rf" : {n} \in 0..{max_length}", "}"),
                     Precedence.APPLIED,
@@ -188,18 +202,20 @@ class ValueEncoding:
                     unsupported_error(f"the set of all values of {show_type(type_)}", span)
                 )
 
-    def fields_of(self, type_: RecordType) -> Term:
+    def record_set(self, type_: RecordType) -> Term:
         """Return the set of all records of a type: `[field : Set, ...]`."""
         encoding, name = self.encoding, type_.name
-        parts = [f"{encoding.tag} : {{{string(name)}}}"] if name in encoding.tagged else []
+        parts = [f"{encoding.tag} : {{{string_literal(name)}}}"] if name in encoding.tagged else []
         rows = [
-            concat(f"{encoding.fields[field]} : ", self.set_of(each).text)
+            concat(f"{encoding.fields[field]} : ", self.type_set(each).text)
             for field, each in type_.fields
         ]
-        return Term(listed("[", [*parts, *rows], "]"))
+        return Term(bracketed_list("[", [*parts, *rows], "]"))
 
 
-def build_encoding(module: Module, other_names: Iterable[str], encoding: Encoding) -> ValueEncoding:
+def build_value_encoding(
+    module: Module, other_names: Iterable[str], encoding: Encoding
+) -> ValueEncoding:
     """Assign TLA+ names to a module's types, constants and fields, and to `other_names`."""
     atoms = encoding.atoms.items()
     taken = {
@@ -208,7 +224,7 @@ def build_encoding(module: Module, other_names: Iterable[str], encoding: Encodin
     }
 
     def fresh(name: str) -> str:
-        spelling = unique(identifier(name), taken)
+        spelling = unique_name(to_identifier(name), taken)
         taken.add(spelling)
         return spelling
 
@@ -222,54 +238,56 @@ def build_encoding(module: Module, other_names: Iterable[str], encoding: Encodin
 
 def fields_by_variable(module: Module) -> dict[str, str]:
     """Map each TLA+ variable name to the spec's field name."""
-    names = build_encoding(module, (), encoding_of(module)).names
+    names = build_value_encoding(module, (), choose_encoding(module)).names
     return {names[each.name]: each.name for each in module.fields}
 
 
-def _nesting(type_: Type) -> int:
+def _nesting_depth(type_: Type) -> int:
     """Return how deeply dicts and lists nest in `type_`: each level binds its own name."""
     match type_:
         case MapType(key, value):
-            return 1 + max(_nesting(key), _nesting(value))
+            return 1 + max(_nesting_depth(key), _nesting_depth(value))
         case ListType(element):
-            return 1 + _nesting(element)
+            return 1 + _nesting_depth(element)
         case SetType(element):
-            return _nesting(element)
+            return _nesting_depth(element)
         case UnionType(options):
-            return max(map(_nesting, options))
+            return max(map(_nesting_depth, options))
         case RecordType(name, fields) if is_tuple(name):
-            return max(_nesting(each) for _, each in fields)
+            return max(_nesting_depth(each) for _, each in fields)
         case _:
             return 0
 
 
-def union(sets: list[Term]) -> Term:
+def set_union(sets: list[Term]) -> Term:
     result = sets[0]
     for each in sets[1:]:
-        result = infix(result, r"\union", each, Precedence.SET, chains=True)
+        result = infix_operation(result, r"\union", each, Precedence.SET, chains=True)
     return result
 
 
-def sequence(items: list[Term]) -> Term:
+def sequence_literal(items: list[Term]) -> Term:
     """Return `<<items>>`."""
-    return Term(listed("<<", [each.text for each in items], ">>")) if items else Term("<<>>")
+    return (
+        Term(bracketed_list("<<", [each.text for each in items], ">>")) if items else Term("<<>>")
+    )
 
 
 def function_literal(pairs: list[tuple[Term, Term]]) -> Term:
     """Return `k :> v @@ ...`, or the empty sequence if there are no pairs."""
     result: Term | None = None
     for key, value in reversed(pairs):
-        singleton = infix(key, ":>", value, Precedence.SET)
+        singleton = infix_operation(key, ":>", value, Precedence.SET)
         result = (
             singleton
             if result is None
-            else infix(singleton, "@@", result, Precedence.MERGE, chains=True)
+            else infix_operation(singleton, "@@", result, Precedence.MERGE, chains=True)
         )
     return result or Term("<<>>")
 
 
-def _braced(items: list[Term]) -> Term:
-    return Term(listed("{", [each.text for each in items], "}")) if items else EMPTY_SET
+def _set_literal(items: list[Term]) -> Term:
+    return Term(bracketed_list("{", [each.text for each in items], "}")) if items else EMPTY_SET
 
 
 def unsupported_error(

@@ -58,9 +58,9 @@ def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
         case EnumType(name) if isinstance(raw, str) and raw.startswith(f"{name}."):
             return decode_value(raw.removeprefix(f"{name}."), type_)
         case SortType():
-            return _element(raw, type_)
+            return _decode_sort_element(raw, type_)
         case RecordType():
-            return _record(raw, type_)
+            return _decode_record(raw, type_)
         case UnionType(options):
             return _decode_union(raw, options)
         case SetType(element) if isinstance(raw, tuple):
@@ -69,10 +69,13 @@ def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
             return tuple(decode_value(each, element) for each in raw)
         case MapType(key, value):
             return MapValue(
-                (decode_value(k, key), decode_value(v, value)) for k, v in _pairs(raw, type_)
+                (decode_value(k, key), decode_value(v, value))
+                for k, v in _function_items(raw, type_)
             )
         case BagType(element):
-            return BagValue((decode_value(k, element), _count(v)) for k, v in _pairs(raw, type_))
+            return BagValue(
+                (decode_value(k, element), _decode_count(v)) for k, v in _function_items(raw, type_)
+            )
         case BoolType() | IntType() | NoneType() | EnumType() | SetType() | ListType():
             raise _type_mismatch(raw, type_)
         case TupleType() | IterableType() | NeverType():
@@ -81,15 +84,19 @@ def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
             assert_never(type_)
 
 
-def renamed(raw: RawValue, names: Mapping[str, str]) -> RawValue:
+def rename_identifiers(raw: RawValue, names: Mapping[str, str]) -> RawValue:
     """Return `raw` with its strings and record fields replaced according to `names`."""
     match raw:
         case str():
             return names.get(raw, raw)
         case RawFunction(items):
-            return RawFunction(tuple((renamed(k, names), renamed(v, names)) for k, v in items))
+            return RawFunction(
+                tuple(
+                    (rename_identifiers(k, names), rename_identifiers(v, names)) for k, v in items
+                )
+            )
         case tuple():
-            return tuple(renamed(each, names) for each in raw)
+            return tuple(rename_identifiers(each, names) for each in raw)
         case _:
             return raw
 
@@ -102,38 +109,40 @@ def _as_variant(raw: RawValue, type_: Type) -> tuple[str, RawValue] | None:
     tag = fields.get("tag")
     if fields.keys() != {"tag", "value"} or not isinstance(tag, str):
         return None
-    for option in _options(type_):
+    for option in _union_members(type_):
         # A record of the spec may have just these fields, with an enum or a sort as its `tag`.
         if isinstance(option, RecordType) and dict(option.fields).keys() == fields.keys():
             with suppress(TraceParseError):
-                _record(raw, option)
+                _decode_record(raw, option)
                 return None
     return tag, fields["value"]
 
 
 def _decode_variant(tag: str, payload: RawValue, type_: Type) -> Value:
     """Return the value of a variant whose tag is a class name, an enum member, `None` or `Some`."""
-    for option in _options(type_):
+    for option in _union_members(type_):
         if isinstance(option, RecordType) and option.name == tag:
             with suppress(TraceParseError):
-                return _record(payload, option)
+                return _decode_record(payload, option)
             # The fields may also be given by position: `Ack(2)`, `Vote((1, true))`.
             names = [name for name, _ in option.fields]
             values = payload if isinstance(payload, tuple) and len(names) != 1 else (payload,)
             if len(values) != len(names):
                 raise _type_mismatch(payload, option)
-            return _record(RawFunction(tuple(zip(names, values, strict=True))), option)
+            return _decode_record(RawFunction(tuple(zip(names, values, strict=True))), option)
         if isinstance(option, EnumType | SortType) and option.name == tag and payload not in _UNITS:
             return decode_value(payload, option)
     if _SOME.fullmatch(tag):
-        return _decode_union(payload, tuple(each for each in _options(type_) if each != NoneType()))
+        return _decode_union(
+            payload, tuple(each for each in _union_members(type_) if each != NoneType())
+        )
     if payload in _UNITS:
         return decode_value(tag, type_)
     message = f"{tag}({format_raw(payload)}) is not a value of {show_type(type_)}"
     raise TraceParseError(message)
 
 
-def _options(type_: Type) -> tuple[Type, ...]:
+def _union_members(type_: Type) -> tuple[Type, ...]:
     return type_.options if isinstance(type_, UnionType) else (type_,)
 
 
@@ -141,13 +150,13 @@ def _type_mismatch(raw: RawValue, type_: Type) -> TraceParseError:
     return TraceParseError(f"{format_raw(raw)} is not a value of {show_type(type_)}")
 
 
-def _count(raw: RawValue) -> int:
+def _decode_count(raw: RawValue) -> int:
     if isinstance(raw, int) and not isinstance(raw, bool):
         return raw
     raise _type_mismatch(raw, IntType())
 
 
-def _element(raw: RawValue, type_: SortType) -> Value:
+def _decode_sort_element(raw: RawValue, type_: SortType) -> Value:
     """Decode a sort element from its name or, for an ordered sort, its 1-based number."""
     for index in range(type_.size):
         name = f"{type_.name}{index + 1}"
@@ -156,7 +165,7 @@ def _element(raw: RawValue, type_: SortType) -> Value:
     raise _type_mismatch(raw, type_)
 
 
-def _record(raw: RawValue, type_: RecordType) -> Value:
+def _decode_record(raw: RawValue, type_: RecordType) -> Value:
     names = tuple(name for name, _ in type_.fields)
     if is_tuple(type_.name):
         if not isinstance(raw, tuple) or len(raw) != len(names):
@@ -185,7 +194,7 @@ def _decode_union(raw: RawValue, options: tuple[Type, ...]) -> Value:
     raise _type_mismatch(raw, UnionType(options))
 
 
-def _pairs(raw: RawValue, type_: Type) -> tuple[tuple[RawValue, RawValue], ...]:
+def _function_items(raw: RawValue, type_: Type) -> tuple[tuple[RawValue, RawValue], ...]:
     """Return the items of a function; TLA+ prints one with domain `1..n` as a sequence."""
     if isinstance(raw, RawFunction):
         return raw.items

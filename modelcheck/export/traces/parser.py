@@ -60,22 +60,25 @@ def _parse_json(text: str) -> RawTrace | None:
 
 
 def _parse_tlc_json(document: Mapping[str, object]) -> RawTrace:
-    numbered = sorted(map(_numbered, _list(document["state"], "`state`")), key=lambda each: each[0])
+    numbered = sorted(
+        map(_parse_numbered_state, _expect_list(document["state"], "`state`")),
+        key=lambda each: each[0],
+    )
     numbers = [number for number, _ in numbered]
     if numbers != [*range(1, len(numbers) + 1)]:
         message = f"its states are not numbered from 1 to {len(numbers)}"
         raise TraceParseError(message)
     actions: dict[int, str | None] = {}
     loop: int | None = None
-    for each in _list(document.get("action", []), "`action`"):
-        before, action, after = _parts(each, 3)
-        source, target = _numbered(before)[0], _numbered(after)[0]
+    for each in _expect_list(document.get("action", []), "`action`"):
+        before, action, after = _expect_list_of_length(each, 3)
+        source, target = _parse_numbered_state(before)[0], _parse_numbered_state(after)[0]
         if source == len(numbers) and target <= source:
             loop = target - 1
         elif target != source + 1 or target not in numbers:
             message = f"an action from state {source} to state {target} is not a step of the trace"
             raise TraceParseError(message)
-        actions[source + 1] = _text(action, "name")
+        actions[source + 1] = _optional_string(action, "name")
     return RawTrace(
         tuple(state for _, state in numbered),
         tuple(actions.get(number) for number in numbers),
@@ -84,15 +87,15 @@ def _parse_tlc_json(document: Mapping[str, object]) -> RawTrace:
     )
 
 
-def _numbered(entry: object) -> tuple[int, Mapping[str, RawValue]]:
-    number, state = _parts(entry, 2)
+def _parse_numbered_state(entry: object) -> tuple[int, Mapping[str, RawValue]]:
+    number, state = _expect_list_of_length(entry, 2)
     if not isinstance(number, int) or not _is_object(state):
         message = "a state is not a number and its variables"
         raise TraceParseError(message)
-    return number, {name: _plain(value) for name, value in state.items()}
+    return number, {name: _parse_tlc_json_value(value) for name, value in state.items()}
 
 
-def _plain(value: object) -> RawValue:
+def _parse_tlc_json_value(value: object) -> RawValue:
     """Decode a TLC JSON value. Functions are objects whose keys are printed TLA+ values."""
     match value:
         case bool() | int() | str():
@@ -100,15 +103,20 @@ def _plain(value: object) -> RawValue:
         case None:
             return "None"
         case _ if _is_list(value):
-            return tuple(map(_plain, value))
+            return tuple(map(_parse_tlc_json_value, value))
         case _ if _is_object(value):
-            return RawFunction(tuple((_key(key), _plain(inner)) for key, inner in value.items()))
+            return RawFunction(
+                tuple(
+                    (_parse_function_key(key), _parse_tlc_json_value(inner))
+                    for key, inner in value.items()
+                )
+            )
         case _:
             message = f"{value!r} is not a value of TLA+"
             raise TraceParseError(message)
 
 
-def _key(text: str) -> RawValue:
+def _parse_function_key(text: str) -> RawValue:
     try:
         return parse_value(text)
     except TraceParseError:
@@ -121,31 +129,35 @@ def _key(text: str) -> RawValue:
 def _parse_itf(document: Mapping[str, object]) -> RawTrace:
     states: list[Mapping[str, RawValue]] = []
     actions: list[str | None] = []
-    parameters = _list(document.get("params", []), "`params`")
-    for number, each in enumerate(_list(document.get("states"), "`states`")):
+    parameters = _expect_list(document.get("params", []), "`params`")
+    for number, each in enumerate(_expect_list(document.get("states"), "`states`")):
         if not _is_object(each):
             message = f"state {number} is not an object"
             raise TraceParseError(message)
-        action = _text(each.get("#meta"), "action") or _text(each, f"{_QUINT_PREFIX}actionTaken")
+        action = _optional_string(each.get("#meta"), "action") or _optional_string(
+            each, f"{_QUINT_PREFIX}actionTaken"
+        )
         actions.append(action)
         names = [key for key in each if not key.startswith(("#", _QUINT_PREFIX))]
         try:
-            states.append({name: _itf(each[name]) for name in names if name not in parameters})
+            states.append(
+                {name: _parse_itf_value(each[name]) for name in names if name not in parameters}
+            )
         except TraceParseError as error:
             message = f"in state {number}, {error}"
             raise TraceParseError(message) from error
-    loop = None if document.get("loop") is None else _itf(document["loop"])
+    loop = None if document.get("loop") is None else _parse_itf_value(document["loop"])
     if isinstance(loop, bool) or not isinstance(loop, int | None):
         message = "`loop` is not the index of a state"
         raise TraceParseError(message)
     return RawTrace(tuple(states), tuple(actions), loop)
 
 
-def _itf(value: object) -> RawValue:
+def _parse_itf_value(value: object) -> RawValue:
     if isinstance(value, bool | int | str):
         return value
     if _is_list(value):
-        return tuple(map(_itf, value))
+        return tuple(map(_parse_itf_value, value))
     if not _is_object(value) or "#unserializable" in value:
         message = f"{json.dumps(value)} is not a value of the format"
         raise TraceParseError(message)
@@ -153,20 +165,22 @@ def _itf(value: object) -> RawValue:
         return parse_integer(str(value["#bigint"]))
     for tag in ("#set", "#tup"):
         if tag in value:
-            return tuple(map(_itf, _list(value[tag], f"`{tag}`")))
+            return tuple(map(_parse_itf_value, _expect_list(value[tag], f"`{tag}`")))
     if "#map" in value:
-        pairs = (_parts(each, 2) for each in _list(value["#map"], "`#map`"))
-        return RawFunction(tuple((_itf(key), _itf(item)) for key, item in pairs))
-    return RawFunction(tuple((key, _itf(inner)) for key, inner in value.items()))
+        pairs = (_expect_list_of_length(each, 2) for each in _expect_list(value["#map"], "`#map`"))
+        return RawFunction(
+            tuple((_parse_itf_value(key), _parse_itf_value(item)) for key, item in pairs)
+        )
+    return RawFunction(tuple((key, _parse_itf_value(inner)) for key, inner in value.items()))
 
 
-def _text(container: object, key: str) -> str | None:
+def _optional_string(container: object, key: str) -> str | None:
     """Return the string under `key`, if `container` is an object that has one."""
     value = container.get(key) if _is_object(container) else None
     return value if isinstance(value, str) else None
 
 
-def _parts(value: object, count: int) -> list[object]:
+def _expect_list_of_length(value: object, count: int) -> list[object]:
     """Return `value`, which must be a list of `count` items."""
     if _is_list(value) and len(value) == count:
         return value
@@ -183,7 +197,7 @@ def _is_list(value: object) -> TypeGuard[list[object]]:
     return isinstance(value, list)
 
 
-def _list(value: object, name: str) -> list[object]:
+def _expect_list(value: object, name: str) -> list[object]:
     if _is_list(value):
         return value
     message = f"{name} is not a list"

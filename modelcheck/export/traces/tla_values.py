@@ -26,9 +26,9 @@ _MAX_RANGE: Final = 1_000_000
 def parse_value(text: str) -> RawValue:
     """Parse a TLA+ value. Raises: `TraceParseError`."""
     parser = _Parser(text)
-    value = parser.value()
+    value = parser.parse_value()
     if not parser.is_done:
-        raise TraceParseError(_unexpected(parser.next))
+        raise TraceParseError(_unexpected_token_message(parser.lookahead))
     return value
 
 
@@ -40,7 +40,7 @@ def parse_integer(text: str) -> int:
     return int(text)
 
 
-def _unexpected(token: str) -> str:
+def _unexpected_token_message(token: str) -> str:
     return f"there is {token or 'an end'} in the middle of a value"
 
 
@@ -53,76 +53,76 @@ class _Parser:
         while offset < end:
             token = _TOKEN.match(text, offset)
             if token is None:
-                raise TraceParseError(_unexpected(text[offset : offset + 10].strip()))
+                raise TraceParseError(_unexpected_token_message(text[offset : offset + 10].strip()))
             self._tokens.append(token[1])
             offset = token.end()
-        self._at = 0
+        self._position = 0
 
     @property
     def is_done(self) -> bool:
-        return self._at == len(self._tokens)
+        return self._position == len(self._tokens)
 
     @property
-    def next(self) -> str:
-        return "" if self.is_done else self._tokens[self._at]
+    def lookahead(self) -> str:
+        return "" if self.is_done else self._tokens[self._position]
 
-    def _take(self, *expected: str) -> str:
-        token = self.next
+    def _consume(self, *expected: str) -> str:
+        token = self.lookahead
         if not token or (expected and token not in expected):
-            raise TraceParseError(_unexpected(token))
-        self._at += 1
+            raise TraceParseError(_unexpected_token_message(token))
+        self._position += 1
         return token
 
-    def value(self) -> RawValue:
-        token = self._take()
+    def parse_value(self) -> RawValue:
+        token = self._consume()
         match token:
             case "{":
-                return tuple(self._listed("}", self.value))
+                return tuple(self._parse_list("}", self.parse_value))
             case "<<":
-                return tuple(self._listed(">>", self.value))
+                return tuple(self._parse_list(">>", self.parse_value))
             case "[":
-                return RawFunction(tuple(self._listed("]", lambda: self._pair("|->"))))
+                return RawFunction(tuple(self._parse_list("]", lambda: self._parse_pair("|->"))))
             case "(":
-                return self._function()
+                return self._parse_function()
             case "TRUE" | "FALSE":
                 return {"TRUE": True, "FALSE": False}[token]
             case _ if token.startswith('"'):
                 return _ESCAPED.sub(r"\1", token[1:-1])
             case _ if token.removeprefix("-").isdecimal():
-                return self._number(parse_integer(token))
+                return self._parse_number_or_range(parse_integer(token))
             case _ if token[0].isalpha() or token[0] == "_":
                 return token
             case _:
-                raise TraceParseError(_unexpected(token))
+                raise TraceParseError(_unexpected_token_message(token))
 
-    def _number(self, first: int) -> RawValue:
-        if self.next != "..":
+    def _parse_number_or_range(self, first: int) -> RawValue:
+        if self.lookahead != "..":
             return first
-        self._take()
-        last = self.value()
+        self._consume()
+        last = self.parse_value()
         if not isinstance(last, int):
-            raise TraceParseError(_unexpected(".."))
+            raise TraceParseError(_unexpected_token_message(".."))
         if last - first > _MAX_RANGE:
             message = f"the range {first}..{last} is too large"
             raise TraceParseError(message)
         return tuple(range(first, last + 1))
 
-    def _listed(self, end: str, item: Callable[[], _T]) -> list[_T]:
+    def _parse_list(self, end: str, item: Callable[[], _T]) -> list[_T]:
         items: list[_T] = []
-        while self.next != end:
+        while self.lookahead != end:
             items.append(item())
-            if self.next != end:
-                self._take(",")
-        self._take(end)
+            if self.lookahead != end:
+                self._consume(",")
+        self._consume(end)
         return items
 
-    def _pair(self, separator: str) -> tuple[RawValue, RawValue]:
-        key = self.value()
-        self._take(separator)
-        return key, self.value()
+    def _parse_pair(self, separator: str) -> tuple[RawValue, RawValue]:
+        key = self.parse_value()
+        self._consume(separator)
+        return key, self.parse_value()
 
-    def _function(self) -> RawFunction:
-        items = [self._pair(":>")]
-        while self._take("@@", ")") == "@@":
-            items.append(self._pair(":>"))
+    def _parse_function(self) -> RawFunction:
+        items = [self._parse_pair(":>")]
+        while self._consume("@@", ")") == "@@":
+            items.append(self._parse_pair(":>"))
         return RawFunction(tuple(items))

@@ -27,8 +27,8 @@ _HEADER: Final = re.compile(
     re.MULTILINE | re.VERBOSE,
 )
 _HEADER_WORDS: Final = re.compile(r"\bState \d+:|Back to state")
-_BACK: Final = re.compile(r"Back to state:? ?(\d{1,9})?")
-_INITIAL: Final = re.compile(r"is violated by the initial state:$", re.MULTILINE)
+_BACK_TO_STATE: Final = re.compile(r"Back to state:? ?(\d{1,9})?")
+_INITIAL_STATE_VIOLATION: Final = re.compile(r"is violated by the initial state:$", re.MULTILINE)
 _VARIABLE: Final = re.compile(r"^(?:/\\ )?(\w+) = ", re.MULTILINE)
 _ACTION: Final = re.compile(r"<(\w+)(?:\(.*\))? line ")
 
@@ -42,7 +42,7 @@ def parse_tlc_text(output: str) -> RawTrace | None:
     text = _TOOL_MARKER.sub("", "\n".join(lines))
     headers = list(_HEADER.finditer(text))
     if not headers:
-        if initial := _INITIAL.search(text):
+        if initial := _INITIAL_STATE_VIOLATION.search(text):
             return RawTrace((_parse_state(text[initial.end() :], 1),), (None,))
         if _TOOL_MARKER.search(output) or "TLC2 Version" in output:
             message = "this output of TLC has no trace"
@@ -59,7 +59,7 @@ def parse_tlc_text(output: str) -> RawTrace | None:
     for header, end in zip(headers, ends, strict=True):
         label = header["label"]
         action = action_match[1] if (action_match := _ACTION.search(label)) else None
-        if back := _BACK.match(label):
+        if back := _BACK_TO_STATE.match(label):
             # With `-tool`, the target comes first: "2: Back to state: <...>".
             target = back[1] or header["tool_number"]
             if target is None:

@@ -49,11 +49,11 @@ class Level:
 
 Shape: TypeAlias = tuple[Level, ...]
 
-NOTHING: Shape = ()
+EMPTY_SHAPE: Shape = ()
 """The shape of a deeply immutable value."""
 
 
-def depth(type_: Type) -> int:
+def mutable_depth(type_: Type) -> int:
     """Return the number of nesting levels at which the type may have mutable containers."""
     match type_:
         case SetType(frozen=frozen):
@@ -61,13 +61,13 @@ def depth(type_: Type) -> int:
         case BagType():
             return 1
         case ListType(element=element) | IterableType(element=element):
-            return 1 + depth(element)
+            return 1 + mutable_depth(element)
         case MapType(value=value, frozen=frozen):
-            return 0 if frozen else 1 + depth(value)
+            return 0 if frozen else 1 + mutable_depth(value)
         case UnionType(options):
-            return max(map(depth, options))
+            return max(map(mutable_depth, options))
         case TupleType(items):
-            return max(map(depth, items), default=0)
+            return max(map(mutable_depth, items), default=0)
         case _:
             return 0
 
@@ -75,13 +75,14 @@ def depth(type_: Type) -> int:
 def allocated_at(type_: Type, site: tuple[int, ...]) -> Shape:
     """Return the shape of a value whose objects are all allocated at `site`."""
     return tuple(
-        Level(frozenset({Region("", level, site, recent=True)})) for level in range(depth(type_))
+        Level(frozenset({Region("", level, site, recent=True)}))
+        for level in range(mutable_depth(type_))
     )
 
 
 def entry_shape(type_: Type, owner: str) -> Shape:
     """Return the shape of a field or constant at the start of a step."""
-    return tuple(Level(frozenset({Region(owner, level)})) for level in range(depth(type_)))
+    return tuple(Level(frozenset({Region(owner, level)})) for level in range(mutable_depth(type_)))
 
 
 def join(*shapes: Shape) -> Shape:
@@ -117,26 +118,26 @@ def age_allocations(shape: Shape) -> Shape:
     )
 
 
-def with_part(shape: Shape, nesting: int, item: Shape) -> Shape:
+def shape_after_insert(shape: Shape, nesting: int, item: Shape) -> Shape:
     """Return a container's shape after `item` is inserted at nesting level `nesting`."""
-    return _down_to(shape, nesting) + join_siblings(shape[nesting:], item)
+    return _outer_levels(shape, nesting) + join_siblings(shape[nesting:], item)
 
 
-def with_change(shape: Shape, nesting: int, changed: Shape) -> Shape:
+def shape_after_update(shape: Shape, nesting: int, changed: Shape) -> Shape:
     """Return a container's shape after a weak update to `changed` at level `nesting`."""
-    return _down_to(shape, nesting) + join(shape[nesting:], changed)
+    return _outer_levels(shape, nesting) + join(shape[nesting:], changed)
 
 
-def _down_to(shape: Shape, nesting: int) -> Shape:
+def _outer_levels(shape: Shape, nesting: int) -> Shape:
     return tuple(shape[level] if level < len(shape) else Level() for level in range(nesting))
 
 
-def repeated_above(shape: Shape, level: int) -> bool:
+def is_repeated_up_to(shape: Shape, level: int) -> bool:
     """Return whether a mutation at `level` may be visible through several paths."""
     return any(each.repeated for each in shape[: level + 1])
 
 
-def shared_level(shape: Shape, objects: Iterable[Region]) -> int | None:
+def first_shared_level(shape: Shape, objects: Iterable[Region]) -> int | None:
     """Return the first level of `shape` that may contain one of the objects."""
     regions = frozenset(objects)
     indexes = (index for index, level in enumerate(shape) if level.objects & regions)

@@ -16,24 +16,24 @@ from itertools import combinations
 from typing import TypeAlias
 
 from modelcheck.frontend.checks.abstract_heap import (
-    NOTHING,
+    EMPTY_SHAPE,
     Level,
     Region,
     Shape,
     age_allocations,
-    depth,
     element_shape,
     entry_shape,
+    first_shared_level,
+    is_repeated_up_to,
     join,
-    repeated_above,
-    shared_level,
-    with_change,
-    with_part,
+    mutable_depth,
+    shape_after_insert,
+    shape_after_update,
 )
 from modelcheck.frontend.checks.call_graph import CallGraph, format_root, transition_functions
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
 from modelcheck.frontend.checks.loop_commutativity import distinct_loop_variables
-from modelcheck.frontend.checks.points_to import ShapeEnv, shape_of
+from modelcheck.frontend.checks.points_to import ShapeEnv, points_to_shape
 from modelcheck.frontend.checks.update_patterns import key_path
 from modelcheck.frontend.errors.checks import (
     ChangedWhileIterated,
@@ -42,7 +42,7 @@ from modelcheck.frontend.errors.checks import (
     SharedObjectChanged,
     StaleAlias,
 )
-from modelcheck.frontend.lowering.core.effects import root_of
+from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.expr import Call, Expr, FieldRead, Index, Items, Keys, ListComprehension, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
@@ -85,7 +85,7 @@ class PointsTo:
     """A root's shape, where it was bound, and any later mutation through an alias."""
 
     shape: Shape
-    since: Span
+    bound_at: Span
     stale: Mutation | None = None
 
 
@@ -100,7 +100,7 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
 
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
-    analysis = _Aliasing(call_graph)
+    analysis = _AliasAnalysis(call_graph)
     exit_states: list[AliasState] = []
     entry_state = {
         Root("field", f"self.{each.name}"): PointsTo(
@@ -109,19 +109,23 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
         for each in module.fields
     }
     for function in transition_functions(module):
-        end = analysis.outcome(function.body, {} if function is module.init else entry_state)
+        end = analysis.analyse_function_body(
+            function.body, {} if function is module.init else entry_state
+        )
         if end is not None:
             exit_states.append(end)
     for claim in module.claims:
-        analysis.outcome(claim.function.body, entry_state)
-    reported = {_pair(each) for each in analysis.diagnostics}
+        analysis.analyse_function_body(claim.function.body, entry_state)
+    reported = {_aliased_names(each) for each in analysis.diagnostics}
     for end in exit_states:
-        at_exit = _shared_at_end(end, analysis.mutations)
-        analysis.diagnostics.extend(each for each in at_exit if _pair(each) not in reported)
+        at_exit = _check_field_aliases(end, analysis.mutations)
+        analysis.diagnostics.extend(
+            each for each in at_exit if _aliased_names(each) not in reported
+        )
     return tuple(dict.fromkeys(analysis.diagnostics))
 
 
-def _pair(diagnostic: Diagnostic) -> frozenset[str]:
+def _aliased_names(diagnostic: Diagnostic) -> frozenset[str]:
     """Return the names that a diagnostic reports as aliases."""
     match diagnostic:
         case SharedObjectChanged(name, other) | SharedFields(name, other):
@@ -132,15 +136,15 @@ def _pair(diagnostic: Diagnostic) -> frozenset[str]:
             return frozenset()
 
 
-_Changes: TypeAlias = dict[str, dict[int, Span]]
+_FieldMutations: TypeAlias = dict[str, dict[int, Span]]
 """For each field, the levels that some body mutates in place, and where."""
 
 
-class _Aliasing(ForwardAnalysis[AliasState]):
+class _AliasAnalysis(ForwardAnalysis[AliasState]):
     def __init__(self, call_graph: CallGraph) -> None:
         self.call_graph = call_graph
         self.diagnostics: list[Diagnostic] = []
-        self.mutations: _Changes = {}
+        self.mutations: _FieldMutations = {}
         self.frame: tuple[int, ...] = ()
         self.keys: dict[Root, tuple[str, ...]] = {}
         """The variables that hold the current key of each loop over a dict or bag."""
@@ -148,48 +152,48 @@ class _Aliasing(ForwardAnalysis[AliasState]):
     def join(self, left: AliasState, right: AliasState) -> AliasState:
         joined = dict(left)
         for root, points_to in right.items():
-            joined[root] = _join(left[root], points_to) if root in left else points_to
+            joined[root] = _join_points_to(left[root], points_to) if root in left else points_to
         return joined
 
-    def assign(self, statement: Assign, state: AliasState) -> AliasState:
-        shape = self._shape(statement.value, state)
-        return self._put(statement, statement.place, shape, state)
+    def visit_assign(self, statement: Assign, state: AliasState) -> AliasState:
+        shape = self._evaluate_shape(statement.value, state)
+        return self._store(statement, statement.place, shape, state)
 
     def visit_expr(self, expr: Expr, state: AliasState) -> AliasState:
-        self._shape(expr, state)
+        self._evaluate_shape(expr, state)
         return state
 
-    def perform(self, statement: CallStmt, state: AliasState) -> AliasState | None:
-        arguments = tuple(self._shape(each, state) for each in statement.call.arguments)
-        after, result = self._run(statement.call, arguments, state)
+    def visit_call(self, statement: CallStmt, state: AliasState) -> AliasState | None:
+        arguments = tuple(self._evaluate_shape(each, state) for each in statement.call.arguments)
+        after, result = self._analyse_call(statement.call, arguments, state)
         if after is None or statement.result is None:
             return after
-        return self._put(statement, statement.result, result, after)
+        return self._store(statement, statement.result, result, after)
 
     def visit_return(self, statement: Return, state: AliasState) -> AliasState:
         if statement.value is None:
             return state
-        shape = self._shape(statement.value, state)
+        shape = self._evaluate_shape(statement.value, state)
         return {**state, _RESULT: PointsTo(shape, statement.span)}
 
     def enter_loop(self, loop: For, state: AliasState) -> AliasState:
-        self._lazy(loop)
+        self._check_lazy_generator(loop)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
-            self.keys[self._iteration(loop)] = distinct_loop_variables(loop)
+            self.keys[self._loop_root(loop)] = distinct_loop_variables(loop)
         return {
             **state,
-            self._iteration(loop): PointsTo(self._shape(loop.iterable, state), loop.span),
+            self._loop_root(loop): PointsTo(self._evaluate_shape(loop.iterable, state), loop.span),
         }
 
     def enter_iteration(self, loop: For, state: AliasState) -> AliasState:
-        points_to = state[self._iteration(loop)]
+        points_to = state[self._loop_root(loop)]
         change = points_to.stale
         if change is not None and change.level == 0:
             diagnostic = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
         element = PointsTo(element_shape(points_to.shape), loop.span, change)
-        targets = {self._local(name): element for name in loop.targets}
+        targets = {self._local_root(name): element for name in loop.targets}
         return {
             root: replace(each, shape=age_allocations(each.shape))
             for root, each in {**state, **targets}.items()
@@ -197,53 +201,54 @@ class _Aliasing(ForwardAnalysis[AliasState]):
 
     def exit_loop(self, loop: For, state: AliasState) -> AliasState:
         return {
-            root: points_to for root, points_to in state.items() if root != self._iteration(loop)
+            root: points_to for root, points_to in state.items() if root != self._loop_root(loop)
         }
 
-    def _local(self, name: str) -> Root:
+    def _local_root(self, name: str) -> Root:
         return Root("local", name, self.frame)
 
-    def _iteration(self, loop: For) -> Root:
+    def _loop_root(self, loop: For) -> Root:
         return Root("loop", str(id(loop)), self.frame)
 
-    def _root(self, place: Place) -> Root:
-        root = root_of(place)
+    def _place_root(self, place: Place) -> Root:
+        root = root_place(place)
         if isinstance(root, FieldPlace):
             return Root("field", f"self.{root.name}")
-        return self._local(root.name)
+        return self._local_root(root.name)
 
-    def _put(
+    def _store(
         self, statement: Assign | CallStmt, place: Place, shape: Shape, state: AliasState
     ) -> AliasState:
         """Return the state after a value of this shape is stored in `place`."""
-        root, keys = self._root(place), key_path(place)
+        root, keys = self._place_root(place), key_path(place)
         for key in keys:
-            self._shape(key, state)
-        points_to = state.get(root, PointsTo(NOTHING, statement.span))
+            self._evaluate_shape(key, state)
+        points_to = state.get(root, PointsTo(EMPTY_SHAPE, statement.span))
         nesting = len(keys)
-        if isinstance(statement, Assign) and statement.in_place and depth(place.type):
-            state = self._change(root, nesting, statement.span, state)
+        if isinstance(statement, Assign) and statement.in_place and mutable_depth(place.type):
+            state = self._apply_mutation(root, nesting, statement.span, state)
             shape = element_shape(shape)
-            after = with_change(points_to.shape, nesting + 1, shape)
+            after = shape_after_update(points_to.shape, nesting + 1, shape)
         elif keys:
             if points_to.stale is not None:
-                self._report_stale(root.name, points_to, points_to.stale, root_of(place).span)
-            state = self._change(root, nesting - 1, statement.span, state, keys[-1])
-            after = with_part(points_to.shape, nesting, shape)
+                self._report_stale(root.name, points_to, points_to.stale, root_place(place).span)
+            state = self._apply_mutation(root, nesting - 1, statement.span, state, keys[-1])
+            after = shape_after_insert(points_to.shape, nesting, shape)
         else:
             return {**state, root: PointsTo(shape, statement.span)}
         shared = any(
-            shared_level(other.shape, _objects(shape) - _objects(points_to.shape)) is not None
+            first_shared_level(other.shape, _all_regions(shape) - _all_regions(points_to.shape))
+            is not None
             for each, other in state.items()
             if each != root
         )
         is_newly_repeated = any(each.repeated for each in after) and not any(
             each.repeated for each in points_to.shape
         )
-        bound_at = statement.span if shared or is_newly_repeated else points_to.since
+        bound_at = statement.span if shared or is_newly_repeated else points_to.bound_at
         return {**state, root: PointsTo(after, bound_at, points_to.stale)}
 
-    def _change(
+    def _apply_mutation(
         self, root: Root, level: int, span: Span, state: AliasState, key: Expr | None = None
     ) -> AliasState:
         """Return the state after mutating the object that `root` holds at `level`.
@@ -256,23 +261,25 @@ class _Aliasing(ForwardAnalysis[AliasState]):
         if root not in state or level >= len(state[root].shape):
             return state
         points_to = state[root]
-        if repeated_above(points_to.shape, level):
+        if is_repeated_up_to(points_to.shape, level):
             self.diagnostics.append(SharedEntries(root.name, span=span))
         objects = points_to.shape[level].objects
         sharing = {
             other: at
             for other, each in state.items()
             if other != root
-            and (at := shared_level(each.shape, objects)) is not None
-            and not (at == 0 and self._is_at(other, key))
+            and (at := first_shared_level(each.shape, objects)) is not None
+            and not (at == 0 and self._is_current_loop_key(other, key))
         }
-        others = [(owner, points_to.since) for owner in sorted(_read_only_roots(objects))]
+        others = [(owner, points_to.bound_at) for owner in sorted(_read_only_roots(objects))]
         for other in sharing:
             if other.kind == "field":
-                late = points_to.since if root.kind == "local" else state[other].since
-                others.append((other.name, max(late, points_to.since)))
+                late = points_to.bound_at if root.kind == "local" else state[other].bound_at
+                others.append((other.name, max(late, points_to.bound_at)))
         for name, since in others:
-            diagnostic = SharedObjectChanged(root.name, name, since.line, _copy(level), span=span)
+            diagnostic = SharedObjectChanged(
+                root.name, name, since.line, _copy_hint(level), span=span
+            )
             self.diagnostics.append(diagnostic)
         if others:  # one diagnostic is enough
             return state
@@ -282,24 +289,24 @@ class _Aliasing(ForwardAnalysis[AliasState]):
         }
         return {**state, **changed}
 
-    def _is_at(self, loop: Root, key: Expr | None) -> bool:
+    def _is_current_loop_key(self, loop: Root, key: Expr | None) -> bool:
         same_frame = loop.frame == self.frame
         return same_frame and isinstance(key, Local) and key.name in self.keys.get(loop, ())
 
     def _report_stale(self, name: str, points_to: PointsTo, stale: Mutation, span: Span) -> None:
-        copy = _copy(stale.level)
+        copy = _copy_hint(stale.level)
         diagnostic = StaleAlias(
-            name, stale.name, stale.span.line, points_to.since.line, copy, span=span
+            name, stale.name, stale.span.line, points_to.bound_at.line, copy, span=span
         )
         self.diagnostics.append(diagnostic)
 
-    def _shape(self, expr: Expr, state: AliasState) -> Shape:
+    def _evaluate_shape(self, expr: Expr, state: AliasState) -> Shape:
         """Return the shape of `expr`, and report reads of stale aliases in it."""
 
         def local_shape(read: Local) -> Shape:
-            points_to = state.get(self._local(read.name))
+            points_to = state.get(self._local_root(read.name))
             if points_to is None:
-                return NOTHING
+                return EMPTY_SHAPE
             if points_to.stale is not None:
                 self._report_stale(read.name, points_to, points_to.stale, read.span)
             return points_to.shape
@@ -308,14 +315,14 @@ class _Aliasing(ForwardAnalysis[AliasState]):
             if read.old:
                 return entry_shape(read.type, f"old(self).{read.name}")
             root = Root("field", f"self.{read.name}")
-            return state[root].shape if root in state else NOTHING
+            return state[root].shape if root in state else EMPTY_SHAPE
 
         def call_shape(call_shape: Call, arguments: tuple[Shape, ...]) -> Shape:
-            return self._run(call_shape, arguments, state, in_expression=True)[1]
+            return self._analyse_call(call_shape, arguments, state, in_expression=True)[1]
 
-        return shape_of(expr, ShapeEnv(self.frame, field_shape, local_shape, call_shape, {}))
+        return points_to_shape(expr, ShapeEnv(self.frame, field_shape, local_shape, call_shape, {}))
 
-    def _run(
+    def _analyse_call(
         self,
         call: Call,
         arguments: tuple[Shape, ...],
@@ -329,24 +336,24 @@ class _Aliasing(ForwardAnalysis[AliasState]):
         """
         outer = self.frame
         self.frame = (*outer, id(call))
-        names = (self._local(parameter.name) for parameter in call.function.parameters)
+        names = (self._local_root(parameter.name) for parameter in call.function.parameters)
         parameters = {
             root: PointsTo(shape, call.span) for root, shape in zip(names, arguments, strict=True)
         }
-        start = _before_step(state) if call.old else state
-        end = self.outcome(call.function.body, {**start, **parameters})
+        start = _switch_to_pre_state(state) if call.old else state
+        end = self.analyse_function_body(call.function.body, {**start, **parameters})
         self.frame = outer
         if end is None:
-            return None, NOTHING
+            return None, EMPTY_SHAPE
         for root in parameters if in_expression else ():
             change = end[root].stale
             if change is not None:
-                since = end.get(replace(root, name=change.name), end[root]).since
+                since = end.get(replace(root, name=change.name), end[root]).bound_at
                 diagnostic = SharedObjectChanged(
-                    change.name, root.name, since.line, _copy(change.level), span=change.span
+                    change.name, root.name, since.line, _copy_hint(change.level), span=change.span
                 )
                 self.diagnostics.append(diagnostic)
-        result = end[_RESULT].shape if _RESULT in end else NOTHING
+        result = end[_RESULT].shape if _RESULT in end else EMPTY_SHAPE
         inner = len(outer) + 1
         caller_state = {
             root: points_to
@@ -355,7 +362,7 @@ class _Aliasing(ForwardAnalysis[AliasState]):
         }
         return caller_state, result
 
-    def _lazy(self, loop: For) -> None:
+    def _check_lazy_generator(self, loop: For) -> None:
         """Report mutation of anything that the loop's lazily evaluated generator reads."""
         iterable = loop.iterable
         if not (
@@ -367,16 +374,16 @@ class _Aliasing(ForwardAnalysis[AliasState]):
             for each in walk(iterable)
             if isinstance(each, FieldRead | Local)
         }
-        points_to = _held_by(iterable)
+        points_to = _lists_captured_by(iterable)
         for statement in loop.body:
             for node in walk(statement):
-                for name, span in _written(node, points_to, self.call_graph):
+                for name, span in _written_variables(node, points_to, self.call_graph):
                     if name in read:
                         diagnostic = ChangedWhileIterated(name, loop.span.line, span=span)
                         self.diagnostics.append(diagnostic)
 
 
-def _held_by(iterable: ListComprehension) -> frozenset[str]:
+def _lists_captured_by(iterable: ListComprehension) -> frozenset[str]:
     """Return the variables whose lists `enumerate` or `zip` captured; rebinding them is safe.
 
     These calls are lowered to index loops whose variable has a space in its name.
@@ -391,7 +398,7 @@ def _held_by(iterable: ListComprehension) -> frozenset[str]:
     )
 
 
-def _written(
+def _written_variables(
     node: Node, rebindable: frozenset[str], call_graph: CallGraph
 ) -> Iterator[tuple[str, Span]]:
     """Yield the variables that a node writes, except plain rebinding of `rebindable` ones."""
@@ -405,22 +412,24 @@ def _written(
         case Call(function):
             for each in call_graph.reachable(function):
                 for inner in call_graph.nodes(each):
-                    if isinstance(inner, Assign) and isinstance(root_of(inner.place), FieldPlace):
+                    if isinstance(inner, Assign) and isinstance(
+                        root_place(inner.place), FieldPlace
+                    ):
                         yield format_root(inner.place), node.span
         case _:
             pass
 
 
-def _join(left: PointsTo, right: PointsTo) -> PointsTo:
+def _join_points_to(left: PointsTo, right: PointsTo) -> PointsTo:
     stale = [each for each in (left.stale, right.stale) if each is not None]
     return PointsTo(
         join(left.shape, right.shape),
-        max(left.since, right.since),
+        max(left.bound_at, right.bound_at),
         min(stale, key=lambda each: (each.span, each.name), default=None),
     )
 
 
-def _objects(shape: Shape) -> frozenset[Region]:
+def _all_regions(shape: Shape) -> frozenset[Region]:
     return frozenset(each for level in shape for each in level.objects)
 
 
@@ -429,65 +438,65 @@ def _read_only_roots(objects: frozenset[Region]) -> set[str]:
     return {each.owner for each in objects if each.owner and not each.owner.startswith("self.")}
 
 
-def _before_step(state: AliasState) -> AliasState:
+def _switch_to_pre_state(state: AliasState) -> AliasState:
     """Return the entry state for a helper that is called on the pre-state."""
     return {
-        replace(root): replace(points_to, shape=_renamed(root.name, points_to.shape))
+        replace(root): replace(points_to, shape=_pre_state_shape(root.name, points_to.shape))
         if root.kind == "field"
         else points_to
         for root, points_to in state.items()
     }
 
 
-def _renamed(name: str, shape: Shape) -> Shape:
+def _pre_state_shape(name: str, shape: Shape) -> Shape:
     owner = f"old({name.split('.', maxsplit=1)[0]}).{name.split('.')[1]}"
     return tuple(Level(frozenset({Region(owner, level)})) for level in range(len(shape)))
 
 
-def _copy(level: int) -> str:
+def _copy_hint(level: int) -> str:
     """Return the hint for copying a container down to nesting `level`."""
     if level == 0:
         return "`.copy()`"
     return "of a dict, `{k: v.copy() for k, v in ....items()}`"
 
 
-def _shared_at_end(end: AliasState, mutations: _Changes) -> Iterator[Diagnostic]:
+def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterator[Diagnostic]:
     """Report fields that alias at the end of a step, if some body mutates the object."""
     fields = {root: points_to for root, points_to in end.items() if root.kind == "field"}
     for root, points_to in fields.items():
         changed = mutations.get(root.name, {})
         for level, each in enumerate(points_to.shape):
-            mutation_span = _changed_at(changed, level)
+            mutation_span = _find_mutation_at_or_below(changed, level)
             if each.repeated and mutation_span is not None:
-                yield SharedEntries(root.name, span=points_to.since)
+                yield SharedEntries(root.name, span=points_to.bound_at)
             for owner in sorted(_read_only_roots(each.objects)):
                 if mutation_span is not None:
-                    copy = _copy(level)
+                    copy = _copy_hint(level)
                     yield SharedFields(
-                        root.name, owner, mutation_span.line, copy, span=points_to.since
+                        root.name, owner, mutation_span.line, copy, span=points_to.bound_at
                     )
     for (first, first_points_to), (second, second_points_to) in combinations(fields.items(), 2):
         for level, each in enumerate(first_points_to.shape):
-            second_level = shared_level(second_points_to.shape, each.objects)
+            second_level = first_shared_level(second_points_to.shape, each.objects)
             if second_level is None:
                 continue
-            mutation_span = _changed_at(mutations.get(first.name, {}), level)
-            mutation_span = mutation_span or _changed_at(
+            mutation_span = _find_mutation_at_or_below(mutations.get(first.name, {}), level)
+            mutation_span = mutation_span or _find_mutation_at_or_below(
                 mutations.get(second.name, {}), second_level
             )
             if mutation_span is not None:
                 late, early = (
                     (first, second)
-                    if first_points_to.since > second_points_to.since
+                    if first_points_to.bound_at > second_points_to.bound_at
                     else (second, first)
                 )
-                span = max(first_points_to.since, second_points_to.since)
+                span = max(first_points_to.bound_at, second_points_to.bound_at)
                 yield SharedFields(
-                    late.name, early.name, mutation_span.line, _copy(level), span=span
+                    late.name, early.name, mutation_span.line, _copy_hint(level), span=span
                 )
                 break
 
 
-def _changed_at(changed: Mapping[int, Span], level: int) -> Span | None:
+def _find_mutation_at_or_below(changed: Mapping[int, Span], level: int) -> Span | None:
     """Return the location of a mutation at `level` or deeper, if there is one."""
     return next((span for each, span in sorted(changed.items()) if each >= level), None)

@@ -23,10 +23,10 @@ def check_binding_limit(module: Module) -> tuple[Diagnostic, ...]:
     functions = [each.function for each in module.actions]
     functions += [each.function for each in module.claims if id(each.function) not in bodies]
     functions += [each.head for each in module.temporal]
-    return tuple(diagnostic for each in functions for diagnostic in _too_many(each))
+    return tuple(diagnostic for each in functions for diagnostic in _check_binding_count(each))
 
 
-def _too_many(function: Function) -> Iterator[Diagnostic]:
+def _check_binding_count(function: Function) -> Iterator[Diagnostic]:
     enumerated_types = (each.type for each in function.parameters if each.domain is None)
     count = prod(map(cardinality, enumerated_types))
     if count > MAX_BINDINGS:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from modelcheck.frontend.lowering.core.effects import root_of
+from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import FieldPlace, Function, Place
@@ -55,11 +55,11 @@ class CallGraph:
 
 def format_root(place: Place) -> str:
     """Format the root variable of a place as in the source: `self.log`, `seen`."""
-    root = root_of(place)
+    root = root_place(place)
     return f"self.{root.name}" if isinstance(root, FieldPlace) else root.name
 
 
-def expressions(function: Function) -> Iterator[Expr]:
+def top_level_expressions(function: Function) -> Iterator[Expr]:
     """Yield the outermost expressions of a function's body and parameters."""
     for parameter in function.parameters:
         if parameter.domain is not None:

@@ -31,10 +31,10 @@ S = TypeVar("S")
 class Exits(Generic[S]):
     """The abstract state at each kind of exit from a body; `None` if there is no such exit."""
 
-    next: S | None = None
-    broken: S | None = None
-    continued: S | None = None
-    returned: S | None = None
+    fallthrough: S | None = None
+    at_break: S | None = None
+    at_continue: S | None = None
+    at_return: S | None = None
 
 
 class ForwardAnalysis(ABC, Generic[S]):
@@ -45,7 +45,7 @@ class ForwardAnalysis(ABC, Generic[S]):
         """Return the join of two states; ascending chains must be finite."""
 
     @abstractmethod
-    def assign(self, statement: Assign, state: S) -> S:
+    def visit_assign(self, statement: Assign, state: S) -> S:
         """Return the state after an assignment."""
 
     @abstractmethod
@@ -53,7 +53,7 @@ class ForwardAnalysis(ABC, Generic[S]):
         """Return the state after evaluating a guard or branch condition."""
 
     @abstractmethod
-    def perform(self, statement: CallStmt, state: S) -> S | None:
+    def visit_call(self, statement: CallStmt, state: S) -> S | None:
         """Return the state after a call, or `None` if it never returns."""
 
     @abstractmethod
@@ -73,7 +73,7 @@ class ForwardAnalysis(ABC, Generic[S]):
         del loop
         return state
 
-    def run(self, body: tuple[Stmt, ...], state: S) -> Exits[S]:
+    def analyse_block(self, body: tuple[Stmt, ...], state: S) -> Exits[S]:
         """Return the states at the exits of `body`, given the state at its entry."""
         at_break: S | None = None
         at_continue: S | None = None
@@ -82,62 +82,62 @@ class ForwardAnalysis(ABC, Generic[S]):
         for statement in body:
             if current is None:
                 break
-            exits = self._statement(statement, current)
-            current = exits.next
-            at_break = self._either(at_break, exits.broken)
-            at_continue = self._either(at_continue, exits.continued)
-            at_return = self._either(at_return, exits.returned)
+            exits = self._analyse_statement(statement, current)
+            current = exits.fallthrough
+            at_break = self._join_optional(at_break, exits.at_break)
+            at_continue = self._join_optional(at_continue, exits.at_continue)
+            at_return = self._join_optional(at_return, exits.at_return)
         return Exits(current, at_break, at_continue, at_return)
 
-    def outcome(self, body: tuple[Stmt, ...], state: S) -> S | None:
+    def analyse_function_body(self, body: tuple[Stmt, ...], state: S) -> S | None:
         """Return the state after a function body, joining returns and fall-through."""
-        exits = self.run(body, state)
-        return self._either(exits.next, exits.returned)
+        exits = self.analyse_block(body, state)
+        return self._join_optional(exits.fallthrough, exits.at_return)
 
-    def _statement(self, statement: Stmt, state: S) -> Exits[S]:
+    def _analyse_statement(self, statement: Stmt, state: S) -> Exits[S]:
         match statement:
             case Assign():
-                return Exits(self.assign(statement, state))
+                return Exits(self.visit_assign(statement, state))
             case Fail() | Require(Literal(False)):
                 return Exits()
             case Require(test):
                 return Exits(self.visit_expr(test, state))
             case If(test, then, otherwise):
                 state = self.visit_expr(test, state)
-                left, right = self.run(then, state), self.run(otherwise, state)
+                left, right = self.analyse_block(then, state), self.analyse_block(otherwise, state)
                 return Exits(
-                    self._either(left.next, right.next),
-                    self._either(left.broken, right.broken),
-                    self._either(left.continued, right.continued),
-                    self._either(left.returned, right.returned),
+                    self._join_optional(left.fallthrough, right.fallthrough),
+                    self._join_optional(left.at_break, right.at_break),
+                    self._join_optional(left.at_continue, right.at_continue),
+                    self._join_optional(left.at_return, right.at_return),
                 )
             case For():
-                return self._loop(statement, self.enter_loop(statement, state))
+                return self._analyse_loop(statement, self.enter_loop(statement, state))
             case Break():
-                return Exits(broken=state)
+                return Exits(at_break=state)
             case Continue():
-                return Exits(continued=state)
+                return Exits(at_continue=state)
             case Return():
-                return Exits(returned=self.visit_return(statement, state))
+                return Exits(at_return=self.visit_return(statement, state))
             case CallStmt():
-                return Exits(self.perform(statement, state))
+                return Exits(self.visit_call(statement, state))
             case _:
                 assert_never(statement)
 
-    def _loop(self, loop: For, state: S) -> Exits[S]:
+    def _analyse_loop(self, loop: For, state: S) -> Exits[S]:
         while True:
-            exits = self.run(loop.body, self.enter_iteration(loop, state))
-            back_edge = self._either(exits.next, exits.continued)
+            exits = self.analyse_block(loop.body, self.enter_iteration(loop, state))
+            back_edge = self._join_optional(exits.fallthrough, exits.at_continue)
             before = state
             state = before if back_edge is None else self.join(before, back_edge)
             if state == before:
                 break
-        after = self._either(state, exits.broken)
+        after = self._join_optional(state, exits.at_break)
         return Exits(
-            None if after is None else self.exit_loop(loop, after), returned=exits.returned
+            None if after is None else self.exit_loop(loop, after), at_return=exits.at_return
         )
 
-    def _either(self, left: S | None, right: S | None) -> S | None:
+    def _join_optional(self, left: S | None, right: S | None) -> S | None:
         if left is None or right is None:
             return right if left is None else left
         return self.join(left, right)

@@ -6,7 +6,7 @@ from typing import TypeAlias
 
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
 from modelcheck.frontend.errors.checks import FieldReadBeforeSet, FieldsUnset
-from modelcheck.frontend.lowering.core.effects import root_of
+from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.expr import Call, Expr, FieldRead
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, For, KeyPlace, Place, Return
@@ -22,7 +22,7 @@ def check_definite_assignment(module: Module) -> tuple[Diagnostic, ...]:
     """Report fields that `@init` may leave unassigned (MC194) or read too early (MC195)."""
     init = module.init
     analysis = _DefiniteAssignment()
-    end = analysis.outcome(init.body, frozenset())
+    end = analysis.analyse_function_body(init.body, frozenset())
     diagnostics: list[Diagnostic] = list(dict.fromkeys(analysis.diagnostics))
     if end is None:
         return tuple(diagnostics)
@@ -40,54 +40,54 @@ class _DefiniteAssignment(ForwardAnalysis[AssignedFields]):
     def join(self, left: AssignedFields, right: AssignedFields) -> AssignedFields:
         return left & right
 
-    def assign(self, statement: Assign, state: AssignedFields) -> AssignedFields:
-        self._read(statement.value, state)
-        return self._put(statement.place, state)
+    def visit_assign(self, statement: Assign, state: AssignedFields) -> AssignedFields:
+        self._check_reads(statement.value, state)
+        return self._record_write(statement.place, state)
 
     def visit_expr(self, expr: Expr, state: AssignedFields) -> AssignedFields:
-        self._read(expr, state)
+        self._check_reads(expr, state)
         return state
 
-    def perform(self, statement: CallStmt, state: AssignedFields) -> AssignedFields | None:
+    def visit_call(self, statement: CallStmt, state: AssignedFields) -> AssignedFields | None:
         for argument in statement.call.arguments:
-            self._read(argument, state)
-        after = self.outcome(statement.call.function.body, state)
+            self._check_reads(argument, state)
+        after = self.analyse_function_body(statement.call.function.body, state)
         if after is None or statement.result is None:
             return after
-        return self._put(statement.result, after)
+        return self._record_write(statement.result, after)
 
     def visit_return(self, statement: Return, state: AssignedFields) -> AssignedFields:
         if statement.value is not None:
-            self._read(statement.value, state)
+            self._check_reads(statement.value, state)
         return state
 
     def enter_loop(self, loop: For, state: AssignedFields) -> AssignedFields:
-        self._read(loop.iterable, state)
+        self._check_reads(loop.iterable, state)
         return state
 
     def enter_iteration(self, loop: For, state: AssignedFields) -> AssignedFields:
         del loop
         return state
 
-    def _put(self, place: Place, state: AssignedFields) -> AssignedFields:
-        root = root_of(place)
+    def _record_write(self, place: Place, state: AssignedFields) -> AssignedFields:
+        root = root_place(place)
         if isinstance(place, KeyPlace):
-            self._read(place, state)
+            self._check_reads(place, state)
             if isinstance(root, FieldPlace):
-                self._need(root.name, root.span, state)
+                self._require_assigned(root.name, root.span, state)
             return state
         return state | {root.name} if isinstance(root, FieldPlace) else state
 
-    def _read(self, node: Node, state: AssignedFields) -> None:
+    def _check_reads(self, node: Node, state: AssignedFields) -> None:
         for each in walk(node):
             match each:
                 case FieldRead(name, _, span=span):
-                    self._need(name, span, state)
+                    self._require_assigned(name, span, state)
                 case Call(function):
-                    self.run(function.body, state)
+                    self.analyse_block(function.body, state)
                 case _:
                     pass
 
-    def _need(self, name: str, span: Span, state: AssignedFields) -> None:
+    def _require_assigned(self, name: str, span: Span, state: AssignedFields) -> None:
         if name not in state:
             self.diagnostics.append(FieldReadBeforeSet(name, span=span))

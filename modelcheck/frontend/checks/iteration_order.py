@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from modelcheck.frontend.checks.call_graph import CallGraph, expressions
+from modelcheck.frontend.checks.call_graph import CallGraph, top_level_expressions
 from modelcheck.frontend.errors.checks import (
     ChoiceInUnordered,
     CollidingKeys,
@@ -71,77 +71,77 @@ def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Dia
     }
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
-        for expr in expressions(function):
-            diagnostics += _order_leaks(expr, blind=False)
+        for expr in top_level_expressions(function):
+            diagnostics += _find_order_leaks(expr, order_ignored=False)
             for node in walk(expr):
-                diagnostics += _at(node, symmetric)
+                diagnostics += _check_node(node, symmetric)
     return tuple(dict.fromkeys(diagnostics))
 
 
-def _at(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
+def _check_node(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
     match node:
         case Literal(value):
-            for atom in _atoms(value):
+            for atom in _atoms_in(value):
                 if atom.type_name in symmetric:
                     yield SymmetricElement(atom.name, atom.type_name, span=node.span)
         case MapComprehension():
-            yield from _collisions(node)
-            yield from _choices(node, node.generators)
+            yield from _check_key_collisions(node)
+            yield from _check_choices_in_unordered(node, node.generators)
         case SetComprehension() | ListComprehension() | Quantified():
-            yield from _choices(node, node.generators)
+            yield from _check_choices_in_unordered(node, node.generators)
         case _:
             pass
 
 
-def _atoms(value: Value) -> Iterator[Atom]:
+def _atoms_in(value: Value) -> Iterator[Atom]:
     match value:
         case Atom():
             yield value
         case Record(values=parts) | tuple(parts):
             for part in parts:
-                yield from _atoms(part)
+                yield from _atoms_in(part)
         case frozenset(parts):
             for part in sorted(parts, key=format_value):
-                yield from _atoms(part)
+                yield from _atoms_in(part)
         case MapValue(items):
             for key, item in items:
-                yield from _atoms(key)
-                yield from _atoms(item)
+                yield from _atoms_in(key)
+                yield from _atoms_in(item)
         case BagValue(counts):
             for element, _ in counts:
-                yield from _atoms(element)
+                yield from _atoms_in(element)
         case _:
             pass
 
 
-def _order_leaks(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
+def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[Diagnostic]:
     """Report lists that are built from unordered iterables.
 
     `order_ignored` means that the consumer of `expr` cannot observe its order.
     """
     match expr:
         case ListComprehension(element, generators):
-            if not blind:
-                yield from _unordered(expr, [each.iterable for each in generators])
-            yield from _order_leaks(element, blind=False)
-            yield from _in_generators(generators, blind=blind)
+            if not order_ignored:
+                yield from _report_unordered_iterable(expr, [each.iterable for each in generators])
+            yield from _find_order_leaks(element, order_ignored=False)
+            yield from _find_leaks_in_generators(generators, order_ignored=order_ignored)
         case Convert(operand, ListType()) | Subsets(operand):
-            if not blind:
-                yield from _unordered(expr, [operand])
-            yield from _in_others(expr, operand)
-            yield from _order_leaks(operand, blind=True)
+            if not order_ignored:
+                yield from _report_unordered_iterable(expr, [operand])
+            yield from _find_leaks_in_operands(expr, operand)
+            yield from _find_order_leaks(operand, order_ignored=True)
         case SetComprehension() | MapComprehension() | Quantified():
-            yield from _in_others(expr, None)
-            yield from _in_generators(expr.generators, blind=True)
+            yield from _find_leaks_in_operands(expr, None)
+            yield from _find_leaks_in_generators(expr.generators, order_ignored=True)
         case Concat(left, right):
-            yield from _order_leaks(left, blind=blind)
-            yield from _order_leaks(right, blind=blind)
+            yield from _find_order_leaks(left, order_ignored=order_ignored)
+            yield from _find_order_leaks(right, order_ignored=order_ignored)
         case Conditional(test, then, otherwise):
-            yield from _order_leaks(test, blind=False)
-            yield from _order_leaks(then, blind=blind)
-            yield from _order_leaks(otherwise, blind=blind)
+            yield from _find_order_leaks(test, order_ignored=False)
+            yield from _find_order_leaks(then, order_ignored=order_ignored)
+            yield from _find_order_leaks(otherwise, order_ignored=order_ignored)
         case Narrow(operand):
-            yield from _order_leaks(operand, blind=blind)
+            yield from _find_order_leaks(operand, order_ignored=order_ignored)
         case (
             Size(operand)
             | Sum(operand)
@@ -153,52 +153,58 @@ def _order_leaks(expr: Expr, *, blind: bool) -> Iterator[Diagnostic]:
             | Membership(_, operand)
             | CountOf(operand)
         ):
-            yield from _in_others(expr, operand)
-            yield from _order_leaks(operand, blind=True)
+            yield from _find_leaks_in_operands(expr, operand)
+            yield from _find_order_leaks(operand, order_ignored=True)
         case _:
-            yield from _in_others(expr, None)
+            yield from _find_leaks_in_operands(expr, None)
 
 
-def _in_others(expr: Expr, skipped: Expr | None) -> Iterator[Diagnostic]:
+def _find_leaks_in_operands(expr: Expr, skipped: Expr | None) -> Iterator[Diagnostic]:
     """Check the operands of `expr`, except `skipped` and generators."""
     for each in children(expr):
         if each is not skipped and is_expr(each):
-            yield from _order_leaks(each, blind=False)
+            yield from _find_order_leaks(each, order_ignored=False)
 
 
-def _in_generators(generators: tuple[Generator, ...], *, blind: bool) -> Iterator[Diagnostic]:
+def _find_leaks_in_generators(
+    generators: tuple[Generator, ...], *, order_ignored: bool
+) -> Iterator[Diagnostic]:
     for each in generators:
         # If the order is observable, an unordered iterable was already reported with its list.
-        yield from _order_leaks(each.iterable, blind=blind or not has_defined_order(each.iterable))
+        yield from _find_order_leaks(
+            each.iterable, order_ignored=order_ignored or not has_defined_order(each.iterable)
+        )
         for condition in each.conditions:
-            yield from _order_leaks(condition, blind=False)
+            yield from _find_order_leaks(condition, order_ignored=False)
 
 
-def _unordered(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
+def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
     for iterable in iterables:
         if not has_defined_order(iterable):
-            yield OrderDependentList(_describe(iterable), _hint(iterable), span=expr.span)
+            yield OrderDependentList(
+                _describe_iterable(iterable), _ordering_hint(iterable), span=expr.span
+            )
             return
 
 
-def _hint(iterable: Expr) -> str:
+def _ordering_hint(iterable: Expr) -> str:
     element = try_element_type(iterable.type)
-    if element is not None and _has_symmetric(element):
+    if element is not None and _contains_symmetric_sort(element):
         return "keep a set or a Counter: nothing tells elements of a symmetric sort apart"
     return "write `sorted(...)`, or keep a set or a Counter"
 
 
-def _has_symmetric(type_: Type) -> bool:
+def _contains_symmetric_sort(type_: Type) -> bool:
     match type_:
         case SortType(symmetric=symmetric):
             return symmetric
         case TupleType(items):
-            return any(map(_has_symmetric, items))
+            return any(map(_contains_symmetric_sort, items))
         case _:
             return False
 
 
-def _describe(iterable: Expr) -> str:
+def _describe_iterable(iterable: Expr) -> str:
     match iterable:
         case Domain(of):
             return f"the symmetric sort `{of.name}`"
@@ -210,7 +216,7 @@ def _describe(iterable: Expr) -> str:
                     return "a set, dict or symmetric sort"
 
 
-def _collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
+def _check_key_collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
     determined = _determined_by_key(expr.key)
     used = {each.name for each in walk(expr.value) if isinstance(each, Local)}
     targets = {name for each in expr.generators for name in each.targets}
@@ -231,7 +237,7 @@ def _collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
         pair = each.unpack and isinstance(element, TupleType)
         needed = each.targets[:1] if pair else each.targets
         if not set(needed) <= determined:
-            yield CollidingKeys(_describe(each.iterable), span=expr.key.span)
+            yield CollidingKeys(_describe_iterable(each.iterable), span=expr.key.span)
             return
 
 
@@ -248,7 +254,9 @@ def _determined_by_key(key: Expr) -> set[str]:
             return set()
 
 
-def _choices(expr: Expr, generators: tuple[Generator, ...]) -> Iterator[Diagnostic]:
+def _check_choices_in_unordered(
+    expr: Expr, generators: tuple[Generator, ...]
+) -> Iterator[Diagnostic]:
     """Report a choice per element of an unordered iterable; sorts are exempt, being indexed."""
     first = generators[0].iterable  # evaluated once
     outside = {id(node) for node in walk(first)}
@@ -258,7 +266,7 @@ def _choices(expr: Expr, generators: tuple[Generator, ...]) -> Iterator[Diagnost
         inner = [node for node in walk(expr) if isinstance(node, OneOf)]
         chosen = [node for node in inner if id(node) not in outside]
         if chosen:
-            yield ChoiceInUnordered(_describe(each.iterable), span=chosen[0].span)
+            yield ChoiceInUnordered(_describe_iterable(each.iterable), span=chosen[0].span)
         elif is_nondeterministic(expr) and not is_nondeterministic(first):
-            yield ChoiceInUnordered(_describe(each.iterable), span=expr.span)
+            yield ChoiceInUnordered(_describe_iterable(each.iterable), span=expr.span)
         return

@@ -24,14 +24,14 @@ from modelcheck.frontend.checks.update_patterns import (
     is_insertion,
     is_removal,
     key_path,
-    other_operands,
+    operands_besides_target,
 )
 from modelcheck.frontend.errors.checks import (
     SymmetricLoopRead,
     SymmetricLoopWrite,
     UnorderedLoopEarlyExit,
 )
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_of
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
 from modelcheck.ir.expr import (
     Attribute,
     Call,
@@ -82,16 +82,16 @@ class Root:
 
 
 @dataclass(frozen=True, slots=True)
-class Adding:
+class Insertion:
     """Iterations insert into a set or bag, which commutes."""
 
 
 @dataclass(frozen=True, slots=True)
-class Removing:
+class Removal:
     """Iterations remove members from a set, which commutes."""
 
 
-Position: TypeAlias = tuple[tuple[int, ...], ...]
+KeyPosition: TypeAlias = tuple[tuple[int, ...], ...]
 """The index path of the loop element, or of each of its items, in a key: `b` is at 1 in `(a, b)`.
 """
 
@@ -101,10 +101,10 @@ class DisjointWrite:
     """Iterations write under distinct keys: the key at `depth` contains the loop element."""
 
     depth: int
-    at: Position
+    position: KeyPosition
 
 
-WritePattern: TypeAlias = Adding | Removing | DisjointWrite
+WritePattern: TypeAlias = Insertion | Removal | DisjointWrite
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,11 +115,11 @@ class WriteSummary:
     `carried` means that an earlier iteration may have written it (a loop-carried dependence).
     """
 
-    ways: frozenset[WritePattern]
+    patterns: frozenset[WritePattern]
     carried: bool = False
 
 
-Known: TypeAlias = Mapping[tuple[int, Root], WriteSummary]
+WriteSummaries: TypeAlias = Mapping[tuple[int, Root], WriteSummary]
 """The write summaries so far, by loop identity and root."""
 
 
@@ -128,17 +128,17 @@ def find_symmetry_breaks(module: Module, call_graph: CallGraph) -> tuple[Diagnos
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
         loops = [each for each in call_graph.nodes(function) if isinstance(each, For)]
-        loops = [each for each in loops if is_unordered(each)]
+        loops = [each for each in loops if is_unordered_loop(each)]
         if loops:
             analysis = _CommutativityAnalysis()
-            analysis.run(function.body, {})
+            analysis.analyse_block(function.body, {})
             diagnostics += analysis.diagnostics
             for loop in loops:
-                diagnostics += _left(loop)
+                diagnostics += _check_early_exits(loop)
     return tuple(dict.fromkeys(diagnostics))
 
 
-def is_unordered(loop: For) -> bool:
+def is_unordered_loop(loop: For) -> bool:
     """Return whether `loop` has no defined iteration order."""
     match loop.iterable:
         case Domain(SortType(symmetric=symmetric)):
@@ -153,17 +153,21 @@ def distinct_loop_variables(loop: For) -> tuple[str, ...]:
     """Return the targets that differ in every iteration and are never reassigned."""
     candidates = loop.targets[:1] if isinstance(loop.iterable, Items) else loop.targets
     binds_whole_element = loop.unpack == isinstance(loop.iterable, Items)
-    return tuple(name for name in candidates if binds_whole_element and not _assigns(loop, name))
+    return tuple(
+        name for name in candidates if binds_whole_element and not _is_assigned_in_loop(loop, name)
+    )
 
 
-def _own_parts(loop: For) -> tuple[str, ...]:
+def _unpacked_element_names(loop: For) -> tuple[str, ...]:
     """Return unpacked names that together identify an iteration and are never reassigned."""
     if loop.unpack and not isinstance(loop.iterable, Items):
-        return () if any(_assigns(loop, name) for name in loop.targets) else loop.targets
-    return _taken_apart(loop)
+        return (
+            () if any(_is_assigned_in_loop(loop, name) for name in loop.targets) else loop.targets
+        )
+    return _names_unpacked_in_body(loop)
 
 
-def _taken_apart(loop: For) -> tuple[str, ...]:
+def _names_unpacked_in_body(loop: For) -> tuple[str, ...]:
     """Return the names into which the body's first statements unpack the loop element.
 
     In `for (a, b), n in table.items()`, these are `a` and `b`.
@@ -172,12 +176,12 @@ def _taken_apart(loop: For) -> tuple[str, ...]:
     for statement in loop.body:
         match statement:
             case Assign(LocalPlace(name), Local(source)) if source in element_aliases:
-                if _assignments(loop, name) == 1:
+                if _count_assignments(loop, name) == 1:
                     element_aliases.add(name)
             case Assign(
                 LocalPlace(name), Attribute(Local(source, RecordType(fields=fields)), part)
             ) if source in element_aliases:
-                if _assignments(loop, name) == 1:
+                if _count_assignments(loop, name) == 1:
                     parts[part] = name
                 if len(parts) == len(fields):
                     return tuple(parts[each] for each, _ in fields)
@@ -186,28 +190,28 @@ def _taken_apart(loop: For) -> tuple[str, ...]:
     return ()
 
 
-def _under(loop: For) -> str:
+def _format_iteration_key(loop: For) -> str:
     """Format the key that identifies an iteration, as the user would write it."""
-    if parts := _taken_apart(loop):
+    if parts := _names_unpacked_in_body(loop):
         return ", ".join(parts)
     return loop.targets[0] if isinstance(loop.iterable, Items) else ", ".join(loop.targets)
 
 
-def _locals_in(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tuple[int, ...]]]:
+def _locals_in_key(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tuple[int, ...]]]:
     """Yield the locals of which a key is built, each with its index path."""
     match key:
         case Local(name):
             yield name, place
         case Narrow(operand):
-            yield from _locals_in(operand, place)
+            yield from _locals_in_key(operand, place)
         case MakeRecord(values):
             for index, value in enumerate(values):
-                yield from _locals_in(value, (*place, index))
+                yield from _locals_in_key(value, (*place, index))
         case _:
             pass
 
 
-def _what(loop: For) -> str:
+def _format_iterable(loop: For) -> str:
     """Format the loop's iterable as in the source."""
     match loop.iterable:
         case FieldRead(name) | Keys(FieldRead(name)):
@@ -218,17 +222,17 @@ def _what(loop: For) -> str:
             return show_expr(iterable)
 
 
-def _left(loop: For) -> Iterator[Diagnostic]:
+def _check_early_exits(loop: For) -> Iterator[Diagnostic]:
     """Report `break` and `return`, except a side-effect-free return of one literal."""
-    name = _what(loop)
-    for break_statement in _breaks(loop.body):
+    name = _format_iterable(loop)
+    for break_statement in _find_breaks(loop.body):
         yield UnorderedLoopEarlyExit("break", name, span=break_statement.span)
     inner = [node for each in loop.body for node in walk(each)]
     returns = [node for node in inner if isinstance(node, Return)]
     values = {node.value for node in returns}
     writes = any(
         isinstance(node, CallStmt)
-        or (isinstance(node, Assign) and isinstance(root_of(node.place), FieldPlace))
+        or (isinstance(node, Assign) and isinstance(root_place(node.place), FieldPlace))
         for node in inner
     )
     is_order_independent = (
@@ -244,19 +248,19 @@ def _left(loop: For) -> Iterator[Diagnostic]:
             yield UnorderedLoopEarlyExit("return", name, span=each.span)
 
 
-def _breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
+def _find_breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
     for statement in body:
         match statement:
             case Break():
                 yield statement
             case If(_, then, otherwise):
-                yield from _breaks(then)
-                yield from _breaks(otherwise)
+                yield from _find_breaks(then)
+                yield from _find_breaks(otherwise)
             case _:
                 pass
 
 
-class _CommutativityAnalysis(ForwardAnalysis[Known]):
+class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
     def __init__(self) -> None:
         self.diagnostics: list[Diagnostic] = []
         self.loops: list[For] = []
@@ -273,58 +277,58 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
         self.counters: set[tuple[int, Root]] = set()
         """The counters already reported, so that further reads of them are not."""
 
-    def join(self, left: Known, right: Known) -> Known:
+    def join(self, left: WriteSummaries, right: WriteSummaries) -> WriteSummaries:
         joined = dict(left)
         for key, summary in right.items():
             existing = joined.get(key, summary)
             joined[key] = WriteSummary(
-                existing.ways & summary.ways, existing.carried or summary.carried
+                existing.patterns & summary.patterns, existing.carried or summary.carried
             )
         return joined
 
-    def assign(self, statement: Assign, state: Known) -> Known:
+    def visit_assign(self, statement: Assign, state: WriteSummaries) -> WriteSummaries:
         if not self.loops and not state:
             return state
         place, value = statement.place, statement.value
-        self.incremented = self._root(place) if is_increment(place, value) else None
-        for part in other_operands(place, value):
-            self._read(part, state)
+        self.incremented = self._place_root(place) if is_increment(place, value) else None
+        for part in operands_besides_target(place, value):
+            self._check_reads(part, state)
         self.incremented = None
-        return self._write(place, value, statement.span, state)
+        return self._record_write(place, value, statement.span, state)
 
-    def visit_expr(self, expr: Expr, state: Known) -> Known:
-        self._read(expr, state)
+    def visit_expr(self, expr: Expr, state: WriteSummaries) -> WriteSummaries:
+        self._check_reads(expr, state)
         return state
 
-    def perform(self, statement: CallStmt, state: Known) -> Known | None:
+    def visit_call(self, statement: CallStmt, state: WriteSummaries) -> WriteSummaries | None:
         for argument in statement.call.arguments:
-            self._read(argument, state)
-        after = self._inside(statement.call, state) if self.loops else state
+            self._check_reads(argument, state)
+        after = self._analyse_callee(statement.call, state) if self.loops else state
         if after is None or statement.result is None:
             return after
         for key in key_path(statement.result):
-            self._read(key, after)
-        return self._write(statement.result, None, statement.span, after)
+            self._check_reads(key, after)
+        return self._record_write(statement.result, None, statement.span, after)
 
-    def visit_return(self, statement: Return, state: Known) -> Known:
+    def visit_return(self, statement: Return, state: WriteSummaries) -> WriteSummaries:
         if statement.value is not None:
-            self._read(statement.value, state)
+            self._check_reads(statement.value, state)
         return state
 
-    def enter_loop(self, loop: For, state: Known) -> Known:
-        self._read(loop.iterable, state)
-        if is_unordered(loop):
+    def enter_loop(self, loop: For, state: WriteSummaries) -> WriteSummaries:
+        self._check_reads(loop.iterable, state)
+        if is_unordered_loop(loop):
             self.loops.append(loop)
             self.loops_by_id[id(loop)] = loop
         return state
 
-    def enter_iteration(self, loop: For, state: Known) -> Known:
+    def enter_iteration(self, loop: For, state: WriteSummaries) -> WriteSummaries:
         after = {
             key: replace(summary, carried=True) if key[0] == id(loop) else summary
             for key, summary in state.items()
         }
-        distinct = distinct_loop_variables(loop) if is_unordered(loop) else ()
-        parts = _own_parts(loop) if is_unordered(loop) else ()
+        distinct = distinct_loop_variables(loop) if is_unordered_loop(loop) else ()
+        parts = _unpacked_element_names(loop) if is_unordered_loop(loop) else ()
         for name in dict.fromkeys((*loop.targets, *parts)):
             root = Root(name, self.frame)
             self.element_variables.pop(root, None)
@@ -333,115 +337,132 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
                 self.element_variables[root] = loop
             if name in parts:
                 self.item_variables[root] = loop
-            after = self._renewed(root, after)
+            after = self._record_overwrite(root, after)
         return after
 
-    def exit_loop(self, loop: For, state: Known) -> Known:
-        if not is_unordered(loop):
+    def exit_loop(self, loop: For, state: WriteSummaries) -> WriteSummaries:
+        if not is_unordered_loop(loop):
             return state
         self.loops.pop()
         return {
             (loop_id, root): replace(summary, carried=True) if loop_id == id(loop) else summary
             for (loop_id, root), summary in state.items()
-            if loop_id != id(loop) or not (summary.ways or root.name.startswith("self."))
+            if loop_id != id(loop) or not (summary.patterns or root.name.startswith("self."))
         }
 
-    def _write(self, place: Place, value: Expr | None, span: Span, state: Known) -> Known:
+    def _record_write(
+        self, place: Place, value: Expr | None, span: Span, state: WriteSummaries
+    ) -> WriteSummaries:
         """Return the state after a write, and report it if it does not commute."""
-        root = self._root(place)
-        is_field = isinstance(root_of(place), FieldPlace)
+        root = self._place_root(place)
+        is_field = isinstance(root_place(place), FieldPlace)
         if isinstance(place, LocalPlace) and not is_incremental_update(place, value):
-            return self._renewed(root, state)
+            return self._record_overwrite(root, state)
         after = dict(state)
         for loop in self.loops:
             key = (id(loop), root)
             before = state.get(key)
-            if not is_field and before is not None and not before.ways and not before.carried:
+            if not is_field and before is not None and not before.patterns and not before.carried:
                 continue
-            patterns = frozenset(self._ways(place, value, loop))
+            patterns = frozenset(self._write_patterns(place, value, loop))
             if before is not None:
-                patterns &= before.ways
+                patterns &= before.patterns
             if is_field and not patterns:
-                written = SymmetricLoopWrite(root.name, _what(loop), _under(loop), span=span)
+                written = SymmetricLoopWrite(
+                    root.name, _format_iterable(loop), _format_iteration_key(loop), span=span
+                )
                 self.diagnostics.append(written)
                 after.pop(key, None)
                 continue
             after[key] = WriteSummary(patterns, before is not None and before.carried)
         return after
 
-    def _renewed(self, root: Root, state: Known) -> dict[tuple[int, Root], WriteSummary]:
+    def _record_overwrite(
+        self, root: Root, state: WriteSummaries
+    ) -> dict[tuple[int, Root], WriteSummary]:
         """Return the state after the current iteration overwrites a local."""
         others = {key: summary for key, summary in state.items() if key[1] != root}
         return {**others, **{(id(each), root): WriteSummary(frozenset()) for each in self.loops}}
 
-    def _ways(self, place: Place, value: Expr | None, loop: For) -> Iterator[WritePattern]:
+    def _write_patterns(
+        self, place: Place, value: Expr | None, loop: For
+    ) -> Iterator[WritePattern]:
         keys = key_path(place)
         for depth, key in enumerate(keys):
-            for position in self._own_in(key, loop):
+            for position in self._element_positions_in_key(key, loop):
                 yield DisjointWrite(depth, position)
         if value is None:
             return
         if is_insertion(place, value):
-            yield Adding()
+            yield Insertion()
         if is_removal(place, value):
-            yield Removing()
+            yield Removal()
         changed = changed_key(place, value)
         if changed is not None:
-            for position in self._own_in(changed, loop):
+            for position in self._element_positions_in_key(changed, loop):
                 yield DisjointWrite(len(keys), position)
 
-    def _own_in(self, key: Expr, loop: For) -> Iterator[Position]:
+    def _element_positions_in_key(self, key: Expr, loop: For) -> Iterator[KeyPosition]:
         """Yield the positions in `key` of the current loop element, or of all its items.
 
         Keys with the element at the same position differ between iterations.
         """
         places: dict[str, tuple[int, ...]] = {}
-        for name, place in _locals_in(key):
+        for name, place in _locals_in_key(key):
             places.setdefault(name, place)
             if self.element_variables.get(Root(name, self.frame)) is loop:
                 yield (place,)
-        parts = _own_parts(loop)
+        parts = _unpacked_element_names(loop)
         if parts and all(
             name in places and self.item_variables.get(Root(name, self.frame)) is loop
             for name in parts
         ):
             yield tuple(places[name] for name in parts)
 
-    def _read(self, node: Node, state: Known) -> None:
+    def _check_reads(self, node: Node, state: WriteSummaries) -> None:
         """Report reads in `node` of what other iterations may have written."""
         if self.loops or any(summary.carried for summary in state.values()):
-            self._visit(node, (), frozenset(), state)
+            self._check_subscripted_read(node, (), frozenset(), state)
 
-    def _visit(
-        self, node: Node, keys: tuple[Expr, ...], shadowed: frozenset[str], state: Known
+    def _check_subscripted_read(
+        self, node: Node, keys: tuple[Expr, ...], shadowed: frozenset[str], state: WriteSummaries
     ) -> None:
         """Check the reads in a node subscripted by `keys`; `shadowed` are comprehension names."""
         match node:
             case Lookup(operand, key) | Index(operand, key) | CountOf(operand, key):
-                self._visit(key, (), shadowed, state)
-                self._visit(operand, (key, *keys), shadowed, state)
+                self._check_subscripted_read(key, (), shadowed, state)
+                self._check_subscripted_read(operand, (key, *keys), shadowed, state)
             case GetOr(operand, key, default):
-                self._visit(key, (), shadowed, state)
-                self._visit(default, (), shadowed, state)
-                self._visit(operand, (key, *keys), shadowed, state)
+                self._check_subscripted_read(key, (), shadowed, state)
+                self._check_subscripted_read(default, (), shadowed, state)
+                self._check_subscripted_read(operand, (key, *keys), shadowed, state)
             case Membership(element, container):
-                self._visit(element, (), shadowed, state)
-                self._visit(container, (element,), shadowed, state)
+                self._check_subscripted_read(element, (), shadowed, state)
+                self._check_subscripted_read(container, (element,), shadowed, state)
             case Narrow(operand):
-                self._visit(operand, keys, shadowed, state)
+                self._check_subscripted_read(operand, keys, shadowed, state)
             case FieldRead(name):
-                self._look_up(Root(f"self.{name}"), keys, shadowed, node.span, state)
+                self._check_carried_dependence(
+                    Root(f"self.{name}"), keys, shadowed, node.span, state
+                )
             case Local(name):
                 if name not in shadowed:
-                    self._look_up(Root(name, self.frame), keys, shadowed, node.span, state)
+                    self._check_carried_dependence(
+                        Root(name, self.frame), keys, shadowed, node.span, state
+                    )
             case _:
                 if isinstance(node, Call) and self.loops:
-                    self._inside(node, state, shadowed)
+                    self._analyse_callee(node, state, shadowed)
                 for each, inner in children_with_binders(node, shadowed):
-                    self._visit(each, (), inner, state)
+                    self._check_subscripted_read(each, (), inner, state)
 
-    def _look_up(
-        self, root: Root, keys: tuple[Expr, ...], shadowed: frozenset[str], span: Span, state: Known
+    def _check_carried_dependence(
+        self,
+        root: Root,
+        keys: tuple[Expr, ...],
+        shadowed: frozenset[str],
+        span: Span,
+        state: WriteSummaries,
     ) -> None:
         for (loop_id, written), summary in state.items():
             if written != root or not summary.carried:
@@ -450,16 +471,16 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
             reads_own_key = any(
                 isinstance(pattern, DisjointWrite)
                 and pattern.depth < len(keys)
-                and pattern.at in self._own_in(keys[pattern.depth], loop)
-                and not _mentions(keys[pattern.depth], shadowed)
-                for pattern in summary.ways
+                and pattern.position in self._element_positions_in_key(keys[pattern.depth], loop)
+                and not _uses_any_local(keys[pattern.depth], shadowed)
+                for pattern in summary.patterns
             )
             if not reads_own_key and (loop_id, root) not in self.counters:
                 self._report_read(root, loop, span)
 
     def _report_read(self, root: Root, loop: For, span: Span) -> None:
-        iterable, variable = _what(loop), loop.targets[0]
-        hint = f"read it before the loop, or only under `[{_under(loop)}]`"
+        iterable, variable = _format_iterable(loop), loop.targets[0]
+        hint = f"read it before the loop, or only under `[{_format_iteration_key(loop)}]`"
         if root == self.incremented:
             self.counters.add((id(loop), root))
             hint = (
@@ -467,9 +488,9 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
             )
         self.diagnostics.append(SymmetricLoopRead(root.name, iterable, hint, span=span))
 
-    def _inside(
-        self, call: Call, state: Known, shadowed: frozenset[str] = frozenset()
-    ) -> Known | None:
+    def _analyse_callee(
+        self, call: Call, state: WriteSummaries, shadowed: frozenset[str] = frozenset()
+    ) -> WriteSummaries | None:
         """Return the state after a call; `shadowed` are comprehension names at the call site."""
         outer = self.frame
         self.frame = (*outer, id(call))
@@ -478,22 +499,22 @@ class _CommutativityAnalysis(ForwardAnalysis[Known]):
                 loop = self.element_variables.get(Root(argument.name, outer))
                 if loop is not None:
                     self.element_variables[Root(parameter.name, self.frame)] = loop
-        after = self.outcome(call.function.body, state)
+        after = self.analyse_function_body(call.function.body, state)
         self.frame = outer
         return after
 
-    def _root(self, place: Place) -> Root:
-        root = root_of(place)
+    def _place_root(self, place: Place) -> Root:
+        root = root_place(place)
         if isinstance(root, FieldPlace):
             return Root(f"self.{root.name}")
         return Root(root.name, self.frame)
 
 
-def _assigns(loop: For, name: str) -> bool:
-    return _assignments(loop, name) > 0
+def _is_assigned_in_loop(loop: For, name: str) -> bool:
+    return _count_assignments(loop, name) > 0
 
 
-def _assignments(loop: For, name: str) -> int:
+def _count_assignments(loop: For, name: str) -> int:
     """Count the statements in the loop's body that assign the local."""
     count = 0
     for node in chain.from_iterable(map(walk, loop.body)):
@@ -507,5 +528,5 @@ def _assignments(loop: For, name: str) -> int:
     return count
 
 
-def _mentions(expr: Expr, names: frozenset[str]) -> bool:
+def _uses_any_local(expr: Expr, names: frozenset[str]) -> bool:
     return any(isinstance(each, Local) and each.name in names for each in walk(expr))

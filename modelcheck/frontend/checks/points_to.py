@@ -11,15 +11,15 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias, assert_never
 
 from modelcheck.frontend.checks.abstract_heap import (
-    NOTHING,
+    EMPTY_SHAPE,
     Region,
     Shape,
     allocated_at,
-    depth,
     element_shape,
     entry_shape,
     join,
     join_siblings,
+    mutable_depth,
 )
 from modelcheck.ir.expr import (
     And,
@@ -104,7 +104,7 @@ class ShapeEnv:
     """The variables of the enclosing comprehensions."""
 
 
-_Making: TypeAlias = (
+_AllocatingExpr: TypeAlias = (
     Literal
     | Domain
     | Range
@@ -124,12 +124,12 @@ _Making: TypeAlias = (
 )
 
 
-def shape_of(expr: Expr, env: ShapeEnv) -> Shape:
+def points_to_shape(expr: Expr, env: ShapeEnv) -> Shape:
     """Return the points-to shape of `expr`, visiting every read in it."""
-    return _shape(expr, env)[: depth(expr.type)]
+    return _untruncated_shape(expr, env)[: mutable_depth(expr.type)]
 
 
-def _shape(expr: Expr, env: ShapeEnv) -> Shape:
+def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
     match expr:
         case FieldRead():
             return env.field(expr)
@@ -138,29 +138,29 @@ def _shape(expr: Expr, env: ShapeEnv) -> Shape:
         case Constant(name):
             return entry_shape(expr.type, name)
         case Call(_, arguments):
-            return env.call(expr, tuple(shape_of(each, env) for each in arguments))
+            return env.call(expr, tuple(points_to_shape(each, env) for each in arguments))
         case Conditional(test, then, otherwise):
-            shape_of(test, env)
-            return join(shape_of(then, env), shape_of(otherwise, env))
+            points_to_shape(test, env)
+            return join(points_to_shape(then, env), points_to_shape(otherwise, env))
         case Narrow(operand):
-            return shape_of(operand, env)
+            return points_to_shape(operand, env)
         case Lookup(operand, key) | Index(operand, key):
-            shape_of(key, env)
-            return element_shape(shape_of(operand, env))
+            points_to_shape(key, env)
+            return element_shape(points_to_shape(operand, env))
         case GetOr(operand, key, default):
-            shape_of(key, env)
-            return join(element_shape(shape_of(operand, env)), shape_of(default, env))
+            points_to_shape(key, env)
+            return join(element_shape(points_to_shape(operand, env)), points_to_shape(default, env))
         case MinMax(_, operand, default) | UniqueElement(operand, default):
-            element = element_shape(shape_of(operand, env))
-            return element if default is None else join(element, shape_of(default, env))
+            element = element_shape(points_to_shape(operand, env))
+            return element if default is None else join(element, points_to_shape(default, env))
         case OneOf(options):
-            return element_shape(shape_of(options, env))
+            return element_shape(points_to_shape(options, env))
         case Keys(operand) | MapValues(operand) | Items(operand) | Reversed(operand):
-            return shape_of(operand, env)  # a view of the object itself
+            return points_to_shape(operand, env)  # a view of the object itself
         case SetComprehension() | ListComprehension() | MapComprehension():
-            return _comprehension(expr, env)
+            return _comprehension_shape(expr, env)
         case MakeTuple(items):
-            return join_siblings(*(shape_of(each, env) for each in items))
+            return join_siblings(*(points_to_shape(each, env) for each in items))
         case MakeRecord() | Attribute() | TupleItem() | Let() | Fold() | CoverageProbe():
             return _immutable_shape(expr, env)
         case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
@@ -176,49 +176,52 @@ def _shape(expr: Expr, env: ShapeEnv) -> Shape:
 def _immutable_shape(expr: Expr, env: ShapeEnv) -> Shape:
     """Visit the reads of an expression whose value is deeply immutable."""
     _visit_other_operands(expr, None, env)
-    return NOTHING
+    return EMPTY_SHAPE
 
 
-def _fresh_shape(expr: _Making, env: ShapeEnv) -> Shape:
+def _fresh_shape(expr: _AllocatingExpr, env: ShapeEnv) -> Shape:
     """Return the shape of an expression that allocates its outermost object, if any."""
     fresh = allocated_at(expr.type, (*env.frame, id(expr)))
     match expr:
         case Literal() | Domain() | Range():
             return fresh
         case ListLiteral(elements) | SetLiteral(elements):
-            return fresh[:1] + join_siblings(*(shape_of(each, env) for each in elements))
+            return fresh[:1] + join_siblings(*(points_to_shape(each, env) for each in elements))
         case MapLiteral(items):
             for key, _ in items:
-                shape_of(key, env)
-            return fresh[:1] + join_siblings(*(shape_of(value, env) for _, value in items))
+                points_to_shape(key, env)
+            return fresh[:1] + join_siblings(*(points_to_shape(value, env) for _, value in items))
         case Concat(Concat(Slice(items, None, index), added), Slice(same, start, None)) if (
             items,
             index,
         ) == (same, start) and index is not None:
             # `insert`: the slices before and after the index are disjoint.
-            shape_of(index, env)
-            existing = element_shape(shape_of(items, env))
-            return fresh[:1] + join_siblings(existing, element_shape(shape_of(added, env)))
+            points_to_shape(index, env)
+            existing = element_shape(points_to_shape(items, env))
+            return fresh[:1] + join_siblings(existing, element_shape(points_to_shape(added, env)))
         case Merge(left, right) | Concat(left, right):
-            parts = (element_shape(shape_of(left, env)), element_shape(shape_of(right, env)))
+            parts = (
+                element_shape(points_to_shape(left, env)),
+                element_shape(points_to_shape(right, env)),
+            )
             return fresh[:1] + join_siblings(*parts)
         case Store(operand, key, GetOr(same, lookup_key, default)) if (same, lookup_key) == (
             operand,
             key,
         ):
             # `setdefault`: the existing value is not duplicated.
-            shape_of(key, env)
-            existing = element_shape(shape_of(operand, env))
-            return fresh[:1] + join_siblings(existing, shape_of(default, env))
+            points_to_shape(key, env)
+            existing = element_shape(points_to_shape(operand, env))
+            return fresh[:1] + join_siblings(existing, points_to_shape(default, env))
         case Store(operand, key, value):
-            shape_of(key, env)
-            existing = element_shape(shape_of(operand, env))
-            return fresh[:1] + join_siblings(existing, shape_of(value, env))
+            points_to_shape(key, env)
+            existing = element_shape(points_to_shape(operand, env))
+            return fresh[:1] + join_siblings(existing, points_to_shape(value, env))
         case Convert(operand) | Sorted(operand):
-            return fresh[:1] + element_shape(shape_of(operand, env))
+            return fresh[:1] + element_shape(points_to_shape(operand, env))
         case Slice(operand) | Removed(operand):
             _visit_other_operands(expr, operand, env)
-            return fresh[:1] + element_shape(shape_of(operand, env))
+            return fresh[:1] + element_shape(points_to_shape(operand, env))
         case SetBinary() | BagBinary() | Subsets():
             _visit_other_operands(expr, None, env)
             return fresh
@@ -229,41 +232,41 @@ def _fresh_shape(expr: _Making, env: ShapeEnv) -> Shape:
 def _visit_other_operands(expr: Expr, skipped: Expr | None, env: ShapeEnv) -> None:
     """Visit the reads in the operands of `expr`, except `skipped`."""
     generators = [each for each in children(expr) if isinstance(each, Generator)]
-    inner = _bound(generators, env)
+    inner = _bind_generators(generators, env)
     for each in children(expr):
         if each is not skipped and is_expr(each):
-            shape_of(each, inner)
+            points_to_shape(each, inner)
 
 
-def _bound(generators: Iterable[Generator], env: ShapeEnv) -> ShapeEnv:
+def _bind_generators(generators: Iterable[Generator], env: ShapeEnv) -> ShapeEnv:
     """Visit a comprehension's generators, and return the environment inside them."""
     for each in generators:
-        element = element_shape(shape_of(each.iterable, env))
+        element = element_shape(points_to_shape(each.iterable, env))
         env = replace(env, bound={**env.bound, **dict.fromkeys(each.targets, element)})
         for condition in each.conditions:
-            shape_of(condition, env)
+            points_to_shape(condition, env)
     return env
 
 
-def _comprehension(
+def _comprehension_shape(
     expr: SetComprehension | ListComprehension | MapComprehension, env: ShapeEnv
 ) -> Shape:
-    inner = _bound(expr.generators, env)
+    inner = _bind_generators(expr.generators, env)
     match expr:
         case SetComprehension(element) | ListComprehension(element):
             item = element
         case MapComprehension(key, value):
-            shape_of(key, inner)
+            points_to_shape(key, inner)
             item = value
     fresh = allocated_at(expr.type, (*env.frame, id(expr)))
-    return fresh[:1] + _merge_iterations(item, expr.generators, shape_of(item, inner), inner)
+    return fresh[:1] + _merge_iterations(item, expr.generators, points_to_shape(item, inner), inner)
 
 
 def _merge_iterations(
     element: Expr, generators: tuple[Generator, ...], shape: Shape, env: ShapeEnv
 ) -> Shape:
     """Join the shapes of all iterations; a borrowed object may occur in each."""
-    if _differs(element, generators):
+    if _is_distinct_per_iteration(element, generators):
         return shape
     element_nodes = {id(node) for node in walk(element)}
     depth_of_frame = len(env.frame)
@@ -277,7 +280,7 @@ def _merge_iterations(
     )
 
 
-def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
+def _is_distinct_per_iteration(element: Expr, generators: tuple[Generator, ...]) -> bool:
     """Return whether different iterations borrow different objects.
 
     That holds for the elements of one container, and for values under distinct keys.
@@ -290,20 +293,27 @@ def _differs(element: Expr, generators: tuple[Generator, ...]) -> bool:
             return name in generator.targets
         case Lookup(operand, key) | Index(operand, key):
             is_loop_variable = isinstance(key, Local) and key.name in generator.targets
-            if is_loop_variable and _distinct(generator, key):
-                return not _mentions(operand, generator.targets)
-            return not _mentions(key, generator.targets) and _differs(operand, generators)
+            if is_loop_variable and _takes_distinct_values(generator, key):
+                return not _uses_any_local(operand, generator.targets)
+            return not _uses_any_local(key, generator.targets) and _is_distinct_per_iteration(
+                operand, generators
+            )
         case Convert(operand) | Slice(operand) | Sorted(operand) | Narrow(operand):
-            return _differs(operand, generators)
+            return _is_distinct_per_iteration(operand, generators)
         case Conditional(_, then, otherwise):
-            return _differs(then, generators) and _differs(otherwise, generators)
+            return _is_distinct_per_iteration(then, generators) and _is_distinct_per_iteration(
+                otherwise, generators
+            )
         case MakeTuple(items):
-            return all(depth(each.type) == 0 or _differs(each, generators) for each in items)
+            return all(
+                mutable_depth(each.type) == 0 or _is_distinct_per_iteration(each, generators)
+                for each in items
+            )
         case _:
             return False
 
 
-def _distinct(generator: Generator, variable: Expr) -> bool:
+def _takes_distinct_values(generator: Generator, variable: Expr) -> bool:
     match generator.iterable:
         case Domain() | Range() | Keys():
             return True
@@ -313,5 +323,5 @@ def _distinct(generator: Generator, variable: Expr) -> bool:
             return isinstance(generator.iterable.type, SetType) and not generator.unpack
 
 
-def _mentions(expr: Expr, names: tuple[str, ...]) -> bool:
+def _uses_any_local(expr: Expr, names: tuple[str, ...]) -> bool:
     return any(isinstance(each, Local) and each.name in names for each in walk(expr))

@@ -14,7 +14,7 @@ from modelcheck.frontend.errors.checks import (
 )
 from modelcheck.frontend.errors.statements import AssertStatement
 from modelcheck.frontend.errors.temporal import MisplacedActionPredicate
-from modelcheck.frontend.lowering.core.effects import root_of
+from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call, FieldRead, Literal, OneOf, Possible
 from modelcheck.ir.module import Claim, Module
@@ -43,7 +43,7 @@ def check_purity(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...
     for function in (module.init, *(each.function for each in module.actions)):
         diagnostics.extend(_possible_calls_in_action(function, call_graph))
     for claim in module.claims:
-        diagnostics.extend(_in_claim(claim, call_graph))
+        diagnostics.extend(_check_claim(claim, call_graph))
     return tuple(dict.fromkeys(diagnostics))
 
 
@@ -51,7 +51,7 @@ def _has_effect(node: Node) -> bool:
     """Return whether a node is a field write, a failure or `require(False)`."""
     match node:
         case Assign(place) | CallStmt(_, place) if place is not None:
-            return isinstance(root_of(place), FieldPlace)
+            return isinstance(root_place(place), FieldPlace)
         case Fail() | Require(Literal(False)):
             return True
         case _:
@@ -71,22 +71,22 @@ def _possible_calls_in_action(function: Function, call_graph: CallGraph) -> Iter
             yield MisplacedActionPredicate("possible", where, hint, span=node.span)
 
 
-def _in_claim(claim: Claim, call_graph: CallGraph) -> Iterator[Diagnostic]:
+def _check_claim(claim: Claim, call_graph: CallGraph) -> Iterator[Diagnostic]:
     """Report impure operations in a claim; those in helpers are located at the call."""
     for node in call_graph.nodes(claim.function):
         if isinstance(node, Call):
             for function in call_graph.reachable(node.function):
                 for inner in call_graph.nodes(function):
-                    yield from _at(claim, inner, node)
+                    yield from _check_claim_node(claim, inner, node)
         else:
-            yield from _at(claim, node, node)
+            yield from _check_claim_node(claim, node, node)
 
 
-def _at(claim: Claim, node: Node, location: Node) -> Iterator[Diagnostic]:
+def _check_claim_node(claim: Claim, node: Node, location: Node) -> Iterator[Diagnostic]:
     span = location.span
     match node:
         case Assign(place) | CallStmt(_, place) if place is not None:
-            root = root_of(place)
+            root = root_place(place)
             if isinstance(root, FieldPlace):
                 yield ClaimChangesState(claim.name, root.name, span=span)
         case Require():

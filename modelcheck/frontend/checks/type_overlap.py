@@ -44,14 +44,14 @@ def _overlapping_operands(expr: Expr) -> tuple[Type, Type] | None:
 
     An operand whose own type has an overlap is skipped: it is reported where it is created.
     """
-    sides = _compared(expr)
+    sides = _compared_types(expr)
     if any(overlapping_members(side) is not None for side in sides):
         return None
     pairs = (overlapping_operands(*pair) for pair in pairwise(sides))
     return next((pair for pair in pairs if pair is not None), None)
 
 
-def _compared(expr: Expr) -> tuple[Type, ...]:
+def _compared_types(expr: Expr) -> tuple[Type, ...]:
     """Return the types of the two sides of a comparing operation, or `()`."""
     match expr:
         case (

@@ -33,10 +33,10 @@ def key_path(place: Place) -> tuple[Expr, ...]:
     return (*key_path(place.base), place.key) if isinstance(place, KeyPlace) else ()
 
 
-def _is_place(expr: Expr, place: Place) -> bool:
+def _reads_place(expr: Expr, place: Place) -> bool:
     match [expr, place]:
         case Narrow(operand), _:
-            return _is_place(operand, place)
+            return _reads_place(operand, place)
         case FieldRead(name, False), FieldPlace(other):
             return name == other
         case Local(name), LocalPlace(other):
@@ -45,7 +45,7 @@ def _is_place(expr: Expr, place: Place) -> bool:
             (Lookup(operand, key) | Index(operand, key) | CountOf(operand, key)),
             KeyPlace(base, place_key),
         ):
-            return key == place_key and _is_place(operand, base)
+            return key == place_key and _reads_place(operand, base)
         case _:
             return False
 
@@ -55,10 +55,10 @@ def is_insertion(place: Place, value: Expr) -> bool:
     match value:
         case SetBinary(SetOp.UNION, left, right) | BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):
             return any(
-                _is_place(each, place) or is_insertion(place, each) for each in (left, right)
+                _reads_place(each, place) or is_insertion(place, each) for each in (left, right)
             )
         case Arith(ArithOp.ADD, CountOf() as count, _):
-            return _is_place(count, place)
+            return _reads_place(count, place)
         case _:
             return False
 
@@ -67,7 +67,7 @@ def is_removal(place: Place, value: Expr) -> bool:
     """Return whether `place = value` only removes members from a set."""
     match value:
         case SetBinary(SetOp.DIFFERENCE, left, _):
-            return _is_place(left, place)
+            return _reads_place(left, place)
         case _:
             return False
 
@@ -76,7 +76,7 @@ def is_increment(place: Place, value: Expr) -> bool:
     """Return whether `place = value` adds to a local integer."""
     match [place, value]:
         case LocalPlace(), Arith(ArithOp.ADD, left, right):
-            return _is_place(left, place) or _is_place(right, place)
+            return _reads_place(left, place) or _reads_place(right, place)
         case _:
             return False
 
@@ -84,14 +84,14 @@ def is_increment(place: Place, value: Expr) -> bool:
 def changed_key(place: Place, value: Expr) -> Expr | None:
     """Return the single key or member that `place = value` changes, if there is one."""
     match value:
-        case Removed(operand, key) | Store(operand, key) if _is_place(operand, place):
+        case Removed(operand, key) | Store(operand, key) if _reads_place(operand, place):
             return key
         case SetBinary(SetOp.UNION | SetOp.DIFFERENCE, left, SetLiteral((member,))):
-            return member if _is_place(left, place) else None
+            return member if _reads_place(left, place) else None
         case Conditional(_, then, otherwise):  # `pop` and `setdefault`, which may do nothing
-            if _is_place(then, place):
+            if _reads_place(then, place):
                 return changed_key(place, otherwise)
-            return changed_key(place, then) if _is_place(otherwise, place) else None
+            return changed_key(place, then) if _reads_place(otherwise, place) else None
         case _:
             return None
 
@@ -103,7 +103,7 @@ def is_incremental_update(place: Place, value: Expr | None) -> bool:
     )
 
 
-def other_operands(place: Place, value: Expr) -> Iterator[Node]:
+def operands_besides_target(place: Place, value: Expr) -> Iterator[Node]:
     """Yield what an assignment reads, except the old value in an incremental update."""
     yield from key_path(place)
     if not is_incremental_update(place, value):
@@ -115,9 +115,9 @@ def other_operands(place: Place, value: Expr) -> Iterator[Node]:
         if is_updated and not isinstance(value, Conditional):
             yield operand  # in `n += n` the second is read
         elif is_incremental_update(place, operand):
-            yield from other_operands(place, operand)
+            yield from operands_besides_target(place, operand)
             is_updated = True
-        elif _is_place(operand, place):
+        elif _reads_place(operand, place):
             is_updated = True
         else:
             yield operand

@@ -65,9 +65,9 @@ def find_zero_counts(module: Module) -> tuple[Diagnostic, ...]:
     """Report reads of a bag's keys that could observe a zero count (MC193)."""
     analysis = _ZeroCountAnalysis()
     for function in transition_functions(module):
-        analysis.run(function.body, {})
+        analysis.analyse_block(function.body, {})
     for claim in module.claims:
-        analysis.run(claim.function.body, {})
+        analysis.analyse_block(claim.function.body, {})
     return tuple(dict.fromkeys(analysis.diagnostics))
 
 
@@ -78,11 +78,11 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
     def join(self, left: DecrementSites, right: DecrementSites) -> DecrementSites:
         return {name: min(left.get(name, span), span) for name, span in {**left, **right}.items()}
 
-    def assign(self, statement: Assign, state: DecrementSites) -> DecrementSites:
-        self._see(statement.value, state)
-        self._see(statement.place, state)
+    def visit_assign(self, statement: Assign, state: DecrementSites) -> DecrementSites:
+        self._check_reads(statement.value, state)
+        self._check_reads(statement.place, state)
         place, value = statement.place, statement.value
-        name = _root(place)
+        name = _place_root_name(place)
         decrements = _may_decrement(place, value)
         source = _decrement_site(value, state)
         if decrements:
@@ -94,13 +94,13 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
         return state
 
     def visit_expr(self, expr: Expr, state: DecrementSites) -> DecrementSites:
-        self._see(expr, state)
+        self._check_reads(expr, state)
         return state
 
-    def perform(self, statement: CallStmt, state: DecrementSites) -> DecrementSites | None:
+    def visit_call(self, statement: CallStmt, state: DecrementSites) -> DecrementSites | None:
         for argument in statement.call.arguments:
-            self._see(argument, state)
-        after = self.outcome(
+            self._check_reads(argument, state)
+        after = self.analyse_function_body(
             statement.call.function.body, _callee_entry_state(statement.call, state)
         )
         if after is None:
@@ -108,34 +108,34 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
         fields = {name: span for name, span in after.items() if name.startswith("self.")}
         caller_locals = {name: span for name, span in state.items() if not name.startswith("self.")}
         if statement.result is not None and "return" in after:
-            caller_locals[_root(statement.result)] = after["return"]
+            caller_locals[_place_root_name(statement.result)] = after["return"]
         return {**fields, **caller_locals}
 
     def visit_return(self, statement: Return, state: DecrementSites) -> DecrementSites:
         if statement.value is None:
             return state
-        self._see(statement.value, state)
+        self._check_reads(statement.value, state)
         source = _decrement_site(statement.value, state)
         return state if source is None else {**state, "return": source}
 
     def enter_loop(self, loop: For, state: DecrementSites) -> DecrementSites:
-        self._see(loop.iterable, state)
-        self._ask(loop.iterable, state)
+        self._check_reads(loop.iterable, state)
+        self._check_key_observation(loop.iterable, state)
         return state
 
     def enter_iteration(self, loop: For, state: DecrementSites) -> DecrementSites:
         return {name: span for name, span in state.items() if name not in loop.targets}
 
-    def _see(self, node: Node, state: DecrementSites) -> None:
+    def _check_reads(self, node: Node, state: DecrementSites) -> None:
         """Report the operations in `node` that could observe a zero count."""
         if not state:
             return
         for each in walk(node):
             match each:
                 case Membership(_, container) | Size(container) | Generator(iterable=container):
-                    self._ask(container, state)
+                    self._check_key_observation(container, state)
                 case Convert(operand, type_) if not isinstance(type_, BagType):
-                    self._ask(operand, state)
+                    self._check_key_observation(operand, state)
                 case (
                     Sorted(operand)
                     | Sum(operand)
@@ -144,16 +144,16 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
                     | OneOf(operand)
                     | MinMax(operand=operand)
                 ):
-                    self._ask(operand, state)
+                    self._check_key_observation(operand, state)
                 case Call(function):
-                    self.run(function.body, _callee_entry_state(each, state))
+                    self.analyse_block(function.body, _callee_entry_state(each, state))
                 case _:
                     pass
 
-    def _ask(self, container: Expr, state: DecrementSites) -> None:
+    def _check_key_observation(self, container: Expr, state: DecrementSites) -> None:
         if not isinstance(container.type, BagType):
             return
-        name = _source(container)
+        name = _expr_root_name(container)
         if name is not None and name in state:
             self.diagnostics.append(ZeroCountObserved(name, state[name].line, span=container.span))
 
@@ -171,18 +171,18 @@ def _callee_entry_state(call: Call, state: DecrementSites) -> DecrementSites:
 def _may_decrement(place: Place, value: Expr) -> bool:
     """Return whether an assignment may leave an element with count 0."""
     if isinstance(place, KeyPlace) and isinstance(place.base.type, BagType):
-        return not _positive(value)
+        return not _is_known_positive(value)
     match value:
         case Store(_, _, count, type_) if isinstance(type_, BagType):
-            return not (_positive(count) or count == Literal(0, count.type))
+            return not (_is_known_positive(count) or count == Literal(0, count.type))
         case _:
             return False
 
 
-def _positive(count: Expr) -> bool:
+def _is_known_positive(count: Expr) -> bool:
     match count:
         case Arith(ArithOp.ADD, left, right):
-            return _positive(left) or _positive(right)
+            return _is_known_positive(left) or _is_known_positive(right)
         case Literal(int(value)) | Constant(value=int(value)):
             return value > 0
         case Local(type=IntType(low=int(low))):
@@ -203,11 +203,11 @@ def _decrement_site(value: Expr, state: DecrementSites) -> Span | None:
             first = _decrement_site(left, state)
             return _decrement_site(right, state) if first is None else first
         case _:
-            name = _source(value)
+            name = _expr_root_name(value)
             return None if name is None else state.get(name)
 
 
-def _source(container: Expr) -> str | None:
+def _expr_root_name(container: Expr) -> str | None:
     """Return the field or local that is, or contains, the bag."""
     match container:
         case FieldRead(name):
@@ -215,16 +215,16 @@ def _source(container: Expr) -> str | None:
         case Local(name):
             return name
         case Narrow(operand) | Lookup(operand) | Index(operand) | GetOr(operand):
-            return _source(operand)
+            return _expr_root_name(operand)
         case _:
             return None
 
 
-def _root(place: Place) -> str:
+def _place_root_name(place: Place) -> str:
     match place:
         case FieldPlace(name):
             return f"self.{name}"
         case LocalPlace(name):
             return name
         case KeyPlace(base):
-            return _root(base)
+            return _place_root_name(base)

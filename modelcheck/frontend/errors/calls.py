@@ -11,8 +11,8 @@ class RecursiveHelper(Diagnostic):
     """A helper calls itself, directly or through others."""
 
     code: ClassVar[str] = "MC123"
-    says: ClassVar[str] = "`{name}` calls itself: {path}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{name}` calls itself: {path}"
+    help_template: ClassVar[str] = (
         "helpers are unfolded where they are called; "
         "write the rounds as `for _ in range(n):` with a `break`"
     )
@@ -25,8 +25,8 @@ class UnknownMethod(Diagnostic):
     """A call to a method that the language does not support on this type."""
 
     code: ClassVar[str] = "MC139"
-    says: ClassVar[str] = "{type} has no method `{name}` in the language"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "{type} has no method `{name}` in the language"
+    help_template: ClassVar[str] = "{suggestion}"
 
     type: str
     name: str
@@ -37,8 +37,8 @@ class UnsupportedBuiltin(Diagnostic):
     """A call to an unsupported Python builtin."""
 
     code: ClassVar[str] = "MC140"
-    says: ClassVar[str] = "the builtin `{name}` is outside of the language"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "the builtin `{name}` is outside of the language"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     instead: str
@@ -48,8 +48,8 @@ class UnsupportedCall(Diagnostic):
     """A call to something other than a helper or an intrinsic."""
 
     code: ClassVar[str] = "MC141"
-    says: ClassVar[str] = "`{name}` cannot be called here"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` cannot be called here"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     instead: str = (
@@ -62,16 +62,16 @@ class StarredArgument(Diagnostic):
     """Argument unpacking or a starred assignment target."""
 
     code: ClassVar[str] = "MC142"
-    says: ClassVar[str] = "`*` and `**` are outside of the language here"
-    advises: ClassVar[str] = "write the arguments, or names, one by one"
+    message_template: ClassVar[str] = "`*` and `**` are outside of the language here"
+    help_template: ClassVar[str] = "write the arguments, or names, one by one"
 
 
 class MutationInExpression(Diagnostic):
     """A collection is mutated inside an expression."""
 
     code: ClassVar[str] = "MC151"
-    says: ClassVar[str] = "`{name}` changes `{what}` in the middle of an expression"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` changes `{what}` in the middle of an expression"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     what: str
@@ -82,8 +82,8 @@ class InvalidOldArgument(Diagnostic):
     """`old` is called with something other than `self`."""
 
     code: ClassVar[str] = "MC152"
-    says: ClassVar[str] = "`old` takes `self` and nothing else"
-    advises: ClassVar[str] = "write `{example}`"
+    message_template: ClassVar[str] = "`old` takes `self` and nothing else"
+    help_template: ClassVar[str] = "write `{example}`"
 
     example: str
 
@@ -92,8 +92,8 @@ class UnsupportedSuper(Diagnostic):
     """`super()` is used for something other than calling a method."""
 
     code: ClassVar[str] = "MC155"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     problem: str
     instead: str
@@ -103,8 +103,8 @@ class ImpureCallInExpression(Diagnostic):
     """A helper that writes state or has a guard is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
-    says: ClassVar[str] = "`{name}` {does}, and is called inside an expression"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{name}` {does}, and is called inside an expression"
+    help_template: ClassVar[str] = (
         "call it in a statement of its own, as `{name}(...)` or `x = {name}(...)`"
     )
 
@@ -116,8 +116,8 @@ class InvalidBuiltinArguments(Diagnostic):
     """An intrinsic or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
-    says: ClassVar[str] = "`{word}` does not take these arguments"
-    advises: ClassVar[str] = "write {takes}"
+    message_template: ClassVar[str] = "`{word}` does not take these arguments"
+    help_template: ClassVar[str] = "write {takes}"
 
     word: str
     takes: str
@@ -127,8 +127,10 @@ class NotAFunction(Diagnostic):
     """A name is used as a helper but its definition is not a plain function."""
 
     code: ClassVar[str] = "MC174"
-    says: ClassVar[str] = "`{name}` is not a plain function"
-    advises: ClassVar[str] = "write it with `def`, with annotated parameters, without decorators"
+    message_template: ClassVar[str] = "`{name}` is not a plain function"
+    help_template: ClassVar[str] = (
+        "write it with `def`, with annotated parameters, without decorators"
+    )
 
     name: str
 
@@ -137,14 +139,16 @@ class OldOutsideStep(Diagnostic):
     """`old` is used where there is no previous state."""
 
     code: ClassVar[str] = "MC175"
-    says: ClassVar[str] = "`old` speaks of the state before a step: {where} looks at one state"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = (
+        "`old` speaks of the state before a step: {where} looks at one state"
+    )
+    help_template: ClassVar[str] = "{instead}"
 
     where: str
     instead: str
 
 
-CALLS: tuple[type[Diagnostic], ...] = (
+CALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     RecursiveHelper,
     UnknownMethod,
     UnsupportedBuiltin,

@@ -11,10 +11,10 @@ class SharedObjectChanged(Diagnostic):
     """An object is mutated while another live name aliases it."""
 
     code: ClassVar[str] = "MC180"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{name}` is changed here, and `{other}` with it: since line {line} they share an object"
     )
-    advises: ClassVar[str] = "change `{other}` itself, or take a copy in line {line}: {copy}"
+    help_template: ClassVar[str] = "change `{other}` itself, or take a copy in line {line}: {copy}"
 
     name: str
     other: str
@@ -26,10 +26,12 @@ class StaleAlias(Diagnostic):
     """A name is read after its object was mutated through an alias."""
 
     code: ClassVar[str] = "MC181"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{name}` changed when `{changed}` did in line {line}: they share an object"
     )
-    advises: ClassVar[str] = "read it before the change, or take a copy in line {since}: {copy}"
+    help_template: ClassVar[str] = (
+        "read it before the change, or take a copy in line {since}: {copy}"
+    )
 
     name: str
     changed: str
@@ -42,8 +44,10 @@ class ChangedWhileIterated(Diagnostic):
     """A loop's body mutates the collection that it iterates over."""
 
     code: ClassVar[str] = "MC182"
-    says: ClassVar[str] = "`{name}` is changed while the loop of line {line} runs over it"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{name}` is changed while the loop of line {line} runs over it"
+    )
+    help_template: ClassVar[str] = (
         "loop over `{name}.copy()`, leave the loop right after the change, or change it after"
     )
 
@@ -55,10 +59,10 @@ class SharedEntries(Diagnostic):
     """Several entries of a container alias one mutable object."""
 
     code: ClassVar[str] = "MC183"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "several entries of `{name}` may be one object: a change of one changes them all"
     )
-    advises: ClassVar[str] = "make an object for each entry, as `set()` or `.copy()` there do"
+    help_template: ClassVar[str] = "make an object for each entry, as `set()` or `.copy()` there do"
 
     name: str
 
@@ -67,10 +71,10 @@ class SharedFields(Diagnostic):
     """Two fields alias one object at the end of a step, and it is mutated elsewhere."""
 
     code: ClassVar[str] = "MC184"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{name}` and `{other}` share an object from here on, and it is changed in line {line}"
     )
-    advises: ClassVar[str] = "take a copy: {copy}"
+    help_template: ClassVar[str] = "take a copy: {copy}"
 
     name: str
     other: str
@@ -82,10 +86,10 @@ class SymmetricElement(Diagnostic):
     """A method names a specific element of a symmetric sort."""
 
     code: ClassVar[str] = "MC185"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{element}` is named here, but the elements of `{sort}` are interchangeable"
     )
-    advises: ClassVar[str] = (
+    help_template: ClassVar[str] = (
         "take it from a parameter, or from a constant `X: Final = one({sort})`, and no default; "
         "or declare `class {sort}(Ordered, ...)`"
     )
@@ -98,8 +102,10 @@ class OrderDependentList(Diagnostic):
     """A list is built from an unordered collection."""
 
     code: ClassVar[str] = "MC186"
-    says: ClassVar[str] = "the order of this list would come from {what}, which has none"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = (
+        "the order of this list would come from {what}, which has none"
+    )
+    help_template: ClassVar[str] = "{instead}"
 
     what: str
     instead: str
@@ -109,10 +115,10 @@ class SymmetricLoopWrite(Diagnostic):
     """Several iterations of an unordered loop write the same place."""
 
     code: ClassVar[str] = "MC187"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "each round of the loop over `{sort}` writes `{name}`, and which is the last must not show"
     )
-    advises: ClassVar[str] = (
+    help_template: ClassVar[str] = (
         "write under `[{variable}]`, add to a set or a bag, or compute the value in one expression "
         "before the loop"
     )
@@ -126,10 +132,10 @@ class SymmetricLoopRead(Diagnostic):
     """An iteration of an unordered loop reads what another iteration wrote."""
 
     code: ClassVar[str] = "MC188"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{name}` is read here, and other rounds of the loop over `{sort}` may have changed it"
     )
-    advises: ClassVar[str] = "{instead}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     sort: str
@@ -140,10 +146,12 @@ class UnorderedLoopEarlyExit(Diagnostic):
     """An unordered loop is exited early."""
 
     code: ClassVar[str] = "MC189"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{word}` leaves the loop over `{sort}`: which rounds came before has no meaning"
     )
-    advises: ClassVar[str] = "write the condition with `all`, `any`, `the` or `oneof` over `{sort}`"
+    help_template: ClassVar[str] = (
+        "write the condition with `all`, `any`, `the` or `oneof` over `{sort}`"
+    )
 
     word: str
     sort: str
@@ -153,10 +161,10 @@ class CollidingKeys(Diagnostic):
     """A dict comprehension over an unordered collection may produce a key twice."""
 
     code: ClassVar[str] = "MC190"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "two rounds may make one key, and which comes last depends on the order of {what}"
     )
-    advises: ClassVar[str] = (
+    help_template: ClassVar[str] = (
         "use the variable as the key, or a record of all variables; or run over `sorted(...)`"
     )
 
@@ -167,10 +175,10 @@ class ChoiceInUnordered(Diagnostic):
     """A comprehension over an unordered collection makes a nondeterministic choice."""
 
     code: ClassVar[str] = "MC191"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "a choice per element of {what}: the order of the choices would be arbitrary"
     )
-    advises: ClassVar[str] = (
+    help_template: ClassVar[str] = (
         "write `oneof(subsets(...))`, or run over `sorted(...)`, or over the sort with a condition"
     )
 
@@ -181,8 +189,10 @@ class GhostRead(Diagnostic):
     """A ghost field influences non-ghost state or control flow."""
 
     code: ClassVar[str] = "MC192"
-    says: ClassVar[str] = "`self.{name}` is a ghost, which only claims may read, and {use}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`self.{name}` is a ghost, which only claims may read, and {use}"
+    )
+    help_template: ClassVar[str] = (
         "take what the protocol itself knows, or declare the field without `Ghost`"
     )
 
@@ -194,10 +204,10 @@ class ZeroCountObserved(Diagnostic):
     """A bag's keys are observed after one of its counts may have dropped to zero."""
 
     code: ClassVar[str] = "MC193"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "since line {line} `{name}` may have an element 0 times, and CPython still has it as a key"
     )
-    advises: ClassVar[str] = "write `{name}[x] > 0`, or ask before the count is lowered"
+    help_template: ClassVar[str] = "write `{name}[x] > 0`, or ask before the count is lowered"
 
     name: str
     line: int
@@ -207,8 +217,8 @@ class FieldsUnset(Diagnostic):
     """`@init` may leave a field unassigned."""
 
     code: ClassVar[str] = "MC194"
-    says: ClassVar[str] = "`{init}` may end before it has set {fields}"
-    advises: ClassVar[str] = "set every field on every path"
+    message_template: ClassVar[str] = "`{init}` may end before it has set {fields}"
+    help_template: ClassVar[str] = "set every field on every path"
 
     init: str
     fields: str
@@ -218,8 +228,8 @@ class FieldReadBeforeSet(Diagnostic):
     """`@init` reads a field that may be unassigned."""
 
     code: ClassVar[str] = "MC195"
-    says: ClassVar[str] = "`self.{name}` may have no value here"
-    advises: ClassVar[str] = "set it before, on every path"
+    message_template: ClassVar[str] = "`self.{name}` may have no value here"
+    help_template: ClassVar[str] = "set it before, on every path"
 
     name: str
 
@@ -228,8 +238,10 @@ class ClaimChangesState(Diagnostic):
     """A claim writes to the state."""
 
     code: ClassVar[str] = "MC196"
-    says: ClassVar[str] = "`{claim}` is a claim, and changes `self.{name}`"
-    advises: ClassVar[str] = "use a local of its own: `x = ...`; only actions change the state"
+    message_template: ClassVar[str] = "`{claim}` is a claim, and changes `self.{name}`"
+    help_template: ClassVar[str] = (
+        "use a local of its own: `x = ...`; only actions change the state"
+    )
 
     claim: str
     name: str
@@ -239,8 +251,10 @@ class ActionChangesNothing(Diagnostic):
     """An action assigns no field."""
 
     code: ClassVar[str] = "MC197"
-    says: ClassVar[str] = "the action `{name}` assigns no field: its steps change nothing"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "the action `{name}` assigns no field: its steps change nothing"
+    )
+    help_template: ClassVar[str] = (
         "assign what it changes, or make it a claim; a variant's empty action says `require(False)`"
     )
 
@@ -251,8 +265,8 @@ class ActionIntrinsicInClaim(Diagnostic):
     """A claim uses `require`, `oneof` or `fail`."""
 
     code: ClassVar[str] = "MC198"
-    says: ClassVar[str] = "`{word}` belongs to steps, and `{claim}` is a claim"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{word}` belongs to steps, and `{claim}` is a claim"
+    help_template: ClassVar[str] = "{instead}"
 
     word: str
     claim: str
@@ -263,8 +277,8 @@ class AssumptionReadsState(Diagnostic):
     """An assumption reads a field."""
 
     code: ClassVar[str] = "MC199"
-    says: ClassVar[str] = "`{claim}` is about the parameters, and reads `self.{name}`"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{claim}` is about the parameters, and reads `self.{name}`"
+    help_template: ClassVar[str] = (
         "use sizes and constants, as `len(P) > 3 * F`, or make it an @invariant"
     )
 
@@ -272,7 +286,7 @@ class AssumptionReadsState(Diagnostic):
     name: str
 
 
-CHECKS: tuple[type[Diagnostic], ...] = (
+STATIC_CHECK_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     SharedObjectChanged,
     StaleAlias,
     ChangedWhileIterated,

@@ -11,8 +11,8 @@ class UnboundedParameter(Diagnostic):
     """A record parameter of an action has no container that bounds it."""
 
     code: ClassVar[str] = "MC161"
-    says: ClassVar[str] = "the values of `{name}`, of type {type}, are not bounded"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "the values of `{name}`, of type {type}, are not bounded"
+    help_template: ClassVar[str] = (
         "begin the action with `require({name} in self....)`: its members are the values"
     )
 
@@ -24,8 +24,8 @@ class UnknownDecorator(Diagnostic):
     """A method has an unsupported decorator."""
 
     code: ClassVar[str] = "MC163"
-    says: ClassVar[str] = "the decorator `{name}` is outside of the language"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "the decorator `{name}` is outside of the language"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     instead: str = "mark methods with the words of modelcheck.lang; plain methods are helpers"
@@ -35,8 +35,10 @@ class UndecoratedOverride(Diagnostic):
     """An undecorated method overrides a decorated one."""
 
     code: ClassVar[str] = "MC164"
-    says: ClassVar[str] = "`{name}` overrides {what} of `{base}`, but has no decorator"
-    advises: ClassVar[str] = "repeat the decorator, `@{role}`, so that its role is visible here"
+    message_template: ClassVar[str] = "`{name}` overrides {what} of `{base}`, but has no decorator"
+    help_template: ClassVar[str] = (
+        "repeat the decorator, `@{role}`, so that its role is visible here"
+    )
 
     name: str
     what: str
@@ -48,8 +50,8 @@ class ReservedMethod(Diagnostic):
     """A spec defines a special method or a property."""
 
     code: ClassVar[str] = "MC165"
-    says: ClassVar[str] = "`{name}` is {problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` is {problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     problem: str = "not a step, claim or helper"
@@ -60,8 +62,8 @@ class NoInit(Diagnostic):
     """A spec has no initial state."""
 
     code: ClassVar[str] = "MC166"
-    says: ClassVar[str] = "`{spec}` has no @init"
-    advises: ClassVar[str] = "mark the method that sets every field with @init"
+    message_template: ClassVar[str] = "`{spec}` has no @init"
+    help_template: ClassVar[str] = "mark the method that sets every field with @init"
 
     spec: str
 
@@ -70,8 +72,8 @@ class SeveralInits(Diagnostic):
     """A spec has several `@init` methods."""
 
     code: ClassVar[str] = "MC167"
-    says: ClassVar[str] = "`{spec}` has several methods marked @init: {names}"
-    advises: ClassVar[str] = "keep one; use `oneof` in it for several initial states"
+    message_template: ClassVar[str] = "`{spec}` has several methods marked @init: {names}"
+    help_template: ClassVar[str] = "keep one; use `oneof` in it for several initial states"
 
     spec: str
     names: str
@@ -81,8 +83,8 @@ class NoActions(Diagnostic):
     """A spec has no action."""
 
     code: ClassVar[str] = "MC168"
-    says: ClassVar[str] = "`{spec}` has no @action: nothing can happen"
-    advises: ClassVar[str] = "mark at least one step with @action"
+    message_template: ClassVar[str] = "`{spec}` has no @action: nothing can happen"
+    help_template: ClassVar[str] = "mark at least one step with @action"
 
     spec: str
 
@@ -91,8 +93,8 @@ class ClassAttribute(Diagnostic):
     """A spec class has a member that is neither a field nor a method."""
 
     code: ClassVar[str] = "MC169"
-    says: ClassVar[str] = "`{name}` is neither a field without a value nor a method"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{name}` is neither a field without a value nor a method"
+    help_template: ClassVar[str] = (
         "declare fields as `name: Type` and set them in @init; "
         "put constants at the module's top as `Final`"
     )
@@ -104,8 +106,8 @@ class WrongSignature(Diagnostic):
     """A method has an unsupported signature."""
 
     code: ClassVar[str] = "MC170"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     problem: str
     instead: str
@@ -115,8 +117,8 @@ class UnknownClaim(Diagnostic):
     """A variant names a claim that the spec does not have."""
 
     code: ClassVar[str] = "MC171"
-    says: ClassVar[str] = "`{name}` is not a claim of `{spec}`"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "`{name}` is not a claim of `{spec}`"
+    help_template: ClassVar[str] = "{suggestion}"
 
     name: str
     spec: str
@@ -127,8 +129,8 @@ class UnknownActor(Diagnostic):
     """`by=` names no parameter of its action."""
 
     code: ClassVar[str] = "MC172"
-    says: ClassVar[str] = "`by` names `{name}`, which is not a parameter of `{action}`"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`by` names `{name}`, which is not a parameter of `{action}`"
+    help_template: ClassVar[str] = (
         'name a parameter, a field of one (`by="m.node"`), '
         'or in two words who else acts: `by="the leader"`'
     )
@@ -141,8 +143,8 @@ class SourceNotFound(Diagnostic):
     """The source of a method cannot be found where it was defined."""
 
     code: ClassVar[str] = "MC173"
-    says: ClassVar[str] = "the source of `{name}` cannot be found"
-    advises: ClassVar[str] = "define it with `def` directly in its class or module, in a file"
+    message_template: ClassVar[str] = "the source of `{name}` cannot be found"
+    help_template: ClassVar[str] = "define it with `def` directly in its class or module, in a file"
 
     name: str
 
@@ -151,8 +153,8 @@ class DuplicateName(Diagnostic):
     """A name is defined twice, or a field is redeclared with another type than in its base."""
 
     code: ClassVar[str] = "MC178"
-    says: ClassVar[str] = "`{name}` is {what} already, in line {line}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` is {what} already, in line {line}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     what: str
@@ -164,10 +166,10 @@ class NonSpecBase(Diagnostic):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{base}` is a base of `{spec}`, but is not a spec, so its members are not checked"
     )
-    advises: ClassVar[str] = "let it derive from `Spec`, or leave it out"
+    help_template: ClassVar[str] = "let it derive from `Spec`, or leave it out"
 
     base: str
     spec: str
@@ -177,8 +179,8 @@ class UncalledMethod(Diagnostic):
     """An undecorated method is never called, so it has no effect on the check."""
 
     code: ClassVar[str] = "MC280"
-    says: ClassVar[str] = "`{name}` is never called, and has no decorator"
-    advises: ClassVar[str] = "decorate it ({marks}), call it, or delete it"
+    message_template: ClassVar[str] = "`{name}` is never called, and has no decorator"
+    help_template: ClassVar[str] = "decorate it ({marks}), call it, or delete it"
 
     name: str
     marks: str
@@ -188,10 +190,10 @@ class NestedSpec(Diagnostic):
     """A spec is defined inside a function or another class."""
 
     code: ClassVar[str] = "MC369"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "the spec `{path}` is not defined at module level, so it cannot be checked"
     )
-    advises: ClassVar[str] = "define `{name}` outside of functions and other classes"
+    help_template: ClassVar[str] = "define `{name}` outside of functions and other classes"
 
     path: str
     name: str
@@ -201,13 +203,15 @@ class DecoratorOutsideClass(Diagnostic):
     """A module-level function has a decorator meant for a spec's methods."""
 
     code: ClassVar[str] = "MC370"
-    says: ClassVar[str] = "`{name}` is decorated, but is outside any class, so it is ignored"
-    advises: ClassVar[str] = "indent it into the spec that it belongs to, or delete it"
+    message_template: ClassVar[str] = (
+        "`{name}` is decorated, but is outside any class, so it is ignored"
+    )
+    help_template: ClassVar[str] = "indent it into the spec that it belongs to, or delete it"
 
     name: str
 
 
-CLASSES: tuple[type[Diagnostic], ...] = (
+CLASS_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnboundedParameter,
     UnknownDecorator,
     UndecoratedOverride,

@@ -11,8 +11,8 @@ class ComponentNotInstantiated(Diagnostic):
     """A component field is not instantiated, or is instantiated in the wrong place."""
 
     code: ClassVar[str] = "MC290"
-    says: ClassVar[str] = "the component `{name}` is not made: {problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "the component `{name}` is not made: {problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     problem: str
@@ -23,8 +23,8 @@ class InvalidComponentArgument(Diagnostic):
     """A component's argument is invalid: a method of the wrong type, or a non-constant value."""
 
     code: ClassVar[str] = "MC291"
-    says: ClassVar[str] = "`{name}` of `{component}` {problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` of `{component}` {problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     component: str
@@ -36,8 +36,8 @@ class ComponentAsValue(Diagnostic):
     """A component is used as if it were a value."""
 
     code: ClassVar[str] = "MC292"
-    says: ClassVar[str] = "`{name}` is a component, and no value"
-    advises: ClassVar[str] = "call its methods, `{name}.request(...)`, or read its fields"
+    message_template: ClassVar[str] = "`{name}` is a component, and no value"
+    help_template: ClassVar[str] = "call its methods, `{name}.request(...)`, or read its fields"
 
     name: str
 
@@ -46,8 +46,8 @@ class UnsupportedComponent(Diagnostic):
     """A component class uses a feature that components do not support."""
 
     code: ClassVar[str] = "MC293"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     problem: str
     instead: str
@@ -57,8 +57,8 @@ class EncapsulationViolation(Diagnostic):
     """A method writes a component's fields, or instantiates a component in the wrong place."""
 
     code: ClassVar[str] = "MC294"
-    says: ClassVar[str] = "`{name}` belongs to a component, and cannot be {verb} here"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` belongs to a component, and cannot be {verb} here"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     verb: str
@@ -69,15 +69,17 @@ class PreconditionAlwaysFails(Diagnostic):
     """A call to a component violates its precondition in every state."""
 
     code: ClassVar[str] = "MC295"
-    says: ClassVar[str] = "`{call}` always fails: {why}"
-    advises: ClassVar[str] = "give it other arguments, or a component that is not `{component}`"
+    message_template: ClassVar[str] = "`{call}` always fails: {why}"
+    help_template: ClassVar[str] = (
+        "give it other arguments, or a component that is not `{component}`"
+    )
 
     call: str
     component: str
     why: str
 
 
-COMPONENTS: tuple[type[Diagnostic], ...] = (
+COMPONENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     ComponentNotInstantiated,
     InvalidComponentArgument,
     ComponentAsValue,

@@ -11,32 +11,34 @@ class LambdaExpression(Diagnostic):
     """A `lambda` outside a temporal formula."""
 
     code: ClassVar[str] = "MC127"
-    says: ClassVar[str] = "`lambda` is outside of the language: functions are not values"
-    advises: ClassVar[str] = "write a helper method, or a comprehension"
+    message_template: ClassVar[str] = (
+        "`lambda` is outside of the language: functions are not values"
+    )
+    help_template: ClassVar[str] = "write a helper method, or a comprehension"
 
 
 class WalrusExpression(Diagnostic):
     """An assignment expression (`:=`)."""
 
     code: ClassVar[str] = "MC133"
-    says: ClassVar[str] = "`:=` is outside of the language"
-    advises: ClassVar[str] = "assign to a local in a statement of its own before"
+    message_template: ClassVar[str] = "`:=` is outside of the language"
+    help_template: ClassVar[str] = "assign to a local in a statement of its own before"
 
 
 class StringValue(Diagnostic):
     """A string is used as a value."""
 
     code: ClassVar[str] = "MC134"
-    says: ClassVar[str] = "text is not a value of the language"
-    advises: ClassVar[str] = 'use an `Enum` member; text stands only in `fail("why")`'
+    message_template: ClassVar[str] = "text is not a value of the language"
+    help_template: ClassVar[str] = 'use an `Enum` member; text stands only in `fail("why")`'
 
 
 class UnsupportedLiteral(Diagnostic):
     """A literal of an unsupported type."""
 
     code: ClassVar[str] = "MC135"
-    says: ClassVar[str] = "`{text}` is not a value of the language"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{text}` is not a value of the language"
+    help_template: ClassVar[str] = (
         "use integers, `True`, `False`, `None`, enum members and elements of sorts"
     )
 
@@ -47,8 +49,8 @@ class UnsupportedOperator(Diagnostic):
     """An unsupported operator."""
 
     code: ClassVar[str] = "MC136"
-    says: ClassVar[str] = "the operator `{operator}` is outside of the language"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "the operator `{operator}` is outside of the language"
+    help_template: ClassVar[str] = "{instead}"
 
     operator: str
     instead: str
@@ -58,16 +60,18 @@ class IdentityTest(Diagnostic):
     """`is` on a value other than `None` or an enum member."""
 
     code: ClassVar[str] = "MC137"
-    says: ClassVar[str] = "`is` compares identities, and values have none"
-    advises: ClassVar[str] = "write `==`; `is` and `is not` are for `None` and members of enums"
+    message_template: ClassVar[str] = "`is` compares identities, and values have none"
+    help_template: ClassVar[str] = (
+        "write `==`; `is` and `is not` are for `None` and members of enums"
+    )
 
 
 class UnknownName(Diagnostic):
     """An undefined name."""
 
     code: ClassVar[str] = "MC138"
-    says: ClassVar[str] = "`{name}` is not defined here"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "`{name}` is not defined here"
+    help_template: ClassVar[str] = "{suggestion}"
 
     name: str
     suggestion: str
@@ -77,8 +81,8 @@ class UnknownField(Diagnostic):
     """A reference to an undeclared field."""
 
     code: ClassVar[str] = "MC146"
-    says: ClassVar[str] = "`{name}` is not a field of `{spec}`"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "`{name}` is not a field of `{spec}`"
+    help_template: ClassVar[str] = "{suggestion}"
 
     name: str
     spec: str
@@ -89,8 +93,10 @@ class SelfAsValue(Diagnostic):
     """The spec itself is used as a value."""
 
     code: ClassVar[str] = "MC153"
-    says: ClassVar[str] = "`{text}` is not a value"
-    advises: ClassVar[str] = "use its fields and helpers: `{text}.field`, `{text}.helper(...)`"
+    message_template: ClassVar[str] = "`{text}` is not a value"
+    help_template: ClassVar[str] = (
+        "use its fields and helpers: `{text}.field`, `{text}.helper(...)`"
+    )
 
     text: str
 
@@ -99,8 +105,8 @@ class NonFinalGlobal(Diagnostic):
     """A method reads a global that is not `Final`."""
 
     code: ClassVar[str] = "MC157"
-    says: ClassVar[str] = "`{name}` is a variable of the module, not a constant"
-    advises: ClassVar[str] = "declare it as `{name}: Final = ...`, or make it a field"
+    message_template: ClassVar[str] = "`{name}` is a variable of the module, not a constant"
+    help_template: ClassVar[str] = "declare it as `{name}: Final = ...`, or make it a field"
 
     name: str
 
@@ -109,8 +115,10 @@ class UnsupportedConstant(Diagnostic):
     """A module constant has an unsupported type."""
 
     code: ClassVar[str] = "MC158"
-    says: ClassVar[str] = "the constant `{name}` is a {type}, which is not a type of the language"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "the constant `{name}` is a {type}, which is not a type of the language"
+    )
+    help_template: ClassVar[str] = (
         "constants are integers, `bool`, enum members, elements, tuples of these, and `each(...)`"
     )
 
@@ -122,23 +130,23 @@ class SliceStep(Diagnostic):
     """A slice has a step."""
 
     code: ClassVar[str] = "MC160"
-    says: ClassVar[str] = "a slice with a step is outside of the language"
-    advises: ClassVar[str] = "write `[start:stop]`"
+    message_template: ClassVar[str] = "a slice with a step is outside of the language"
+    help_template: ClassVar[str] = "write `[start:stop]`"
 
 
 class NotAValue(Diagnostic):
     """A function or class is used as a value."""
 
     code: ClassVar[str] = "MC176"
-    says: ClassVar[str] = "`{name}` is {what}, and no value"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` is {what}, and no value"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     what: str
     instead: str
 
 
-EXPRESSIONS: tuple[type[Diagnostic], ...] = (
+EXPRESSION_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     LambdaExpression,
     WalrusExpression,
     StringValue,

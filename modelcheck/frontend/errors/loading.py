@@ -11,8 +11,8 @@ class UnreadableFile(Diagnostic):
     """A path on the command line is not a readable Python file."""
 
     code: ClassVar[str] = "MC101"
-    says: ClassVar[str] = "`{path}` {problem}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{path}` {problem}"
+    help_template: ClassVar[str] = "{advice}"
 
     path: str
     problem: str
@@ -23,8 +23,8 @@ class FolderWithoutSpecs(Diagnostic):
     """No file in a folder defines a spec."""
 
     code: ClassVar[str] = "MC102"
-    says: ClassVar[str] = "no file in `{path}` has a class that derives from `Spec`"
-    advises: ClassVar[str] = "pass a folder that contains specs; hidden folders are skipped"
+    message_template: ClassVar[str] = "no file in `{path}` has a class that derives from `Spec`"
+    help_template: ClassVar[str] = "pass a folder that contains specs; hidden folders are skipped"
 
     path: str
 
@@ -33,8 +33,8 @@ class UnknownClass(Diagnostic):
     """The class after `::` is not a spec of the file."""
 
     code: ClassVar[str] = "MC103"
-    says: ClassVar[str] = "`{path}` has no spec `{name}`; it has {present}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{path}` has no spec `{name}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
 
     path: str
     name: str
@@ -46,8 +46,8 @@ class InvalidSyntax(Diagnostic):
     """The file is not valid Python."""
 
     code: ClassVar[str] = "MC104"
-    says: ClassVar[str] = "this is not Python: {why}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "this is not Python: {why}"
+    help_template: ClassVar[str] = "{advice}"
 
     why: str
     advice: str = "fix the syntax here, or just before"
@@ -57,8 +57,8 @@ class NoSpec(Diagnostic):
     """A file has no spec to check."""
 
     code: ClassVar[str] = "MC105"
-    says: ClassVar[str] = "`{path}` {problem}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{path}` {problem}"
+    help_template: ClassVar[str] = "{advice}"
 
     path: str
     problem: str
@@ -69,8 +69,8 @@ class SeveralSpecs(Diagnostic):
     """A file has several specs that are not variants, and the command selects none."""
 
     code: ClassVar[str] = "MC106"
-    says: ClassVar[str] = "`{path}` has several specs: {names}"
-    advises: ClassVar[str] = "{advice}, or decorate the variants with @variant"
+    message_template: ClassVar[str] = "`{path}` has several specs: {names}"
+    help_template: ClassVar[str] = "{advice}, or decorate the variants with @variant"
 
     path: str
     names: str
@@ -81,8 +81,8 @@ class UnknownApiName(Diagnostic):
     """A name is imported from `modelcheck` that does not exist there."""
 
     code: ClassVar[str] = "MC108"
-    says: ClassVar[str] = "`{word}` is not part of the `modelcheck` API"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{word}` is not part of the `modelcheck` API"
+    help_template: ClassVar[str] = "{advice}"
 
     word: str
     advice: str
@@ -92,8 +92,8 @@ class FailedImport(Diagnostic):
     """An import of the spec's file fails."""
 
     code: ClassVar[str] = "MC109"
-    says: ClassVar[str] = "this import fails: {why}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "this import fails: {why}"
+    help_template: ClassVar[str] = "{advice}"
 
     why: str
     advice: str
@@ -103,8 +103,8 @@ class FailedExecution(Diagnostic):
     """The module raises an exception on import."""
 
     code: ClassVar[str] = "MC110"
-    says: ClassVar[str] = "reading this file {what}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "reading this file {what}"
+    help_template: ClassVar[str] = (
         "a spec's file is run once, from top to bottom: let it only define constants and classes"
     )
 
@@ -115,8 +115,8 @@ class UnknownParameter(Diagnostic):
     """`-p` names something that the spec does not have."""
 
     code: ClassVar[str] = "MC111"
-    says: ClassVar[str] = "the spec has no parameter `{name}`; it has {present}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "the spec has no parameter `{name}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
 
     name: str
     present: str
@@ -127,8 +127,8 @@ class ParameterTypeMismatch(Diagnostic):
     """`-p` sets a parameter to a value of the wrong type."""
 
     code: ClassVar[str] = "MC112"
-    says: ClassVar[str] = "{text} is not a value for `{name}`, which is {expected}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "{text} is not a value for `{name}`, which is {expected}"
+    help_template: ClassVar[str] = "{advice}"
 
     name: str
     text: str
@@ -140,20 +140,20 @@ class InvalidSortSize(Diagnostic):
     """A sort is empty or too large."""
 
     code: ClassVar[str] = "MC113"
-    says: ClassVar[str] = "`{name}` cannot have {size} elements"
-    advises: ClassVar[str] = "give it a size from 1 to {limit}: every element is instantiated"
+    message_template: ClassVar[str] = "`{name}` cannot have {size} elements"
+    help_template: ClassVar[str] = "give it a size from 1 to {limit}: every element is instantiated"
 
     name: str
     size: str
     limit: int
 
 
-class WrongLength(Diagnostic):
+class EachLengthMismatch(Diagnostic):
     """An `each(...)` constant does not have exactly one value per element."""
 
     code: ClassVar[str] = "MC114"
-    says: ClassVar[str] = "`{name}` has {count} for the {size} of `{sort}`"
-    advises: ClassVar[str] = "give a value per element, as in `-p {name}={example}`"
+    message_template: ClassVar[str] = "`{name}` has {count} for the {size} of `{sort}`"
+    help_template: ClassVar[str] = "give a value per element, as in `-p {name}={example}`"
 
     name: str
     count: str
@@ -166,8 +166,10 @@ class ImportedParameter(Diagnostic):
     """`-p` names what the spec imports from another module, where it is not a parameter."""
 
     code: ClassVar[str] = "MC115"
-    says: ClassVar[str] = "`{name}` is not a parameter of this spec: it is imported from `{module}`"
-    advises: ClassVar[str] = "declare it there as `{name}: Final = ...`, with a literal"
+    message_template: ClassVar[str] = (
+        "`{name}` is not a parameter of this spec: it is imported from `{module}`"
+    )
+    help_template: ClassVar[str] = "declare it there as `{name}: Final = ...`, with a literal"
 
     name: str
     module: str
@@ -177,8 +179,8 @@ class CyclicParameters(Diagnostic):
     """Parameters are defined in terms of each other."""
 
     code: ClassVar[str] = "MC116"
-    says: ClassVar[str] = "these parameters are set to each other: {path}"
-    advises: ClassVar[str] = "give one of them a value, as in `-p {name}=1`"
+    message_template: ClassVar[str] = "these parameters are set to each other: {path}"
+    help_template: ClassVar[str] = "give one of them a value, as in `-p {name}=1`"
 
     name: str
     path: str
@@ -188,8 +190,8 @@ class RepeatedParameter(Diagnostic):
     """A parameter is given twice."""
 
     code: ClassVar[str] = "MC117"
-    says: ClassVar[str] = "`{name}` is given twice: `{first}` and `{second}`"
-    advises: ClassVar[str] = "give every parameter once"
+    message_template: ClassVar[str] = "`{name}` is given twice: `{first}` and `{second}`"
+    help_template: ClassVar[str] = "give every parameter once"
 
     name: str
     first: str
@@ -200,8 +202,10 @@ class ComputedConstant(Diagnostic):
     """`-p` names a constant that is computed."""
 
     code: ClassVar[str] = "MC118"
-    says: ClassVar[str] = "`{name}` is not a parameter: it is computed as `{expression}`"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = (
+        "`{name}` is not a parameter: it is computed as `{expression}`"
+    )
+    help_template: ClassVar[str] = "{advice}"
 
     name: str
     expression: str
@@ -212,8 +216,8 @@ class ImportTimeout(Diagnostic):
     """Importing the module takes too long."""
 
     code: ClassVar[str] = "MC119"
-    says: ClassVar[str] = "reading this file takes longer than {limit} seconds"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "reading this file takes longer than {limit} seconds"
+    help_template: ClassVar[str] = "{advice}"
 
     limit: str
     advice: str = (
@@ -225,8 +229,8 @@ class SortWithoutSize(Diagnostic):
     """A sort has no `size`."""
 
     code: ClassVar[str] = "MC281"
-    says: ClassVar[str] = "`{name}` has no size: it would have no element"
-    advises: ClassVar[str] = "write `size=`, as in `class {name}({kind}, size=2)`"
+    message_template: ClassVar[str] = "`{name}` has no size: it would have no element"
+    help_template: ClassVar[str] = "write `size=`, as in `class {name}({kind}, size=2)`"
 
     name: str
     kind: str
@@ -236,8 +240,8 @@ class InvalidDecoratorArguments(Diagnostic):
     """A decorator of the language has invalid or missing arguments."""
 
     code: ClassVar[str] = "MC282"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     problem: str
     instead: str
@@ -247,24 +251,30 @@ class ReplacesBuiltin(Diagnostic):
     """A module monkey-patches a Python builtin."""
 
     code: ClassVar[str] = "MC284"
-    says: ClassVar[str] = "reading this file replaces Python's own `{name}`, for all code there is"
-    advises: ClassVar[str] = "define a function of another name, and call that"
+    message_template: ClassVar[str] = (
+        "reading this file replaces Python's own `{name}`, for all code there is"
+    )
+    help_template: ClassVar[str] = "define a function of another name, and call that"
 
     name: str
 
 
-class ExecutedOnce(Diagnostic):
+class ReimportFailed(Diagnostic):
     """A module raises when it is re-executed with other parameters."""
 
     code: ClassVar[str] = "MC285"
-    says: ClassVar[str] = "`{module}` cannot be executed a second time: it raises {error}"
-    advises: ClassVar[str] = "move the parameters to a module that can be executed more than once"
+    message_template: ClassVar[str] = (
+        "`{module}` cannot be executed a second time: it raises {error}"
+    )
+    help_template: ClassVar[str] = (
+        "move the parameters to a module that can be executed more than once"
+    )
 
     module: str
     error: str
 
 
-LOADING: Final[tuple[type[Diagnostic], ...]] = (
+LOADING_DIAGNOSTICS: Final[tuple[type[Diagnostic], ...]] = (
     UnreadableFile,
     FolderWithoutSpecs,
     UnknownClass,
@@ -277,7 +287,7 @@ LOADING: Final[tuple[type[Diagnostic], ...]] = (
     UnknownParameter,
     ParameterTypeMismatch,
     InvalidSortSize,
-    WrongLength,
+    EachLengthMismatch,
     ImportedParameter,
     CyclicParameters,
     RepeatedParameter,
@@ -286,5 +296,5 @@ LOADING: Final[tuple[type[Diagnostic], ...]] = (
     SortWithoutSize,
     InvalidDecoratorArguments,
     ReplacesBuiltin,
-    ExecutedOnce,
+    ReimportFailed,
 )

@@ -11,8 +11,8 @@ class InvalidRefinementTarget(Diagnostic):
     """The argument of `@refines` is not a spec that can be refined."""
 
     code: ClassVar[str] = "MC270"
-    says: ClassVar[str] = "`{name}` cannot be refined: it is {what}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` cannot be refined: it is {what}"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     what: str
@@ -23,8 +23,8 @@ class AbstractFieldsUnset(Diagnostic):
     """A mapping may leave fields of the abstract state unassigned."""
 
     code: ClassVar[str] = "MC272"
-    says: ClassVar[str] = "`{name}` may leave {fields} without a value"
-    advises: ClassVar[str] = "set every field of `{abstract}` on every path, ghosts included"
+    message_template: ClassVar[str] = "`{name}` may leave {fields} without a value"
+    help_template: ClassVar[str] = "set every field of `{abstract}` on every path, ghosts included"
 
     name: str
     fields: str
@@ -35,8 +35,10 @@ class AbstractStateRead(Diagnostic):
     """A mapping reads the abstract state, or assigns only part of a field."""
 
     code: ClassVar[str] = "MC273"
-    says: ClassVar[str] = "`{name}` is only there to have its fields set, each as a whole"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{name}` is only there to have its fields set, each as a whole"
+    )
+    help_template: ClassVar[str] = (
         "compute the value from `self`, in a local if need be, and write `{name}.field = value`"
     )
 
@@ -47,8 +49,10 @@ class MissingParameter(Diagnostic):
     """The abstract spec has a parameter that the concrete spec lacks."""
 
     code: ClassVar[str] = "MC274"
-    says: ClassVar[str] = "`{abstract}` has the parameter `{name}`, and this spec has not"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{abstract}` has the parameter `{name}`, and this spec has not"
+    )
+    help_template: ClassVar[str] = (
         "declare `{name}` here too, which gives it its value there; or import it from `{module}`"
     )
 
@@ -61,8 +65,8 @@ class ParameterMismatch(Diagnostic):
     """A parameter has different values in the abstract and the concrete spec."""
 
     code: ClassVar[str] = "MC275"
-    says: ClassVar[str] = "`{name}` is {here} in this spec and {there} in `{abstract}`"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` is {here} in this spec and {there} in `{abstract}`"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     here: str
@@ -71,7 +75,7 @@ class ParameterMismatch(Diagnostic):
     instead: str
 
 
-REFINEMENTS: tuple[type[Diagnostic], ...] = (
+REFINEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     InvalidRefinementTarget,
     AbstractFieldsUnset,
     AbstractStateRead,

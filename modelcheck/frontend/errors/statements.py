@@ -11,8 +11,10 @@ class WhileLoop(Diagnostic):
     """A `while` loop cannot be shown to terminate."""
 
     code: ClassVar[str] = "MC120"
-    says: ClassVar[str] = "nothing shows that this `while` ends, and every step must end"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "nothing shows that this `while` ends, and every step must end"
+    )
+    help_template: ClassVar[str] = (
         "write `for _ in range(n):` with a `break`, where n is the most rounds there can be"
     )
 
@@ -21,8 +23,8 @@ class LoopOverUnordered(Diagnostic):
     """A `for` statement iterates over an unordered collection."""
 
     code: ClassVar[str] = "MC121"
-    says: ClassVar[str] = "`for` runs over {what}, which has no order"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`for` runs over {what}, which has no order"
+    help_template: ClassVar[str] = (
         "write a comprehension under `all`, `any`, `sum`, `set`, ..., "
         "or loop over a set, or over the keys or items of a dict"
     )
@@ -34,8 +36,8 @@ class LoopElse(Diagnostic):
     """A loop has an `else`."""
 
     code: ClassVar[str] = "MC122"
-    says: ClassVar[str] = "`else` of a `{word}` is outside of the language"
-    advises: ClassVar[str] = "set a local in the loop and test it after the loop"
+    message_template: ClassVar[str] = "`else` of a `{word}` is outside of the language"
+    help_template: ClassVar[str] = "set a local in the loop and test it after the loop"
 
     word: str
 
@@ -44,26 +46,28 @@ class TryStatement(Diagnostic):
     """A `try` statement."""
 
     code: ClassVar[str] = "MC124"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`try` is outside of the language: an exception in a step is an error of the spec"
     )
-    advises: ClassVar[str] = "test for the case first, as in `if key in self.table:`"
+    help_template: ClassVar[str] = "test for the case first, as in `if key in self.table:`"
 
 
 class WithStatement(Diagnostic):
     """A `with` statement."""
 
     code: ClassVar[str] = "MC125"
-    says: ClassVar[str] = "`with` is outside of the language: a step has nothing to open or close"
-    advises: ClassVar[str] = "write the statements without it"
+    message_template: ClassVar[str] = (
+        "`with` is outside of the language: a step has nothing to open or close"
+    )
+    help_template: ClassVar[str] = "write the statements without it"
 
 
 class NestedDefinition(Diagnostic):
     """A function or class is defined inside a method."""
 
     code: ClassVar[str] = "MC126"
-    says: ClassVar[str] = "`{name}` is defined inside a body"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{name}` is defined inside a body"
+    help_template: ClassVar[str] = (
         "define a helper as a method of the spec, or as a function of the module"
     )
 
@@ -74,10 +78,10 @@ class GlobalStatement(Diagnostic):
     """A `global` or `nonlocal` statement."""
 
     code: ClassVar[str] = "MC128"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{word}` is outside of the language: all state is in the fields of the spec"
     )
-    advises: ClassVar[str] = "declare a field and set it in @init"
+    help_template: ClassVar[str] = "declare a field and set it in @init"
 
     word: str
 
@@ -86,16 +90,16 @@ class ImportInBody(Diagnostic):
     """An `import` inside a method."""
 
     code: ClassVar[str] = "MC129"
-    says: ClassVar[str] = "`import` inside a body is outside of the language"
-    advises: ClassVar[str] = "import at the top of the file"
+    message_template: ClassVar[str] = "`import` inside a body is outside of the language"
+    help_template: ClassVar[str] = "import at the top of the file"
 
 
 class RaiseStatement(Diagnostic):
     """A `raise` statement."""
 
     code: ClassVar[str] = "MC130"
-    says: ClassVar[str] = "`raise` is outside of the language"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`raise` is outside of the language"
+    help_template: ClassVar[str] = (
         'write `fail("why")` for what must not happen, `require(...)` for a guard'
     )
 
@@ -104,8 +108,8 @@ class AssertStatement(Diagnostic):
     """An `assert` statement in a claim."""
 
     code: ClassVar[str] = "MC131"
-    says: ClassVar[str] = "`assert` ends a run with an error, and `{claim}` is a claim"
-    advises: ClassVar[str] = "return the condition, as `return not (...) or ...`"
+    message_template: ClassVar[str] = "`assert` ends a run with an error, and `{claim}` is a claim"
+    help_template: ClassVar[str] = "return the condition, as `return not (...) or ...`"
 
     claim: str
 
@@ -114,8 +118,8 @@ class AsynchronousCode(Diagnostic):
     """A method uses `await`, `yield` or another asynchronous construct."""
 
     code: ClassVar[str] = "MC132"
-    says: ClassVar[str] = "`{word}` is outside of the language: a step is atomic"
-    advises: ClassVar[str] = "split the step into several actions"
+    message_template: ClassVar[str] = "`{word}` is outside of the language: a step is atomic"
+    help_template: ClassVar[str] = "split the step into several actions"
 
     word: str
 
@@ -124,8 +128,8 @@ class ExpressionWithoutEffect(Diagnostic):
     """An expression statement has no effect."""
 
     code: ClassVar[str] = "MC143"
-    says: ClassVar[str] = "this expression has no effect"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "this expression has no effect"
+    help_template: ClassVar[str] = "{instead}"
 
     instead: str
 
@@ -134,16 +138,16 @@ class ChainedAssignment(Diagnostic):
     """One statement assigns to several targets."""
 
     code: ClassVar[str] = "MC144"
-    says: ClassVar[str] = "several targets of one assignment would share one value"
-    advises: ClassVar[str] = "write an assignment a line"
+    message_template: ClassVar[str] = "several targets of one assignment would share one value"
+    help_template: ClassVar[str] = "write an assignment a line"
 
 
 class UnpackMismatch(Diagnostic):
     """A value is unpacked into the wrong number of names."""
 
     code: ClassVar[str] = "MC145"
-    says: ClassVar[str] = "{count} names cannot unpack {what}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "{count} names cannot unpack {what}"
+    help_template: ClassVar[str] = (
         "name each part once; unpack records, pairs of `items()`, or as many values as names"
     )
 
@@ -155,8 +159,8 @@ class ParameterReassigned(Diagnostic):
     """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
-    says: ClassVar[str] = "`{name}` is a parameter: it cannot be assigned to"
-    advises: ClassVar[str] = "use another name for the new value"
+    message_template: ClassVar[str] = "`{name}` is a parameter: it cannot be assigned to"
+    help_template: ClassVar[str] = "use another name for the new value"
 
     name: str
 
@@ -165,8 +169,8 @@ class InvalidAssignmentTarget(Diagnostic):
     """The target of an assignment or `del` is not an lvalue."""
 
     code: ClassVar[str] = "MC148"
-    says: ClassVar[str] = "this cannot be {verb}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "this cannot be {verb}"
+    help_template: ClassVar[str] = "{instead}"
 
     verb: str
     instead: str = (
@@ -178,8 +182,8 @@ class UnexpectedReturnValue(Diagnostic):
     """An action, or a helper without a result, returns a value."""
 
     code: ClassVar[str] = "MC149"
-    says: ClassVar[str] = "{body} that is annotated `-> None` has no value to return"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{body} that is annotated `-> None` has no value to return"
+    help_template: ClassVar[str] = "{instead}"
 
     body: str
     instead: str
@@ -189,8 +193,8 @@ class MissingReturn(Diagnostic):
     """A claim or helper may end without returning a value."""
 
     code: ClassVar[str] = "MC150"
-    says: ClassVar[str] = "`{name}` may end without a value"
-    advises: ClassVar[str] = "`return` a value on every path"
+    message_template: ClassVar[str] = "`{name}` may end without a value"
+    help_template: ClassVar[str] = "`return` a value on every path"
 
     name: str
 
@@ -199,8 +203,8 @@ class UnsupportedPattern(Diagnostic):
     """An unsupported `match` pattern."""
 
     code: ClassVar[str] = "MC154"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     problem: str = "this pattern is outside of the language"
     instead: str = "match records by class, enum members, `None`, integers and `_`"
@@ -210,16 +214,16 @@ class FailWithoutMessage(Diagnostic):
     """`fail` is called without a string literal."""
 
     code: ClassVar[str] = "MC162"
-    says: ClassVar[str] = "`fail` takes the reason as text"
-    advises: ClassVar[str] = 'write `fail("why this must not happen")`'
+    message_template: ClassVar[str] = "`fail` takes the reason as text"
+    help_template: ClassVar[str] = 'write `fail("why this must not happen")`'
 
 
 class UnreachableStatement(Diagnostic):
     """A statement is unreachable."""
 
     code: ClassVar[str] = "MC177"
-    says: ClassVar[str] = "this is never reached: {why}"
-    advises: ClassVar[str] = "leave it out, or move it to where it is meant"
+    message_template: ClassVar[str] = "this is never reached: {why}"
+    help_template: ClassVar[str] = "leave it out, or move it to where it is meant"
 
     why: str
 
@@ -228,8 +232,10 @@ class ShadowedConstant(Diagnostic):
     """A local shadows a module-level constant, sort or enum."""
 
     code: ClassVar[str] = "MC283"
-    says: ClassVar[str] = "`{name}` is {what} of the module, and `{body}` has a local of that name"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{name}` is {what} of the module, and `{body}` has a local of that name"
+    )
+    help_template: ClassVar[str] = (
         "give the local another name: where it is, the module's is out of sight"
     )
 
@@ -238,7 +244,7 @@ class ShadowedConstant(Diagnostic):
     body: str
 
 
-STATEMENTS: tuple[type[Diagnostic], ...] = (
+STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     WhileLoop,
     LoopOverUnordered,
     LoopElse,

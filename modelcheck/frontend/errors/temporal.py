@@ -11,8 +11,8 @@ class BooleanOperatorOnFormula(Diagnostic):
     """`and`, `or` or `not` is applied to a temporal formula."""
 
     code: ClassVar[str] = "MC240"
-    says: ClassVar[str] = "`{operator}` has no meaning between formulas"
-    advises: ClassVar[str] = "write `{instead}`"
+    message_template: ClassVar[str] = "`{operator}` has no meaning between formulas"
+    help_template: ClassVar[str] = "write `{instead}`"
 
     operator: str
     instead: str
@@ -22,10 +22,10 @@ class StateReadOutsidePredicate(Diagnostic):
     """A temporal method reads the state outside a state predicate."""
 
     code: ClassVar[str] = "MC241"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{text}` reads the state outside a condition, where there is no current state"
     )
-    advises: ClassVar[str] = "read it in a condition: `lambda: {example}`"
+    help_template: ClassVar[str] = "read it in a condition: `lambda: {example}`"
 
     text: str
     example: str
@@ -35,8 +35,10 @@ class LateBoundLoopVariable(Diagnostic):
     """A state predicate captures a comprehension variable, which Python binds late."""
 
     code: ClassVar[str] = "MC242"
-    says: ClassVar[str] = "the condition reads `{name}`, which Python gives its last value by then"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "the condition reads `{name}`, which Python gives its last value by then"
+    )
+    help_template: ClassVar[str] = (
         "write a method with the parameter `{name}` that returns the formula, and call it here"
     )
 
@@ -47,8 +49,8 @@ class NotAnAction(Diagnostic):
     """The argument of `happened` or `possible` is not an action."""
 
     code: ClassVar[str] = "MC243"
-    says: ClassVar[str] = "`{word}` takes an action, and `{name}` is not one"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "`{word}` takes an action, and `{name}` is not one"
+    help_template: ClassVar[str] = "{advice}"
 
     word: str
     name: str
@@ -59,8 +61,8 @@ class MisplacedActionPredicate(Diagnostic):
     """`happened` or `possible` is used outside a claim, or where there is no step."""
 
     code: ClassVar[str] = "MC244"
-    says: ClassVar[str] = "`{word}` cannot be used in {where}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{word}` cannot be used in {where}"
+    help_template: ClassVar[str] = "{instead}"
 
     word: str
     where: str
@@ -71,8 +73,8 @@ class NotAFormula(Diagnostic):
     """A formula or state predicate is expected, but something else is found."""
 
     code: ClassVar[str] = "MC245"
-    says: ClassVar[str] = "`{text}` {problem}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{text}` {problem}"
+    help_template: ClassVar[str] = "{instead}"
 
     text: str
     problem: str
@@ -83,8 +85,10 @@ class FormulaAsValue(Diagnostic):
     """A temporal formula is used where a value is expected."""
 
     code: ClassVar[str] = "MC246"
-    says: ClassVar[str] = "`{text}` is a temporal formula, which has no value in a single state"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = (
+        "`{text}` is a temporal formula, which has no value in a single state"
+    )
+    help_template: ClassVar[str] = (
         "formulas belong to what a @temporal method returns, outside of conditions: "
         "join them with `all_of`, `any_of` or `implies`"
     )
@@ -92,7 +96,7 @@ class FormulaAsValue(Diagnostic):
     text: str
 
 
-TEMPORAL: tuple[type[Diagnostic], ...] = (
+TEMPORAL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     BooleanOperatorOnFormula,
     StateReadOutsidePredicate,
     LateBoundLoopVariable,

@@ -11,8 +11,8 @@ class UnboundedInt(Diagnostic):
     """A field's type contains an `int` without bounds."""
 
     code: ClassVar[str] = "MC201"
-    says: ClassVar[str] = "`int` has no {what} here"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`int` has no {what} here"
+    help_template: ClassVar[str] = (
         "write `Annotated[int, Interval(ge=0, le=3)]`, "
         "with bounds that may use `len(...)` and constants"
     )
@@ -24,8 +24,8 @@ class UnboundedList(Diagnostic):
     """A field's type contains a `list` without a maximum length."""
 
     code: ClassVar[str] = "MC202"
-    says: ClassVar[str] = "`{type}` has no largest length"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{type}` has no largest length"
+    help_template: ClassVar[str] = (
         "write `Annotated[{type}, MaxLen(3)]`, with a length that may use `len(...)` and constants"
     )
 
@@ -36,8 +36,8 @@ class UnsupportedType(Diagnostic):
     """An annotation names an unsupported type."""
 
     code: ClassVar[str] = "MC203"
-    says: ClassVar[str] = "`{type}` is not a type of the language"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{type}` is not a type of the language"
+    help_template: ClassVar[str] = "{instead}"
 
     type: str
     instead: str
@@ -47,8 +47,8 @@ class NestedMutableType(Diagnostic):
     """A mutable type is used where an immutable one is required."""
 
     code: ClassVar[str] = "MC204"
-    says: ClassVar[str] = "`{type}` can be changed in place, so it cannot be {where}"
-    advises: ClassVar[str] = "write {instead}"
+    message_template: ClassVar[str] = "`{type}` can be changed in place, so it cannot be {where}"
+    help_template: ClassVar[str] = "write {instead}"
 
     type: str
     where: str
@@ -59,11 +59,11 @@ class OverlappingRecords(Diagnostic):
     """Two records of one union can be equal in CPython, which compares them as tuples."""
 
     code: ClassVar[str] = "MC205"
-    says: ClassVar[str] = (
+    message_template: ClassVar[str] = (
         "`{left}` and `{right}` can be equal: a `NamedTuple` compares field by field, "
         "whatever its name"
     )
-    advises: ClassVar[str] = "{instead}"
+    help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
@@ -74,8 +74,8 @@ class OverlappingUnion(Diagnostic):
     """Two types of a union share values."""
 
     code: ClassVar[str] = "MC206"
-    says: ClassVar[str] = "`{left}` and `{right}` {where} share values"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{left}` and `{right}` {where} share values"
+    help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
@@ -83,24 +83,24 @@ class OverlappingUnion(Diagnostic):
     instead: str = "use types that have no value in common: records, enums, sorts, `None`"
 
 
-class BadBounds(Diagnostic):
+class InvalidBounds(Diagnostic):
     """Bounds are empty or are not integers."""
 
     code: ClassVar[str] = "MC207"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = (
         "write `Interval(ge=low, le=high)` with low <= high, or `MaxLen(n)` with n >= 0"
     )
 
     problem: str
 
 
-class BrokenAnnotation(Diagnostic):
+class UnevaluableAnnotation(Diagnostic):
     """An annotation cannot be evaluated."""
 
     code: ClassVar[str] = "MC208"
-    says: ClassVar[str] = "this annotation cannot be evaluated: {why}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "this annotation cannot be evaluated: {why}"
+    help_template: ClassVar[str] = "{instead}"
 
     why: str
     instead: str = "import what it names at the top of the file, outside of `if TYPE_CHECKING:`"
@@ -110,8 +110,12 @@ class StateTooLarge(Diagnostic):
     """The encoded state exceeds the size limit."""
 
     code: ClassVar[str] = "MC209"
-    says: ClassVar[str] = "a state of `{spec}` takes {size}: `{field}` alone takes {share}"
-    advises: ClassVar[str] = "use smaller parameters or bounds; a state may take at most {limit}"
+    message_template: ClassVar[str] = (
+        "a state of `{spec}` takes {size}: `{field}` alone takes {share}"
+    )
+    help_template: ClassVar[str] = (
+        "use smaller parameters or bounds; a state may take at most {limit}"
+    )
 
     spec: str
     size: str
@@ -120,12 +124,12 @@ class StateTooLarge(Diagnostic):
     limit: str
 
 
-class Mismatch(Diagnostic):
+class TypeMismatch(Diagnostic):
     """An expression does not have the expected type."""
 
     code: ClassVar[str] = "MC210"
-    says: ClassVar[str] = "expected {expected}, found {found}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "expected {expected}, found {found}"
+    help_template: ClassVar[str] = "{instead}"
 
     expected: str
     found: str
@@ -136,8 +140,8 @@ class NotOrdered(Diagnostic):
     """Values of an unordered type are compared or sorted."""
 
     code: ClassVar[str] = "MC211"
-    says: ClassVar[str] = "values of type {type} have no order"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "values of type {type} have no order"
+    help_template: ClassVar[str] = "{instead}"
 
     type: str
     instead: str
@@ -147,8 +151,8 @@ class NonOverlappingComparison(Diagnostic):
     """Values of unrelated types are compared."""
 
     code: ClassVar[str] = "MC212"
-    says: ClassVar[str] = "{left} and {right} are never equal"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{left} and {right} are never equal"
+    help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
@@ -159,8 +163,8 @@ class NotIterable(Diagnostic):
     """Iteration or a membership test on a type that is not a collection."""
 
     code: ClassVar[str] = "MC213"
-    says: ClassVar[str] = "{type} has no elements"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "{type} has no elements"
+    help_template: ClassVar[str] = (
         "iterate over sorts, ranges, lists, sets, or a dict's `keys()`, `values()` and `items()`"
     )
 
@@ -171,8 +175,8 @@ class NotACondition(Diagnostic):
     """A condition is not a `bool`."""
 
     code: ClassVar[str] = "MC214"
-    says: ClassVar[str] = "a condition must be `bool`, and this is {type}"
-    advises: ClassVar[str] = "compare it: `{instead}`"
+    message_template: ClassVar[str] = "a condition must be `bool`, and this is {type}"
+    help_template: ClassVar[str] = "compare it: `{instead}`"
 
     type: str
     instead: str
@@ -182,8 +186,8 @@ class UnknownAttribute(Diagnostic):
     """A record has no such field."""
 
     code: ClassVar[str] = "MC215"
-    says: ClassVar[str] = "`{type}` has no field `{name}`"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "`{type}` has no field `{name}`"
+    help_template: ClassVar[str] = "{suggestion}"
 
     type: str
     name: str
@@ -194,8 +198,8 @@ class NotNarrowed(Diagnostic):
     """A value of a union type is used without narrowing."""
 
     code: ClassVar[str] = "MC216"
-    says: ClassVar[str] = "this is {type}, and only some of these have {what}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "this is {type}, and only some of these have {what}"
+    help_template: ClassVar[str] = (
         "test first: `if ... is None: require(False)`, `isinstance(..., ...)`, or `match`"
     )
 
@@ -207,8 +211,8 @@ class NotIndexable(Diagnostic):
     """A subscript on a type that cannot be indexed."""
 
     code: ClassVar[str] = "MC217"
-    says: ClassVar[str] = "{type} cannot be indexed"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{type} cannot be indexed"
+    help_template: ClassVar[str] = "{instead}"
 
     type: str
     instead: str = "index lists by position, dicts by key, Counters by element"
@@ -218,8 +222,8 @@ class NeedsAnnotation(Diagnostic):
     """The element type of an empty collection cannot be inferred."""
 
     code: ClassVar[str] = "MC218"
-    says: ClassVar[str] = "nothing says what the elements of this {what} are"
-    advises: ClassVar[str] = "annotate the local, as `{example}`"
+    message_template: ClassVar[str] = "nothing says what the elements of this {what} are"
+    help_template: ClassVar[str] = "annotate the local, as `{example}`"
 
     what: str
     example: str
@@ -229,8 +233,8 @@ class WrongArguments(Diagnostic):
     """A record or helper is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC219"
-    says: ClassVar[str] = "{problem}"
-    advises: ClassVar[str] = "it takes ({takes})"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "it takes ({takes})"
 
     problem: str
     takes: str
@@ -240,8 +244,8 @@ class LocalChangesType(Diagnostic):
     """A local is assigned values of different types."""
 
     code: ClassVar[str] = "MC220"
-    says: ClassVar[str] = "`{name}` has the type {before}, and is given {after}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{name}` has the type {before}, and is given {after}"
+    help_template: ClassVar[str] = (
         "use another name, or annotate it where it is first assigned: `{name}: {both}`"
     )
 
@@ -255,16 +259,16 @@ class BoolAsInt(Diagnostic):
     """A `bool` is used as an integer."""
 
     code: ClassVar[str] = "MC221"
-    says: ClassVar[str] = "a `bool` is used as an integer"
-    advises: ClassVar[str] = "write `1 if ... else 0`, or `sum(1 for ... if ...)`"
+    message_template: ClassVar[str] = "a `bool` is used as an integer"
+    help_template: ClassVar[str] = "write `1 if ... else 0`, or `sum(1 for ... if ...)`"
 
 
 class PossiblyUndefined(Diagnostic):
     """A local is read before it is assigned on some path."""
 
     code: ClassVar[str] = "MC222"
-    says: ClassVar[str] = "`{name}` may have no value here"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` may have no value here"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     instead: str = "assign to it before, on every path"
@@ -274,8 +278,8 @@ class UnsupportedParameter(Diagnostic):
     """A parameter of an action or claim has a type whose values cannot be enumerated."""
 
     code: ClassVar[str] = "MC223"
-    says: ClassVar[str] = "the values of `{name}`, of type {type}, cannot be enumerated"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "the values of `{name}`, of type {type}, cannot be enumerated"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     type: str
@@ -286,8 +290,8 @@ class UnknownMember(Diagnostic):
     """An enum has no such member."""
 
     code: ClassVar[str] = "MC224"
-    says: ClassVar[str] = "`{enum}` has no member `{name}`"
-    advises: ClassVar[str] = "{suggestion}"
+    message_template: ClassVar[str] = "`{enum}` has no member `{name}`"
+    help_template: ClassVar[str] = "{suggestion}"
 
     enum: str
     name: str
@@ -298,8 +302,8 @@ class RecursiveType(Diagnostic):
     """A record contains itself."""
 
     code: ClassVar[str] = "MC225"
-    says: ClassVar[str] = "`{type}` contains itself"
-    advises: ClassVar[str] = "name what it refers to by an element of a sort"
+    message_template: ClassVar[str] = "`{type}` contains itself"
+    help_template: ClassVar[str] = "name what it refers to by an element of a sort"
 
     type: str
 
@@ -308,20 +312,20 @@ class ElementByNumber(Diagnostic):
     """An element of a sort or enum is converted to or from an integer."""
 
     code: ClassVar[str] = "MC226"
-    says: ClassVar[str] = "{what} of `{sort}` have no numbers in the language"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "{what} of `{sort}` have no numbers in the language"
+    help_template: ClassVar[str] = "{instead}"
 
     what: str
     sort: str
     instead: str
 
 
-class OperandTypes(Diagnostic):
+class UnsupportedOperandTypes(Diagnostic):
     """An operator does not support its operand types."""
 
     code: ClassVar[str] = "MC227"
-    says: ClassVar[str] = "`{operator}` does not join {left} and {right}"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{operator}` does not join {left} and {right}"
+    help_template: ClassVar[str] = "{instead}"
 
     operator: str
     left: str
@@ -333,8 +337,8 @@ class VoidResultUsed(Diagnostic):
     """The result of a call that returns nothing is used."""
 
     code: ClassVar[str] = "MC228"
-    says: ClassVar[str] = "`{name}` gives no value"
-    advises: ClassVar[str] = "{instead}"
+    message_template: ClassVar[str] = "`{name}` gives no value"
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     instead: str
@@ -344,25 +348,27 @@ class TooManyBindings(Diagnostic):
     """The parameters of an action or claim have too many values."""
 
     code: ClassVar[str] = "MC229"
-    says: ClassVar[str] = "the parameters of `{name}` have {count} values: all are tried"
-    advises: ClassVar[str] = "use smaller parameters or bounds; there may be at most {limit}"
+    message_template: ClassVar[str] = (
+        "the parameters of `{name}` have {count} values: all are tried"
+    )
+    help_template: ClassVar[str] = "use smaller parameters or bounds; there may be at most {limit}"
 
     name: str
     count: str
     limit: str
 
 
-TYPING: tuple[type[Diagnostic], ...] = (
+TYPE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnboundedInt,
     UnboundedList,
     UnsupportedType,
     NestedMutableType,
     OverlappingRecords,
     OverlappingUnion,
-    BadBounds,
-    BrokenAnnotation,
+    InvalidBounds,
+    UnevaluableAnnotation,
     StateTooLarge,
-    Mismatch,
+    TypeMismatch,
     NotOrdered,
     NonOverlappingComparison,
     NotIterable,
@@ -379,7 +385,7 @@ TYPING: tuple[type[Diagnostic], ...] = (
     UnknownMember,
     RecursiveType,
     ElementByNumber,
-    OperandTypes,
+    UnsupportedOperandTypes,
     VoidResultUsed,
     TooManyBindings,
 )

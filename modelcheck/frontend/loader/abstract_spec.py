@@ -8,7 +8,7 @@ from typing import cast
 
 from modelcheck.frontend.errors.refinements import MissingParameter, ParameterMismatch
 from modelcheck.frontend.loader.execution import UserModule
-from modelcheck.frontend.loader.loader import LoadedFile, spec_classes
+from modelcheck.frontend.loader.loader import LoadedFile, find_spec_classes
 from modelcheck.frontend.syntax.parameters import ParameterValue, find_parameters
 from modelcheck.lang import Map
 from modelcheck.lang.sorts import Sort
@@ -26,39 +26,39 @@ def load_abstract_module(loaded: LoadedFile, module: UserModule) -> LoadedFile:
         tree=module.tree,
         name=module.name,
         namespace=module.namespace,
-        specs=spec_classes(module.tree, module.source, module.namespace, module.name),
-        parameters=parameters_of(module),
+        specs=find_spec_classes(module.tree, module.source, module.namespace, module.name),
+        parameters=module_parameters(module),
         imported=loaded.imported,
         hash=loaded.hash,
         executed=loaded.executed,
     )
 
 
-def parameters_of(module: UserModule) -> tuple[ParameterValue, ...]:
+def module_parameters(module: UserModule) -> tuple[ParameterValue, ...]:
     """Return the parameters of an executed module with their current values."""
     declarations = find_parameters(module.tree, module.source)
     return tuple(
-        ParameterValue(name, value, value, declared.of, declared.span)
+        ParameterValue(name, value, value, declared.kind, declared.span)
         for name, declared in declarations.parameters.items()
-        if (value := _value(module.namespace.get(name))) is not None
+        if (value := _parameter_value(module.namespace.get(name))) is not None
     )
 
 
-def _value(value: object) -> object:
+def _parameter_value(value: object) -> object:
     """Return a global's value as a parameter (a sort's size), or `None` if it is none."""
     if isinstance(value, bool | int | Enum):
         return value
     if isinstance(value, type) and issubclass(value, Sort):
         return len(value)
     is_collection = isinstance(value, (tuple, Map))
-    return _parts(cast("object", value)) if is_collection else None
+    return _to_nested_tuples(cast("object", value)) if is_collection else None
 
 
-def _parts(value: object) -> object:
+def _to_nested_tuples(value: object) -> object:
     """Convert a constant to nested tuples of numbers, enum members and element names."""
     if isinstance(value, (tuple, Map)):
         parts = cast("Iterable[object]", value.values() if isinstance(value, Map) else value)
-        return tuple(map(_parts, parts))
+        return tuple(map(_to_nested_tuples, parts))
     return value if isinstance(value, int | Enum) else str(value)
 
 
@@ -75,17 +75,17 @@ def check_parameters_match(
             continue
         if each.name not in loaded.namespace:
             yield MissingParameter(name, each.name, abstract.name, span=span)
-        elif (value := _value(concrete)) is None or _format_value(value) != _format_value(
+        elif (value := _parameter_value(concrete)) is None or _format_value(value) != _format_value(
             each.value
         ):
             shown = "something else" if value is None else _format_value(value)
-            hint = _hint(loaded, abstract, each.name, name)
+            hint = _mismatch_hint(loaded, abstract, each.name, name)
             yield ParameterMismatch(
                 each.name, shown, _format_value(each.value), name, hint, span=span
             )
 
 
-def _hint(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str) -> str:
+def _mismatch_hint(loaded: LoadedFile, abstract: LoadedFile, parameter: str, name: str) -> str:
     """Suggest how to let the abstract spec's file receive the parameter."""
     own = {each.name: each.value for each in loaded.parameters}
     if parameter not in own:

@@ -24,11 +24,11 @@ from modelcheck.frontend.syntax.traversal import child_nodes
 _CACHE_SIZE: Final = 512
 """Syntax nodes whose references are cached; the specs of a file share most of them."""
 
-Name: TypeAlias = tuple[str, str]
+QualifiedName: TypeAlias = tuple[str, str]
 """A module name, and a global of that module."""
 
 
-def overridden(cls: type) -> frozenset[tuple[str, str, str]]:
+def overridden_methods(cls: type) -> frozenset[tuple[str, str, str]]:
     """Return the base-class members that `cls` overrides without `super()`: module, class, name."""
     methods: set[tuple[str, str, str]] = set()
     for depth, base in enumerate(cls.__mro__):
@@ -48,10 +48,10 @@ class _ModuleIndex:
     """A module's imports, and the statements that define or mutate each of its globals."""
 
     defined: dict[str, list[ast.stmt]]
-    changed: dict[str, list[ast.stmt]]
+    mutated: dict[str, list[ast.stmt]]
     imported: dict[str, tuple[str, str | None]]
     """By local name, the source module and the name there; `None` means the module itself."""
-    everything_of: list[str]
+    star_imports: list[str]
     """The modules imported with `*`."""
 
 
@@ -68,42 +68,42 @@ class DefinitionGraph:
     ) -> None:
         """Modules are indexed on demand."""
         self._modules = modules
-        self._left_out = excluded_methods
-        self._texts: dict[str, _ModuleIndex | None] = {}
+        self._excluded_methods = excluded_methods
+        self._indexes: dict[str, _ModuleIndex | None] = {}
 
-    def reachable(self, start: Iterable[Name]) -> set[Name]:
+    def reachable_names(self, start: Iterable[QualifiedName]) -> set[QualifiedName]:
         """Return all names reachable from `start`, including those that are only imported."""
-        pending, reached = [*start], set[Name]()
+        pending, reached = [*start], set[QualifiedName]()
         while pending:
             current = pending.pop()
-            index = self._text(current[0])
+            index = self._get_index(current[0])
             if current in reached or index is None:
                 continue
             reached.add(current)
             module, name = current
-            for statement in (*index.defined.get(name, ()), *index.changed.get(name, ())):
-                for part in self._parts(module, statement):
-                    for chain in _names(part):
-                        pending += self._meant(module, chain)
-            pending += self._imported(current)
+            for statement in (*index.defined.get(name, ()), *index.mutated.get(name, ())):
+                for part in self._relevant_nodes(module, statement):
+                    for chain in _referenced_chains(part):
+                        pending += self._resolve_chain(module, chain)
+            pending += self._import_sources(current)
         return reached
 
-    def defining_module(self, name: Name) -> Name:
+    def find_definition(self, name: QualifiedName) -> QualifiedName:
         """Follow imports to the definition of `name`."""
-        seen = set[Name]()
+        seen = set[QualifiedName]()
         while name not in seen:
             seen.add(name)
-            name = next(iter(self._imported(name)), name)
+            name = next(iter(self._import_sources(name)), name)
         return name
 
-    def defines(self, name: Name) -> bool:
+    def defines(self, name: QualifiedName) -> bool:
         """Return whether the module defines the name itself, and does not just import it."""
-        index = self._text(name[0])
+        index = self._get_index(name[0])
         return index is not None and name[1] in index.defined
 
-    def _imported(self, name: Name) -> Iterator[Name]:
+    def _import_sources(self, name: QualifiedName) -> Iterator[QualifiedName]:
         """Yield what `name` is imported from, if it is imported."""
-        index = self._text(name[0])
+        index = self._get_index(name[0])
         if index is None or name[1] in index.defined:
             return
         if name[1] in index.imported:
@@ -111,16 +111,16 @@ class DefinitionGraph:
             if original is not None:
                 yield module, original
             return
-        for each in index.everything_of:
+        for each in index.star_imports:
             source = self._modules(each)
             if source is not None and name[1] in source.namespace:
                 yield each, name[1]
 
-    def _meant(self, module: str, chain: tuple[str, ...]) -> Iterator[Name]:
+    def _resolve_chain(self, module: str, chain: tuple[str, ...]) -> Iterator[QualifiedName]:
         """Yield the globals that `a.b.c` refers to: `a`, and its attribute if `a` is a module."""
         first, *rest = chain
         yield module, first
-        index = self._text(module)
+        index = self._get_index(module)
         if index is None or first not in index.imported:
             return
         source, original = index.imported[first]
@@ -130,7 +130,7 @@ class DefinitionGraph:
         if rest:
             yield target, rest[0]
 
-    def _parts(self, module: str, statement: ast.stmt) -> Iterator[ast.AST]:
+    def _relevant_nodes(self, module: str, statement: ast.stmt) -> Iterator[ast.AST]:
         """Yield the parts of a definition that count: no class decorators or excluded methods."""
         if not isinstance(statement, ast.ClassDef):
             yield statement
@@ -139,24 +139,24 @@ class DefinitionGraph:
         yield from statement.keywords
         for each in statement.body:
             name = each.name if isinstance(each, ast.FunctionDef) else ""
-            if (module, statement.name, name) not in self._left_out:
+            if (module, statement.name, name) not in self._excluded_methods:
                 yield each
 
-    def _text(self, module: str) -> _ModuleIndex | None:
-        if module not in self._texts:
+    def _get_index(self, module: str) -> _ModuleIndex | None:
+        if module not in self._indexes:
             user_module = self._modules(module)
-            self._texts[module] = None if user_module is None else _read(user_module)
-        return self._texts[module]
+            self._indexes[module] = None if user_module is None else _index_module(user_module)
+        return self._indexes[module]
 
 
-def _read(module: UserModule) -> _ModuleIndex:
+def _index_module(module: UserModule) -> _ModuleIndex:
     index = _ModuleIndex({}, {}, {}, [])
     package = str(module.namespace.get("__package__") or "")
     for statement in module.tree.body:
-        for name in _bound(statement):
+        for name in _bound_names(statement):
             index.defined.setdefault(name, []).append(statement)
-        for name in _changed(statement):
-            index.changed.setdefault(name, []).append(statement)
+        for name in _mutated_names(statement):
+            index.mutated.setdefault(name, []).append(statement)
         if isinstance(statement, ast.ClassDef | ast.FunctionDef):
             continue
         for node in ast.walk(statement):
@@ -170,13 +170,13 @@ def _read(module: UserModule) -> _ModuleIndex:
                 source = resolve_name(source, package) if node.level and package else source
                 for alias in node.names:
                     if alias.name == "*":
-                        index.everything_of.append(source)
+                        index.star_imports.append(source)
                     else:
                         index.imported[alias.asname or alias.name] = (source, alias.name)
     return index
 
 
-def _bound(statement: ast.stmt) -> Iterator[str]:
+def _bound_names(statement: ast.stmt) -> Iterator[str]:
     if isinstance(statement, ast.ClassDef | ast.FunctionDef):
         yield statement.name
         return
@@ -190,7 +190,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
                 pass
 
 
-def _changed(statement: ast.stmt) -> Iterator[str]:
+def _mutated_names(statement: ast.stmt) -> Iterator[str]:
     """Yield the names that a statement may mutate, as in `RULES["tries"] = N`."""
     if isinstance(statement, ast.ClassDef | ast.FunctionDef):
         return
@@ -201,48 +201,48 @@ def _changed(statement: ast.stmt) -> Iterator[str]:
                 | ast.Attribute(value=value, ctx=ast.Store())
                 | ast.Expr(value=ast.Call(func=ast.Attribute(value=value)))
             ):
-                yield from (name for name, *_ in _names(value))
+                yield from (name for name, *_ in _referenced_chains(value))
             case _:
                 pass
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
-def _names(root: ast.AST) -> frozenset[tuple[str, ...]]:
+def _referenced_chains(root: ast.AST) -> frozenset[tuple[str, ...]]:
     """Return the names that are read under `root`, each with its chain of attributes."""
     chains: set[tuple[str, ...]] = set()
     pending = [root]
     while pending:
         node = pending.pop()
-        chain = _chain(node)
+        chain = _attribute_chain(node)
         if chain is not None:
             chains.add(chain)
             continue
         match node:
             case ast.AnnAssign(annotation=quoted):
-                pending += _unquoted(quoted)
+                pending += _parse_string_annotations(quoted)
             case (
                 ast.arg(annotation=ast.expr() as quoted)
                 | ast.FunctionDef(returns=ast.expr() as quoted)
             ):
-                pending += _unquoted(quoted)
+                pending += _parse_string_annotations(quoted)
             case _:
                 pass
         pending += child_nodes(node)
     return frozenset(chains)
 
 
-def _chain(node: ast.AST) -> tuple[str, ...] | None:
+def _attribute_chain(node: ast.AST) -> tuple[str, ...] | None:
     match node:
         case ast.Name(id=name, ctx=ast.Load()):
             return (name,)
         case ast.Attribute(value=value, attr=attribute):
-            prefix = _chain(value)
+            prefix = _attribute_chain(value)
             return None if prefix is None else (*prefix, attribute)
         case _:
             return None
 
 
-def _unquoted(annotation: ast.expr) -> Iterator[ast.expr]:
+def _parse_string_annotations(annotation: ast.expr) -> Iterator[ast.expr]:
     """Yield the parsed form of each string inside an annotation."""
     for node in ast.walk(annotation):
         if isinstance(node, ast.Constant) and isinstance(node.value, str):

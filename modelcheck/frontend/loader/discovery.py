@@ -23,20 +23,20 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 class Undetermined:
     """A file might define a spec, but nothing in it suggests so."""
 
-    why: str
+    reason: str
 
 
-Answer: TypeAlias = bool | Undetermined
+DiscoveryAnswer: TypeAlias = bool | Undetermined
 
 
-def defines_spec(path: Path, resolver: BaseClassResolver) -> Answer:
+def defines_spec(path: Path, resolver: BaseClassResolver) -> DiscoveryAnswer:
     """Return whether the file at `path` defines a subclass of `Spec`.
 
     An unreadable file counts as a spec, so that checking it reports the error.  A file is executed
     only if it imports the language and has a base class that cannot be resolved statically.
     """
     try:
-        kind = resolver.of_file(path)
+        kind = resolver.classify_file(path)
     except ConfigError:
         return True
     except SpecError:
@@ -46,7 +46,7 @@ def defines_spec(path: Path, resolver: BaseClassResolver) -> Answer:
     if isinstance(kind, UnresolvedBase):
         return Undetermined(f"a base class comes from `{kind.module}`, which is not found")
     if kind is Classification.UNKNOWN:
-        return _imports_language(path) and _probe_in_child(path)
+        return _imports_language(path) and _probe_for_spec_in_child(path)
     return kind is Classification.SPEC
 
 
@@ -59,14 +59,14 @@ def _imports_language(path: Path) -> bool:
     return imports_language(path.resolve(), source.text, set())
 
 
-def _probe_in_child(path: Path) -> bool:
+def _probe_for_spec_in_child(path: Path) -> bool:
     try:
-        return call_in_child(_probe_by_import, path)
+        return call_in_child(_defines_spec_when_imported, path)
     except ChildCrash:
         return True
 
 
-def _probe_by_import(path: Path) -> bool:
+def _defines_spec_when_imported(path: Path) -> bool:
     """Execute the file; on any error but "no spec", leave the report to its check."""
     try:
         load_spec_file(path, {})

@@ -15,19 +15,19 @@ from types import CodeType, FrameType, ModuleType
 from typing import Final
 
 from modelcheck.frontend.errors.loading import (
+    EachLengthMismatch,
     ImportTimeout,
     InvalidSortSize,
     ReplacesBuiltin,
-    WrongLength,
 )
 from modelcheck.frontend.loader.import_hooks import ParameterOverrides, ReplacedBuiltin, run_module
 from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
-from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length
+from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length_diagnostic
 from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
-from modelcheck.frontend.loader.user_modules import LIBRARY, is_library
+from modelcheck.frontend.loader.user_modules import COMPONENTS_FOLDER, is_component_module
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
 from modelcheck.frontend.syntax.parameters import (
-    Computed,
+    ComputedDeclaration,
     Declarations,
     LiteralValue,
     ParameterDeclaration,
@@ -41,10 +41,12 @@ from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.lang.values import LengthError
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import SourceFile, Span
 
-_UNHEARD: Final = "it cannot be interrupted, so its process exits here: remove the blocking call"
+_UNINTERRUPTIBLE_HINT: Final = (
+    "it cannot be interrupted, so its process exits here: remove the blocking call"
+)
 
 
 @dataclass(frozen=True, eq=False)
@@ -71,18 +73,18 @@ class ExecutedModule:
 
     namespace: Mapping[str, object] = field(repr=False)
     imported: Mapping[str, UserModule]
-    outside: Mapping[str, Mapping[str, object]] = field(repr=False)
+    external: Mapping[str, Mapping[str, object]] = field(repr=False)
 
-    def user_modules(self, name: str) -> UserModule | None:
+    def find_user_module(self, name: str) -> UserModule | None:
         """Return an imported user module, or `None` for a component or an unreadable one."""
-        if name in self.imported and not is_library(name):
+        if name in self.imported and not is_component_module(name):
             return self.imported[name]
-        file = self.outside.get(name, {}).get("__file__")
+        file = self.external.get(name, {}).get("__file__")
         if not isinstance(file, str):
             return None
         try:
             source = read_source(Path(file), os.path.relpath(file))
-            return UserModule(name, source, self.outside[name])
+            return UserModule(name, source, self.external[name])
         except (ConfigError, SpecError):
             return None
 
@@ -98,8 +100,10 @@ class ModuleRunner:
     path: Path
     source: SourceFile
     declarations: Declarations
-    given: bool
-    shared: ParameterOverrides = field(default_factory=dict[str, Mapping[str, LiteralValue]])
+    has_overrides: bool
+    module_overrides: ParameterOverrides = field(
+        default_factory=dict[str, Mapping[str, LiteralValue]]
+    )
 
     @property
     def name(self) -> str:
@@ -111,7 +115,7 @@ class ModuleRunner:
 
         Raises: `SpecError` if that fails or takes longer than `limit_s` seconds.
         """
-        code = self._code(values)
+        code = self._compile(values)
         module = ModuleType(self.name)
         vars(module).update(INJECTED_GLOBALS)
         module.__file__ = str(self.path)
@@ -122,44 +126,46 @@ class ModuleRunner:
                 code,
                 module,
                 self.path.parent,
-                self.shared,
+                self.module_overrides,
                 limit_s,
-                lambda frame: self._give_up(frame, limit_s),
+                lambda frame: self._report_stuck_import_and_exit(frame, limit_s),
             )
         except (KeyboardInterrupt, LimitExceeded):
             raise
         except BaseException as error:  # noqa: BLE001  # # User code can raise anything.
-            raise self._rejected(error, limit_s) from None
+            raise self._to_load_error(error, limit_s) from None
         imported = {
             name: UserModule(name, local, vars(each))
             for name, each in sorted(modules.items())
-            if (local := self._source_of(vars(each).get("__file__"))) is not None
+            if (local := self._read_local_source(vars(each).get("__file__"))) is not None
         }
         external = {name: vars(each) for name, each in modules.items() if name not in imported}
         namespaces = {
-            name: each.namespace for name, each in imported.items() if not is_library(name)
+            name: each.namespace for name, each in imported.items() if not is_component_module(name)
         }
         qualify_colliding_names(vars(module), namespaces)
         return ExecutedModule(vars(module), imported, external)
 
-    def _code(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
+    def _compile(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
         if values is None:
             return cached_code(self.source, str(self.path))
         substituted = substitute_parameters(parse(self.source), self.source, values)
         return compile_tree(canonicalise_iteration(substituted), str(self.path), self.source)
 
-    def _rejected(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
-        diagnostics = self._misfits(error) or diagnose_exception(error, self._source_of, limit_s)
-        if self.given and all(
-            isinstance(each, InvalidSortSize | WrongLength) for each in diagnostics
+    def _to_load_error(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
+        diagnostics = self._diagnose_declarations(error) or diagnose_exception(
+            error, self._read_local_source, limit_s
+        )
+        if self.has_overrides and all(
+            isinstance(each, InvalidSortSize | EachLengthMismatch) for each in diagnostics
         ):
             return ConfigError(*diagnostics)
         return SpecError(*diagnostics)
 
-    def _misfits(self, error: BaseException) -> list[Diagnostic]:
+    def _diagnose_declarations(self, error: BaseException) -> list[Diagnostic]:
         """Diagnose a bad size, bad length or replaced builtin at its place in this file."""
         line = innermost_line(error, str(self.path))
-        sizes: dict[str, Computed | ParameterDeclaration] = {
+        sizes: dict[str, ComputedDeclaration | ParameterDeclaration] = {
             **self.declarations.computed,
             **self.declarations.parameters,
         }
@@ -167,38 +173,38 @@ class ModuleRunner:
             case SizeError(args=(str() as name, int() as size)) if name in sizes:
                 return [InvalidSortSize(name, format_int(size), MAX_SIZE, span=sizes[name].span)]
             case ReplacedBuiltin(args=(str() as name,)):
-                return [ReplacesBuiltin(name, span=self._change_of(name))]
+                return [ReplacesBuiltin(name, span=self._attribute_span(name))]
             case LengthError(args=(_, int() as size, int() as count)):
                 return [
-                    wrong_length(declared, count, size)
+                    wrong_length_diagnostic(declared, count, size)
                     for declared in self.declarations.parameters.values()
-                    if declared.of == "each" and declared.line == line
+                    if declared.kind == "each" and declared.line == line
                 ]
             case _:
                 return []
 
-    def _change_of(self, name: str) -> Span:
+    def _attribute_span(self, name: str) -> Span:
         """Return the span of the first attribute called `name`, or else of the file."""
         for node in ast.walk(parse(self.source)):
             if isinstance(node, ast.Attribute) and node.attr == name:
                 return self.source.span(node)
         return Span(self.source.path, 0, 0, 0, 0)
 
-    def _give_up(self, frame: FrameType | None, limit_s: float) -> None:
+    def _report_stuck_import_and_exit(self, frame: FrameType | None, limit_s: float) -> None:
         """Report an import that cannot be interrupted, and exit the process."""
-        span = top_level_span(traceback.extract_stack(frame), self._source_of)
-        diagnostic = ImportTimeout(f"{limit_s:g}", _UNHEARD, span=span)
-        print(render((diagnostic,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
+        span = top_level_span(traceback.extract_stack(frame), self._read_local_source)
+        diagnostic = ImportTimeout(f"{limit_s:g}", _UNINTERRUPTIBLE_HINT, span=span)
+        print(render_diagnostics((diagnostic,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
         flush_and_exit(ExitCode.REJECTED)
 
-    def _source_of(self, filename: object) -> SourceFile | None:
+    def _read_local_source(self, filename: object) -> SourceFile | None:
         """Return the source of a component or a file in the spec's folder, else `None`."""
         if filename == str(self.path):
             return self.source
         if not isinstance(filename, str) or not filename.endswith(".py"):
             return None
-        if Path(filename).is_relative_to(LIBRARY):
-            shown = Path(filename).relative_to(LIBRARY.parents[1])
+        if Path(filename).is_relative_to(COMPONENTS_FOLDER):
+            shown = Path(filename).relative_to(COMPONENTS_FOLDER.parents[1])
             return read_source(Path(filename), shown.as_posix())
         if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
             return None

@@ -25,16 +25,16 @@ from typing import Final, TypeAlias
 
 import modelcheck
 from modelcheck.frontend.loader.user_modules import (
-    COMPONENTS,
-    LIBRARY,
+    COMPONENTS_FOLDER,
+    COMPONENTS_PACKAGE,
+    is_component_module,
     is_in_folder,
-    is_library,
     is_user_module,
     reimported_modules,
 )
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
-from modelcheck.host.watchdog import GiveUp, run_with_watchdog
+from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.source.span import SourceFile
 
 ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
@@ -70,7 +70,7 @@ def run_module(
     folder: Path,
     overrides: ParameterOverrides,
     limit_s: float,
-    give_up: GiveUp | None = None,
+    give_up: GiveUpCallback | None = None,
 ) -> _Modules:
     """Run `code` as `module` with `folder` on the path, and return the user modules it imports.
 
@@ -92,7 +92,9 @@ def run_module(
 
         with _import_scope(module, folder, finder) as imported, _preserve_io():
             sys.modules.update(preloaded)
-            run_with_watchdog(lambda: _execute(code, module), check_deadline, give_up)
+            run_with_watchdog(
+                lambda: _execute_and_check_builtins(code, module), check_deadline, give_up
+            )
         return imported
 
     try:
@@ -107,7 +109,7 @@ def run_module(
     return imported
 
 
-def _execute(code: CodeType, module: ModuleType) -> None:
+def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
     """Execute a module, and reject it if it replaces a builtin, which compiled code would miss."""
     pid, live, original = os.getpid(), vars(builtins), dict(vars(builtins))
     try:
@@ -161,9 +163,9 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
         for name in imported:
             del sys.modules[name]
         sys.modules.update(hidden)
-        vars(modelcheck).pop(LIBRARY.name, None)
-        if COMPONENTS in hidden:
-            setattr(modelcheck, LIBRARY.name, hidden[COMPONENTS])
+        vars(modelcheck).pop(COMPONENTS_FOLDER.name, None)
+        if COMPONENTS_PACKAGE in hidden:
+            setattr(modelcheck, COMPONENTS_FOLDER.name, hidden[COMPONENTS_PACKAGE])
 
 
 class _UserModuleFinder(MetaPathFinder):
@@ -183,7 +185,7 @@ class _UserModuleFinder(MetaPathFinder):
             return None
         name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
         earlier = self._earlier.get(fullname)
-        if is_library(fullname) or values is not None or is_in_folder(self._folder, file):
+        if is_component_module(fullname) or values is not None or is_in_folder(self._folder, file):
             spec.loader = _RewritingLoader(name, file, earlier, values or {})
         elif is_user_module(fullname, file):
             spec.loader = _UserModuleLoader(name, file, earlier)
@@ -235,7 +237,7 @@ class _RewritingLoader(_UserModuleLoader):
         filename = self.get_filename(fullname)
         data = self.get_data(filename)
         if self._values:
-            return _compile(filename, data, self._values)
+            return _compile_with_overrides(filename, data, self._values)
         return _compile_with_defaults(filename, data)
 
     def exec_module(self, module: ModuleType) -> None:
@@ -246,10 +248,12 @@ class _RewritingLoader(_UserModuleLoader):
 
 @lru_cache(maxsize=16)
 def _compile_with_defaults(filename: str, data: bytes) -> CodeType:
-    return _compile(filename, data, {})
+    return _compile_with_overrides(filename, data, {})
 
 
-def _compile(filename: str, data: bytes, values: Mapping[str, LiteralValue]) -> CodeType:
+def _compile_with_overrides(
+    filename: str, data: bytes, values: Mapping[str, LiteralValue]
+) -> CodeType:
     tree = ast.parse(data, filename)
     if values:
         tree = substitute_matching(tree, SourceFile(filename, decode_source(data)), values)

@@ -49,7 +49,7 @@ def resolve_parameter(
     while current not in declarations.parameters and current not in seen:
         seen.add(current)
         qualifier, _, last = current.rpartition(".")
-        module, defined_name = graph.defining_module((qualifier or spec_module, last))
+        module, defined_name = graph.find_definition((qualifier or spec_module, last))
         current = defined_name if module == spec_module else f"{module}.{defined_name}"
         constant = declarations.computed.get(current)
         if "." in current and constant is not None and isinstance(constant.expression, ast.Name):

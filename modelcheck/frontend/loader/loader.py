@@ -78,12 +78,12 @@ class LoadedFile:
     """The imported modules from the spec's folder, and bundled components, by name."""
     hash: str
     executed: ExecutedModule = field(repr=False)
-    shared: tuple[str, ...] = ()
+    refined_modules: tuple[str, ...] = ()
     """The modules that take their parameter values from this file."""
-    given: Mapping[str, str] = field(default_factory=dict[str, str])
+    resolved_names: Mapping[str, str] = field(default_factory=dict[str, str])
     """For each overridden name, the parameter that it resolves to."""
 
-    def main(self) -> SpecClass:
+    def main_spec(self) -> SpecClass:
         """Return the only spec that is not a variant.
 
         Raises: `SpecError` if there is none (MC105) or more than one (MC106).
@@ -91,14 +91,16 @@ class LoadedFile:
         specs = [each for each in self.specs if each.variant is None]
         if not specs:
             hint = f"name one, as in `{self.path}::{self.specs[0].name}`"
-            raise SpecError(NoSpec(self.path, "has only variants", hint, span=_file(self.path)))
+            raise SpecError(
+                NoSpec(self.path, "has only variants", hint, span=_whole_file_span(self.path))
+            )
         if len(specs) > 1:
             names = ", ".join(f"`{each.name}`" for each in specs)
             hint = f"name one, as in `{self.path}::{specs[0].name}`"
             raise SpecError(SeveralSpecs(self.path, names, hint, span=specs[1].span))
         return specs[0]
 
-    def named(self, name: str) -> SpecClass:
+    def get_spec(self, name: str) -> SpecClass:
         """Return the spec or variant `name`.
 
         Raises: `ConfigError` (MC103) if there is none.
@@ -110,28 +112,28 @@ class LoadedFile:
             raise ConfigError(UnknownClass(self.path, name, present, hint))
         return by_name[name]
 
-    def source_of(self, module: str) -> UserModule | None:
+    def local_module(self, module: str) -> UserModule | None:
         """Return the spec's own module, one from its folder or a component, by name."""
         if module == self.name:
-            return self._own
+            return self._own_module
         return self.imported.get(module)
 
-    def outside(self, module: str) -> dict[str, object]:
+    def external_namespace(self, module: str) -> dict[str, object]:
         """Return the globals of a module outside the spec's folder."""
-        namespace = self.executed.outside.get(module)
+        namespace = self.executed.external.get(module)
         return dict(vars(sys.modules[module]) if namespace is None else namespace)
 
-    def authored(self, module: str) -> UserModule | None:
+    def user_module(self, module: str) -> UserModule | None:
         """Return a user module from any folder; components do not count."""
-        return self._own if module == self.name else self.executed.user_modules(module)
+        return self._own_module if module == self.name else self.executed.find_user_module(module)
 
-    def modules(self) -> tuple[UserModule, ...]:
+    def local_modules(self) -> tuple[UserModule, ...]:
         """Return the spec's own module, followed by those in `imported`."""
-        return self._own, *self.imported.values()
+        return self._own_module, *self.imported.values()
 
     @cached_property
-    def _own(self) -> UserModule:
-        return _parsed(self.name, self.source, self.namespace, self.tree)
+    def _own_module(self) -> UserModule:
+        return _module_with_tree(self.name, self.source, self.namespace, self.tree)
 
 
 def load_spec_file(
@@ -153,21 +155,21 @@ def load_spec_file(
     source = read_source(path, name) if text is None else SourceFile(name, text)
     parsed = parse_module(source)
     tree, declarations, refined = parsed.tree, parsed.declarations, parsed.refined
-    runner = ModuleRunner(path.resolve(), source, declarations, given=bool(parameters))
+    runner = ModuleRunner(path.resolve(), source, declarations, has_overrides=bool(parameters))
     all_declarations, names = declarations, {each: each for each in parameters}
     first: _InitialImport | None = None
     if _may_be_imported_parameter(declarations, parameters):
-        first = _initial_import(runner, refined, parameters, limit_s)
-        all_declarations, names = _all_parameters(runner, first.executed, parameters)
+        first = _run_initial_import(runner, refined, parameters, limit_s)
+        all_declarations, names = _resolve_override_names(runner, first.executed, parameters)
     # # If two names mean one parameter, the later wins, as `-p` does over a manifest.
     texts = {names[name]: text for name, text in parameters.items()}
     by_module = group_by_module(evaluate_overrides(all_declarations, texts), texts)
     values = by_module.pop("")
     module_overrides = _propagated_overrides(refined, values, by_module)
-    if first is not None and (first.values, first.shared) == (values, module_overrides):
+    if first is not None and (first.values, first.module_overrides) == (values, module_overrides):
         executed = first.executed
     else:
-        executed = replace(runner, shared=module_overrides).run(
+        executed = replace(runner, module_overrides=module_overrides).run(
             values if parameters else None, limit_s
         )
     namespace, imported = executed.namespace, executed.imported
@@ -175,17 +177,21 @@ def load_spec_file(
         each for module in imported.values() for each in declaration_errors(module.source)
     ]:
         raise SpecError(*diagnostics)
-    own = _parsed(runner.name, source, namespace, tree)
+    own = _module_with_tree(runner.name, source, namespace, tree)
     if diagnostics := [
         each
         for module in (own, *imported.values())
         for each in check_unreachable_definitions(module)
     ]:
         raise SpecError(*diagnostics)
-    specs = spec_classes(tree, source, namespace, runner.name)
+    specs = find_spec_classes(tree, source, namespace, runner.name)
     if not specs:
         raise SpecError(
-            NoSpec(source.path, "has no class that derives from `Spec`", span=_file(source.path))
+            NoSpec(
+                source.path,
+                "has no class that derives from `Spec`",
+                span=_whole_file_span(source.path),
+            )
         )
     return LoadedFile(
         path=source.path,
@@ -194,16 +200,16 @@ def load_spec_file(
         name=runner.name,
         namespace=namespace,
         specs=specs,
-        parameters=_parameters(declarations, values, namespace),
+        parameters=_parameter_values(declarations, values, namespace),
         imported=imported,
-        hash=_hash(source, imported),
+        hash=_hash_sources(source, imported),
         executed=executed,
-        shared=refined,
-        given=names,
+        refined_modules=refined,
+        resolved_names=names,
     )
 
 
-def _parsed(
+def _module_with_tree(
     name: str, source: SourceFile, namespace: Mapping[str, object], tree: ast.Module
 ) -> UserModule:
     module = UserModule(name, source, namespace)
@@ -228,10 +234,10 @@ class _InitialImport:
 
     executed: ExecutedModule
     values: Mapping[str, LiteralValue]
-    shared: ParameterOverrides
+    module_overrides: ParameterOverrides
 
 
-def _initial_import(
+def _run_initial_import(
     runner: ModuleRunner, refined: Iterable[str], overrides: Mapping[str, str], limit_s: float
 ) -> _InitialImport:
     """Execute the file with its defaults, except for integer overrides such as `module.N=3`.
@@ -247,7 +253,7 @@ def _initial_import(
 
     def run(overrides: ParameterOverrides) -> _InitialImport:
         shared = _propagated_overrides(refined, values, overrides)
-        configured = replace(runner, given=False, shared=shared)
+        configured = replace(runner, has_overrides=False, module_overrides=shared)
         return _InitialImport(configured.run(None, limit_s), values, shared)
 
     try:
@@ -263,7 +269,7 @@ def _propagated_overrides(
     return {**overrides, **{name: {**values, **overrides.get(name, {})} for name in refined}}
 
 
-def _all_parameters(
+def _resolve_override_names(
     runner: ModuleRunner, executed: ExecutedModule, names: Iterable[str]
 ) -> tuple[Declarations, dict[str, str]]:
     """Return the declarations including imported ones, and what each of `names` resolves to."""
@@ -272,16 +278,16 @@ def _all_parameters(
 
     @cache
     def find_module(name: str) -> UserModule | None:
-        return own_module if name == own_module.name else executed.user_modules(name)
+        return own_module if name == own_module.name else executed.find_user_module(name)
 
-    modules = map(find_module, sorted({*executed.imported, *executed.outside}))
+    modules = map(find_module, sorted({*executed.imported, *executed.external}))
     declarations = with_imported_parameters(own, [each for each in modules if each is not None])
     return declarations, {
         each: resolve_parameter(each, declarations, own_module.name, find_module) for each in names
     }
 
 
-def spec_classes(
+def find_spec_classes(
     tree: ast.Module, source: SourceFile, namespace: Mapping[str, object], module: str
 ) -> tuple[SpecClass, ...]:
     """Return the `Spec` subclasses that a module defines, in source order."""
@@ -296,7 +302,7 @@ def spec_classes(
     return tuple(specs)
 
 
-def _parameters(
+def _parameter_values(
     declarations: Declarations,
     values: Mapping[str, LiteralValue],
     namespace: Mapping[str, object],
@@ -304,31 +310,31 @@ def _parameters(
     return tuple(
         ParameterValue(
             name,
-            _evaluated(values[name], namespace),
-            _evaluated(declared.default, namespace),
-            declared.of,
+            _evaluate_literal(values[name], namespace),
+            _evaluate_literal(declared.default, namespace),
+            declared.kind,
             declared.span,
         )
         for name, declared in declarations.parameters.items()
     )
 
 
-def _evaluated(value: LiteralValue, namespace: Mapping[str, object]) -> object:
+def _evaluate_literal(value: LiteralValue, namespace: Mapping[str, object]) -> object:
     match value:
         case EnumLiteral(enum, name):
             member = getattr(namespace[enum], name)
             return member if isinstance(member, Enum) else int(member)
         case RecordLiteral(name, parts):
             record = namespace[name]
-            fields = tuple(_evaluated(each, namespace) for each in parts)
+            fields = tuple(_evaluate_literal(each, namespace) for each in parts)
             return record(*fields) if callable(record) else fields
         case tuple():
-            return tuple(_evaluated(each, namespace) for each in value)
+            return tuple(_evaluate_literal(each, namespace) for each in value)
         case _:
             return value
 
 
-def _hash(source: SourceFile, imported: Mapping[str, UserModule]) -> str:
+def _hash_sources(source: SourceFile, imported: Mapping[str, UserModule]) -> str:
     """Hash the sources, ignoring the style of line endings."""
     digest = hashlib.sha256("\n".join(source.lines).encode())
     for name, module in sorted(imported.items()):
@@ -337,5 +343,5 @@ def _hash(source: SourceFile, imported: Mapping[str, UserModule]) -> str:
     return f"sha256:{digest.hexdigest()}"
 
 
-def _file(path: str) -> Span:
+def _whole_file_span(path: str) -> Span:
     return Span(path, 0, 0, 0, 0)

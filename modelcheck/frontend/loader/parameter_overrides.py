@@ -11,12 +11,12 @@ from typing import Final, cast
 from modelcheck.frontend.errors.loading import (
     ComputedConstant,
     CyclicParameters,
+    EachLengthMismatch,
     ImportedParameter,
     InvalidSortSize,
     ParameterTypeMismatch,
     RepeatedParameter,
     UnknownParameter,
-    WrongLength,
 )
 from modelcheck.frontend.syntax.parameters import (
     Declarations,
@@ -30,10 +30,10 @@ from modelcheck.lang.sorts import MAX_SIZE
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.spelling import did_you_mean
 
-_LONGEST: Final = 60
+_MAX_VALUE_LENGTH: Final = 60
 """The maximum length of a value in a message."""
 
-_WORD: Final = "an integer of at most 64 bits"
+_INT64_DESCRIPTION: Final = "an integer of at most 64 bits"
 
 
 def index_overrides(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
@@ -54,8 +54,8 @@ def index_overrides(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
 
 def format_override(value: object) -> str:
     """Format a value in `-p` syntax: `3`, `FAST`, `(1,2),(2,3)`."""
-    if (parts := _parts_of(value)) is not None:
-        inner = [(format_override(each), _parts_of(each) is not None) for each in parts]
+    if (parts := _items_if_compound(value)) is not None:
+        inner = [(format_override(each), _items_if_compound(each) is not None) for each in parts]
         text = ",".join(f"({each})" if is_compound else each for each, is_compound in inner)
         return f"{text}," if len(parts) == 1 else text
     match value:
@@ -69,7 +69,7 @@ def format_override(value: object) -> str:
             return str(value)
 
 
-def _parts_of(value: object) -> tuple[object, ...] | None:
+def _items_if_compound(value: object) -> tuple[object, ...] | None:
     """Return the items of a tuple or record, or `None` for a scalar."""
     match value:
         case tuple():
@@ -98,11 +98,11 @@ def evaluate_overrides(
         *(n for n in overrides if n not in declarations.parameters),
     ]:
         try:
-            values[name] = resolver.value(name, ())
+            values[name] = resolver.resolve(name, ())
         except _OverrideError as error:
             if error.diagnostic not in diagnostics:
                 diagnostics.append(error.diagnostic)
-    diagnostics = diagnostics or _wrong_lengths(declarations, overrides, values)
+    diagnostics = diagnostics or _check_lengths(declarations, overrides, values)
     if diagnostics:
         raise ConfigError(*diagnostics)
     return values
@@ -110,7 +110,7 @@ def evaluate_overrides(
 
 def format_int(value: int) -> str:
     """Format an integer for a message, unless it is too long to show."""
-    return str(value) if abs(value) < 10**_LONGEST else "that many"
+    return str(value) if abs(value) < 10**_MAX_VALUE_LENGTH else "that many"
 
 
 class _OverrideError(Exception):  # # Aborts the evaluation of one override.
@@ -122,29 +122,29 @@ class _OverrideError(Exception):  # # Aborts the evaluation of one override.
 @dataclass
 class _OverrideResolver:
     declarations: Declarations
-    given: Mapping[str, str]
-    done: dict[str, LiteralValue] = field(default_factory=dict[str, LiteralValue])
+    overrides: Mapping[str, str]
+    resolved: dict[str, LiteralValue] = field(default_factory=dict[str, LiteralValue])
 
-    def value(self, name: str, path: tuple[str, ...]) -> LiteralValue:
+    def resolve(self, name: str, path: tuple[str, ...]) -> LiteralValue:
         """Return the value of `name`; `path` lists the parameters being evaluated."""
         if name in path:
-            raise _OverrideError(_cycle(path[path.index(name) :]))
-        if name not in self.done:
-            self.done[name] = self._read(name, path)
-        return self.done[name]
+            raise _OverrideError(_cycle_diagnostic(path[path.index(name) :]))
+        if name not in self.resolved:
+            self.resolved[name] = self._evaluate_override(name, path)
+        return self.resolved[name]
 
-    def _read(self, name: str, path: tuple[str, ...]) -> LiteralValue:
+    def _evaluate_override(self, name: str, path: tuple[str, ...]) -> LiteralValue:
         declared = self.declarations.parameters.get(name)
         if declared is None:
-            raise _OverrideError(_no_parameter(self.declarations, name))
-        if name not in self.given:
+            raise _OverrideError(_unknown_parameter_diagnostic(self.declarations, name))
+        if name not in self.overrides:
             return declared.default
-        text = self.given[name].strip()
-        expression = _Expression(self, declared, text, (*path, name))
-        value = expression.read()
-        if not _fits(value):
-            raise expression.wrong(_WORD)
-        if declared.of == "sort" and isinstance(value, int) and not 1 <= value <= MAX_SIZE:
+        text = self.overrides[name].strip()
+        expression = _OverrideEvaluator(self, declared, text, (*path, name))
+        value = expression.evaluate()
+        if not _fits_int64(value):
+            raise expression.type_error(_INT64_DESCRIPTION)
+        if declared.kind == "sort" and isinstance(value, int) and not 1 <= value <= MAX_SIZE:
             raise _OverrideError(
                 InvalidSortSize(name, format_int(value), MAX_SIZE, span=declared.span)
             )
@@ -152,52 +152,54 @@ class _OverrideResolver:
 
 
 @dataclass
-class _Expression:
+class _OverrideEvaluator:
     """Evaluates the text of one override to a value of the same type as the default."""
 
-    reader: _OverrideResolver
+    resolver: _OverrideResolver
     declared: ParameterDeclaration
     text: str
     path: tuple[str, ...]
 
-    def read(self) -> LiteralValue:
+    def evaluate(self) -> LiteralValue:
         try:
             tree = ast.parse(self.text, mode="eval").body
-            return self._value(tree, self.declared.default)
+            return self._evaluate_like(tree, self.declared.default)
         except (SyntaxError, ValueError, MemoryError, RecursionError, ZeroDivisionError):
-            raise self.wrong() from None
+            raise self.type_error() from None
 
-    def _value(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
+    def _evaluate_like(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
         """Evaluate `tree` to a value of the same type as `template`."""
         match template:
             case bool():
-                return self._boolean(tree)
+                return self._evaluate_bool(tree)
             case int():
-                return self._integer(tree)
+                return self._evaluate_int(tree)
             case EnumLiteral(enum):
-                return self._member(tree, enum)
+                return self._evaluate_enum_member(tree, enum)
             case RecordLiteral(record, parts):
-                return RecordLiteral(record, self._parts(tree, parts))
+                return RecordLiteral(record, self._evaluate_fixed_tuple(tree, parts))
             case tuple():
-                return self._tuple(tree, template)
+                return self._evaluate_tuple(tree, template)
 
-    def _integer(self, tree: ast.expr) -> int:
+    def _evaluate_int(self, tree: ast.expr) -> int:
         match tree:
             case ast.Constant(value=int() as value) if type(value) is int:
                 return value
             case ast.UnaryOp(op=ast.USub(), operand=operand):
-                return -self._integer(operand)
+                return -self._evaluate_int(operand)
             case ast.BinOp(left=left, op=operator, right=right):
-                return self._operate(operator, self._integer(left), self._integer(right))
+                return self._apply_operator(
+                    operator, self._evaluate_int(left), self._evaluate_int(right)
+                )
             case ast.Name() | ast.Attribute():
-                number = self._other(ast.unparse(tree))
+                number = self._resolve_reference(ast.unparse(tree))
                 if isinstance(number, int) and not isinstance(number, bool):
                     return number
             case _:
                 pass
-        raise self.wrong()
+        raise self.type_error()
 
-    def _operate(self, operator: ast.operator, left: int, right: int) -> int:
+    def _apply_operator(self, operator: ast.operator, left: int, right: int) -> int:
         match operator:
             case ast.Add():
                 return left + right
@@ -210,24 +212,24 @@ class _Expression:
             case ast.Mod():
                 return left % right
             case _:
-                raise self.wrong()
+                raise self.type_error()
 
-    def _boolean(self, tree: ast.expr) -> bool:
+    def _evaluate_bool(self, tree: ast.expr) -> bool:
         match tree:
             case ast.Constant(value=bool() as value):
                 return value
             case ast.Name(id="true" | "false" as name):
                 return name == "true"
             case ast.Name() | ast.Attribute():
-                truth = self._other(ast.unparse(tree))
+                truth = self._resolve_reference(ast.unparse(tree))
                 if isinstance(truth, bool):
                     return truth
             case _:
                 pass
-        raise self.wrong()
+        raise self.type_error()
 
-    def _member(self, tree: ast.expr, enum: str) -> EnumLiteral:
-        members = self.reader.declarations.enums[enum] or ()
+    def _evaluate_enum_member(self, tree: ast.expr, enum: str) -> EnumLiteral:
+        members = self.resolver.declarations.enums[enum] or ()
         match tree:
             case ast.Name(id=name) if name in members:
                 return EnumLiteral(enum, name)
@@ -236,35 +238,41 @@ class _Expression:
             ):
                 return EnumLiteral(enum, name)
             case ast.Name() | ast.Attribute():
-                value = self._other(ast.unparse(tree))
+                value = self._resolve_reference(ast.unparse(tree))
                 if isinstance(value, EnumLiteral) and value.enum == enum:
                     return value
             case _:
                 pass
-        raise self.wrong()
+        raise self.type_error()
 
-    def _tuple(
+    def _evaluate_tuple(
         self, tree: ast.expr, template: tuple[LiteralValue, ...]
     ) -> tuple[LiteralValue, ...]:
         """Evaluate a tuple of any length; a single item stands for a tuple of one."""
         match tree:
-            case ast.Tuple(elts=parts) if not _is_part(tree, template[0]):
-                return tuple(self._part(part, template[0]) for part in parts)
+            case ast.Tuple(elts=parts) if not _is_single_item(tree, template[0]):
+                return tuple(self._evaluate_item(part, template[0]) for part in parts)
             case ast.Name() | ast.Attribute():
-                names = self.reader.declarations.parameters
-                value = self._other(ast.unparse(tree)) if ast.unparse(tree) in names else None
-                return value if isinstance(value, tuple) else (self._part(tree, template[0]),)
+                names = self.resolver.declarations.parameters
+                value = (
+                    self._resolve_reference(ast.unparse(tree))
+                    if ast.unparse(tree) in names
+                    else None
+                )
+                return (
+                    value if isinstance(value, tuple) else (self._evaluate_item(tree, template[0]),)
+                )
             case _:
-                return (self._part(tree, template[0]),)
+                return (self._evaluate_item(tree, template[0]),)
 
-    def _part(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
+    def _evaluate_item(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
         return (
-            self._parts(tree, template)
+            self._evaluate_fixed_tuple(tree, template)
             if isinstance(template, tuple)
-            else self._value(tree, template)
+            else self._evaluate_like(tree, template)
         )
 
-    def _parts(
+    def _evaluate_fixed_tuple(
         self, tree: ast.expr, template: tuple[LiteralValue, ...]
     ) -> tuple[LiteralValue, ...]:
         """Evaluate a tuple with the same length and item types as `template`."""
@@ -273,40 +281,46 @@ class _Expression:
                 template
             ):
                 pairs = zip(parts, template, strict=True)
-                return tuple(self._part(part, each) for part, each in pairs)
+                return tuple(self._evaluate_item(part, each) for part, each in pairs)
             case _:
-                raise self.wrong()
+                raise self.type_error()
 
-    def _other(self, name: str) -> LiteralValue:
+    def _resolve_reference(self, name: str) -> LiteralValue:
         """Return the value of another parameter that this override refers to."""
-        if name not in self.reader.declarations.parameters:
-            raise self.wrong()
-        return self.reader.value(name, self.path)
+        if name not in self.resolver.declarations.parameters:
+            raise self.type_error()
+        return self.resolver.resolve(name, self.path)
 
-    def wrong(self, wanted: str | None = None) -> _OverrideError:
+    def type_error(self, wanted: str | None = None) -> _OverrideError:
         """Return the error for a value of the wrong type, or one that is not as `wanted`."""
         name, default = self.declared.name, self.declared.default
         match default:
             case bool():
                 expected, hint = "a bool", f"write `-p {name}=true` or `-p {name}=false`"
             case int():
-                expected = "an integer" if self.declared.of == "constant" else "the size of a sort"
+                expected = (
+                    "an integer" if self.declared.kind == "constant" else "the size of a sort"
+                )
                 hint = (
                     f"write a number, as in `-p {name}={default}`, or + - * // % "
                     "over numbers and integer parameters"
                 )
             case EnumLiteral(enum):
-                members = self.reader.declarations.enums[enum] or ()
+                members = self.resolver.declarations.enums[enum] or ()
                 expected = f"a member of `{enum}`"
-                hint = did_you_mean(self.text, list(members)) or f"write {_listed(members)}"
+                hint = did_you_mean(self.text, list(members)) or f"write {_format_names(members)}"
             case tuple((int(), *_)):
                 expected = "a tuple of integers"
                 hint = f"write `-p {name}={format_override(default)}`"
             case _:
                 expected = "a tuple like this one"
                 hint = f"write `-p {name}={format_override(default)}`"
-        hint = did_you_mean(self.text, list(self.reader.declarations.parameters)) or hint
-        shown = self.text if len(self.text) <= _LONGEST else f"{self.text[:_LONGEST]}..."
+        hint = did_you_mean(self.text, list(self.resolver.declarations.parameters)) or hint
+        shown = (
+            self.text
+            if len(self.text) <= _MAX_VALUE_LENGTH
+            else f"{self.text[:_MAX_VALUE_LENGTH]}..."
+        )
         text = f"`{shown}`" if shown else "nothing"
         expected = wanted or expected
         return _OverrideError(
@@ -314,32 +328,32 @@ class _Expression:
         )
 
 
-def _is_part(tree: ast.Tuple, template: LiteralValue) -> bool:
+def _is_single_item(tree: ast.Tuple, template: LiteralValue) -> bool:
     """Return whether a tuple is a single item, as `(1, 2)` is in a tuple of edges."""
     inner = template.parts if isinstance(template, RecordLiteral) else template
     return isinstance(inner, tuple) and not any(isinstance(each, ast.Tuple) for each in tree.elts)
 
 
-def _fits(value: LiteralValue) -> bool:
+def _fits_int64(value: LiteralValue) -> bool:
     match value:
         case int():
             return -(2**63) <= value < 2**63
         case tuple(parts) | RecordLiteral(parts=parts):
-            return all(map(_fits, parts))
+            return all(map(_fits_int64, parts))
         case _:
             return True
 
 
-def _cycle(names: tuple[str, ...]) -> CyclicParameters:
+def _cycle_diagnostic(names: tuple[str, ...]) -> CyclicParameters:
     first = names.index(min(names))
     rotated = (*names[first:], *names[:first])
     return CyclicParameters(rotated[0], " = ".join((*rotated, rotated[0])))
 
 
-def _no_parameter(declarations: Declarations, name: str) -> Diagnostic:
+def _unknown_parameter_diagnostic(declarations: Declarations, name: str) -> Diagnostic:
     computed = declarations.computed.get(name)
     if computed is not None:
-        sources = _sources(declarations, name, set())
+        sources = _parameters_used_by(declarations, name, set())
         hint = (
             f"set {' or '.join(f'`{each}`' for each in sources)} instead"
             if sources
@@ -350,7 +364,7 @@ def _no_parameter(declarations: Declarations, name: str) -> Diagnostic:
     if name in declarations.imported:
         return ImportedParameter(name, declarations.imported[name])
     names = list(declarations.parameters)
-    present = _listed(names) or "none"
+    present = _format_names(names) or "none"
     if name in declarations.plain:
         hint = f"declare it as `{name}: Final = ...` at the top of the file, with a literal"
         return UnknownParameter(name, present, hint)
@@ -360,7 +374,7 @@ def _no_parameter(declarations: Declarations, name: str) -> Diagnostic:
     return UnknownParameter(name, present, hint)
 
 
-def _sources(declarations: Declarations, name: str, seen: set[str]) -> list[str]:
+def _parameters_used_by(declarations: Declarations, name: str, seen: set[str]) -> list[str]:
     """Return the parameters that the constant `name` is computed from, in source order."""
     module = name.rpartition(".")[0]
     used = {
@@ -371,11 +385,11 @@ def _sources(declarations: Declarations, name: str, seen: set[str]) -> list[str]
     seen.add(name)
     for other in sorted(used - seen):
         if other in declarations.computed:
-            used |= set(_sources(declarations, other, seen))
+            used |= set(_parameters_used_by(declarations, other, seen))
     return [each for each in declarations.parameters if each in used]
 
 
-def _wrong_lengths(
+def _check_lengths(
     declarations: Declarations, overrides: Mapping[str, str], values: Mapping[str, LiteralValue]
 ) -> list[Diagnostic]:
     """Diagnose per-element constants whose length an override has made wrong."""
@@ -386,27 +400,29 @@ def _wrong_lengths(
         if sort is None or not isinstance(size, int) or not isinstance(value, tuple):
             continue
         if len(value) != size and not overrides.keys().isdisjoint((name, sort)):
-            diagnostics.append(wrong_length(declared, len(value), size))
+            diagnostics.append(wrong_length_diagnostic(declared, len(value), size))
     return diagnostics
 
 
-def wrong_length(declared: ParameterDeclaration, count: int, size: int) -> WrongLength:
+def wrong_length_diagnostic(
+    declared: ParameterDeclaration, count: int, size: int
+) -> EachLengthMismatch:
     """Return the diagnostic for an `each` with `count` values for `size` elements."""
     default = declared.default if isinstance(declared.default, tuple) else ()
     example = (*default, *[default[-1] if default else 0] * size)[:size]
-    return WrongLength(
+    return EachLengthMismatch(
         declared.name,
-        _counted(count, "value"),
-        _counted(size, "element"),
+        _pluralise(count, "value"),
+        _pluralise(size, "element"),
         declared.sort or "",
         format_override(example),
         span=declared.span,
     )
 
 
-def _counted(number: int, noun: str) -> str:
+def _pluralise(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def _listed(names: Iterable[str]) -> str:
+def _format_names(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)

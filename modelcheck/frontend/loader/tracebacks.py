@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.errors.loading import (
-    ExecutedOnce,
     FailedExecution,
     FailedImport,
     ImportTimeout,
     InvalidSortSize,
+    ReimportFailed,
 )
 from modelcheck.frontend.loader.import_hooks import ModuleTimeout, ReimportError
 from modelcheck.frontend.syntax.api_names import check_api_names
@@ -23,28 +23,32 @@ from modelcheck.source.span import NO_SPAN, SourceFile, Span, char_column
 if TYPE_CHECKING:
     from traceback import FrameSummary
 
-_LONGEST = 200
+_MAX_MESSAGE_LENGTH = 200
 
-SourceOf = Callable[[str], SourceFile | None]
+SourceLookup = Callable[[str], SourceFile | None]
 """Returns the user's source for a real path, or `None` for other files."""
 
 
 def diagnose_exception(
-    error: BaseException, find_source: SourceOf, limit_s: float
+    error: BaseException, find_source: SourceLookup, limit_s: float
 ) -> list[Diagnostic]:
     """Return the diagnostics for an exception raised by executing a module.
 
     They point at the innermost frame in user source.  A timeout points at the top-level statement
     instead, which does not depend on timing.
     """
-    source, span = _place(error, find_source)
+    source, span = _innermost_user_location(error, find_source)
     match error:
         case ModuleTimeout():
-            return [ImportTimeout(f"{limit_s:g}", span=top_level_span(_frames(error), find_source))]
+            return [
+                ImportTimeout(
+                    f"{limit_s:g}", span=top_level_span(_traceback_frames(error), find_source)
+                )
+            ]
         case ReimportError():
-            return [ExecutedOnce(error.module, _described(error.error), span=span)]
+            return [ReimportFailed(error.module, _describe_exception(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
-            return [InvalidSortSize(name, _truncate(str(size)), MAX_SIZE, span=span)]
+            return [InvalidSortSize(name, _truncate_to_line(str(size)), MAX_SIZE, span=span)]
         case SyntaxError(filename=str() as filename) if (
             invalid_source := find_source(filename)
         ) is not None:
@@ -52,15 +56,17 @@ def diagnose_exception(
         case ImportError():
             unknown_names = _unknown_api_names(source) if source is not None else []
             return unknown_names or [
-                FailedImport(_truncate(_text(error)), _advice(error), span=span)
+                FailedImport(
+                    _truncate_to_line(_safe_str(error)), _import_error_hint(error), span=span
+                )
             ]
         case SystemExit():
             return [FailedExecution("ends the program", span=span)]
         case _:
-            return [FailedExecution(f"raises {_described(error)}", span=span)]
+            return [FailedExecution(f"raises {_describe_exception(error)}", span=span)]
 
 
-def top_level_span(frames: Iterable[FrameSummary], find_source: SourceOf) -> Span:
+def top_level_span(frames: Iterable[FrameSummary], find_source: SourceLookup) -> Span:
     """Return the span of the top-level statement that `frames` are executing."""
     for frame in frames:
         source = find_source(frame.filename)
@@ -74,23 +80,25 @@ def top_level_span(frames: Iterable[FrameSummary], find_source: SourceOf) -> Spa
 
 def innermost_line(error: BaseException, filename: str) -> int | None:
     """Return the innermost line of `filename` in the traceback of `error`, if any."""
-    lines = [each.lineno for each in _frames(error) if each.filename == filename]
+    lines = [each.lineno for each in _traceback_frames(error) if each.filename == filename]
     return lines[-1] if lines else None
 
 
-def _place(error: BaseException, find_source: SourceOf) -> tuple[SourceFile | None, Span]:
-    for frame in reversed(_frames(error)):
+def _innermost_user_location(
+    error: BaseException, find_source: SourceLookup
+) -> tuple[SourceFile | None, Span]:
+    for frame in reversed(_traceback_frames(error)):
         source = find_source(frame.filename)
         if source is not None and frame.lineno is not None:
-            return source, _span(frame, frame.lineno, source)
+            return source, _frame_span(frame, frame.lineno, source)
     return None, NO_SPAN
 
 
-def _frames(error: BaseException) -> traceback.StackSummary:
+def _traceback_frames(error: BaseException) -> traceback.StackSummary:
     return traceback.extract_tb(error.__traceback__)
 
 
-def _span(frame: FrameSummary, line_number: int, source: SourceFile) -> Span:
+def _frame_span(frame: FrameSummary, line_number: int, source: SourceFile) -> Span:
     line = source.line(line_number)
     if frame.colno is None or frame.end_colno is None:
         indent = len(line) - len(line.lstrip())
@@ -114,7 +122,7 @@ def _syntax_diagnostic(error: SyntaxError, source: SourceFile) -> list[Diagnosti
     return [syntax_diagnostic(error, source, in_bytes=True)]
 
 
-def _advice(error: ImportError) -> str:
+def _import_error_hint(error: ImportError) -> str:
     if isinstance(error, ModuleNotFoundError):
         return "install the package where `mc` runs, or put the module into the spec's own folder"
     if "relative import" in error.msg:
@@ -130,18 +138,18 @@ def _unknown_api_names(source: SourceFile) -> list[Diagnostic]:
         return []
 
 
-def _described(error: BaseException) -> str:
-    text = _text(error)
-    return f"{type(error).__name__}: {_truncate(text)}" if text else type(error).__name__
+def _describe_exception(error: BaseException) -> str:
+    text = _safe_str(error)
+    return f"{type(error).__name__}: {_truncate_to_line(text)}" if text else type(error).__name__
 
 
-def _text(error: BaseException) -> str:
+def _safe_str(error: BaseException) -> str:
     try:
         return str(error)
     except Exception:  # noqa: BLE001  # # A user's `__str__` can raise.
         return ""
 
 
-def _truncate(text: str) -> str:
+def _truncate_to_line(text: str) -> str:
     first = text.strip().partition("\n")[0]
-    return first if len(first) <= _LONGEST else f"{first[:_LONGEST]}..."
+    return first if len(first) <= _MAX_MESSAGE_LENGTH else f"{first[:_MAX_MESSAGE_LENGTH]}..."

@@ -28,23 +28,23 @@ def check_unreachable_definitions(module: UserModule) -> list[Diagnostic]:
     )
     diagnostics = [
         *find_redefinitions(module.tree, module.source, spec_class_names),
-        *_decorated_module_functions(module),
+        *_find_decorated_module_functions(module),
     ]
-    diagnostics += _nested_specs(module, classes)
+    diagnostics += _find_nested_specs(module, classes)
     return sorted(diagnostics, key=lambda each: (each.span.line, each.span.column))
 
 
-def _decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]:
+def _find_decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]:
     """Diagnose module-level functions with a decorator that is only valid on methods."""
     for value in module.namespace.values():
         if not isinstance(value, FunctionType) or getattr(value, MARK, None) is None:
             continue
         name = value.__name__
         if value.__module__ == module.name and value.__qualname__ == name:
-            yield DecoratorOutsideClass(name, span=_span(name, module))
+            yield DecoratorOutsideClass(name, span=_definition_span(name, module))
 
 
-def _nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diagnostic]:
+def _find_nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diagnostic]:
     """Diagnose specs that are defined inside a function or class."""
     top_level = {each.name for each in module_classes(module.tree)}
     worklist, seen = classes.copy(), set[type]()
@@ -58,10 +58,10 @@ def _nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diagnosti
         worklist += [each for each in members.values() if isinstance(each, type)]
         name = cls.__name__
         if issubclass(cls, Spec) and (cls.__qualname__ != name or name not in top_level):
-            yield NestedSpec(cls.__qualname__, name, span=_span(name, module))
+            yield NestedSpec(cls.__qualname__, name, span=_definition_span(name, module))
 
 
-def _span(name: str, module: UserModule) -> Span:
+def _definition_span(name: str, module: UserModule) -> Span:
     """Return the span of the class or function `name`, or else of the file."""
     for each in ast.walk(module.tree):
         if isinstance(each, ast.ClassDef | ast.FunctionDef) and each.name == name:

@@ -12,8 +12,8 @@ from typing import Final
 
 from modelcheck import lang
 
-COMPONENTS: Final = "modelcheck.components"
-LIBRARY: Final = Path(lang.__file__).parents[1] / "components"
+COMPONENTS_PACKAGE: Final = "modelcheck.components"
+COMPONENTS_FOLDER: Final = Path(lang.__file__).parents[1] / "components"
 """The folder of the bundled components, which are parsed and executed like user modules."""
 
 _STDLIB: Final = f"{Path(os.__file__).parent}{os.sep}"
@@ -30,14 +30,14 @@ def reimported_modules(folder: Path) -> dict[str, ModuleType]:
     }
 
 
-def is_library(name: str) -> bool:
+def is_component_module(name: str) -> bool:
     """Return whether `name` is a module of the bundled components."""
-    return name == COMPONENTS or name.startswith(f"{COMPONENTS}.")
+    return name == COMPONENTS_PACKAGE or name.startswith(f"{COMPONENTS_PACKAGE}.")
 
 
 def is_in_folder(folder: Path, path: str) -> bool:
     """Return whether the module at `path` is under `folder`, and is not installed there."""
-    return _has_prefix(path, _path_prefix(folder))
+    return _is_source_under(path, _path_prefix(folder))
 
 
 def is_user_module(name: str, path: str) -> bool:
@@ -53,18 +53,18 @@ def is_user_module(name: str, path: str) -> bool:
 
 @cache
 def _is_reimported(name: str, path: str | None, prefix: str) -> bool:
-    if is_library(name):
+    if is_component_module(name):
         return True
     if path is None or name.partition(".")[0] in {"modelcheck", "__main__"}:
         return False
-    return is_user_module(name, path) or _has_prefix(path, prefix)
+    return is_user_module(name, path) or _is_source_under(path, prefix)
 
 
 def _path_prefix(folder: Path) -> str:
     return str(folder).removesuffix(os.sep) + os.sep
 
 
-def _has_prefix(path: str, prefix: str) -> bool:
+def _is_source_under(path: str, prefix: str) -> bool:
     return path.startswith(prefix) and "site-packages" not in path
 
 

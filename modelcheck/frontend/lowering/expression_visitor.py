@@ -46,7 +46,7 @@ from modelcheck.ir.types import (
     Type,
 )
 
-_WORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom: "yield from"}
+_ASYNC_KEYWORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom: "yield from"}
 
 
 def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
@@ -54,7 +54,7 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
     span = scope.span(node)
     match node:
         case ast.Constant(value=value):
-            return _literal(value, node, scope)
+            return _lower_literal(value, node, scope)
         case ast.Name():
             if scope.is_self(node):
                 raise LoweringError(SelfAsValue(node.id, span=span))
@@ -74,7 +74,7 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
         case ast.Compare():
             return lower_compare(node, scope)
         case ast.IfExp(test=test, body=body, orelse=orelse):
-            return _conditional(node, test, body, orelse, scope, expected)
+            return _lower_conditional(node, test, body, orelse, scope, expected)
         case ast.Call():
             return lower_call(node, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() if desugared := desugar_star_unpacking(node):
@@ -92,14 +92,14 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
         case ast.Starred():
             raise LoweringError(StarredArgument(span=span))
         case ast.Await() | ast.Yield() | ast.YieldFrom():
-            raise LoweringError(AsynchronousCode(_WORDS[type(node)], span=span))
+            raise LoweringError(AsynchronousCode(_ASYNC_KEYWORDS[type(node)], span=span))
         case _:
             raise LoweringError(
                 UnsupportedOperator(ast.unparse(node), "write it in other words", span=span)
             )
 
 
-def _literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
+def _lower_literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
     span = scope.span(node)
     match value:
         case None:
@@ -115,7 +115,7 @@ def _literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
             raise LoweringError(UnsupportedLiteral(text, span=span))
 
 
-def _conditional(
+def _lower_conditional(
     node: ast.IfExp,
     test: ast.expr,
     body: ast.expr,
@@ -125,9 +125,9 @@ def _conditional(
 ) -> Expr:
     condition = lower_condition(test, scope)
     when_true, when_false = narrowing_maps(condition)
-    with scope.bound({}, when_true):
+    with scope.nested_bindings({}, when_true):
         then = lower_expr(body, scope, expected)
-    with scope.bound({}, when_false):
+    with scope.nested_bindings({}, when_false):
         otherwise = lower_expr(orelse, scope, expected or then.type)
     type_ = assignable_join(then.type, otherwise.type)
     return Conditional(condition, then, otherwise, type_, span=scope.span(node))

@@ -21,7 +21,7 @@ from modelcheck.frontend.errors.statements import (
     UnreachableStatement,
     WithStatement,
 )
-from modelcheck.frontend.lowering.calls.call_expressions import lower_call_or_helper
+from modelcheck.frontend.lowering.calls.call_expressions import lower_call_allowing_effects
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.assigned_names import assigned_names
@@ -36,9 +36,9 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
 )
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.statements.assignments import (
-    lower_annotated,
+    lower_annotated_assignment,
     lower_assignment,
-    lower_augmented,
+    lower_augmented_assignment,
 )
 from modelcheck.frontend.lowering.statements.control_flow import lower_for, lower_if
 from modelcheck.frontend.lowering.statements.mutating_calls import (
@@ -54,7 +54,7 @@ from modelcheck.ir.types import NEVER
 from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
 
-_UNSUPPORTED: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
+_UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.Try: TryStatement,
     ast.TryStar: TryStatement,
     ast.With: WithStatement,
@@ -86,7 +86,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         try:
             lowered, falls_through = lower_statement(node, scope)
         except LoweringError as error:
-            scope.context.keep(error)
+            scope.context.report_error(error)
             for name in assigned_names(node):
                 if name not in scope.locals:
                     scope.poisoned.add(name)
@@ -109,11 +109,11 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Assign():
             return tuple(lower_assignment(node, scope)), True
         case ast.AnnAssign():
-            return tuple(lower_annotated(node, scope)), True
+            return tuple(lower_annotated_assignment(node, scope)), True
         case ast.AugAssign():
-            return tuple(lower_augmented(node, scope)), True
+            return tuple(lower_augmented_assignment(node, scope)), True
         case ast.Expr(value=value):
-            return _expression(value, scope)
+            return _lower_expression_statement(value, scope)
         case ast.If():
             return lower_if(node, scope)
         case ast.For():
@@ -123,9 +123,9 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Match():
             return lower_match(node, scope)
         case ast.Assert():
-            return _assertion(node, scope)
+            return _lower_assert(node, scope)
         case ast.Return(value=value):
-            return _return(node, value, scope), False
+            return _lower_return(node, value, scope), False
         case ast.Delete(targets=targets):
             removed: list[Stmt] = []
             for target in targets:
@@ -139,10 +139,10 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Continue():
             return (Continue(span=span),), False
         case _:
-            raise LoweringError(_unsupported_error(node, scope))
+            raise LoweringError(_unsupported_statement_error(node, scope))
 
 
-def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
+def _unsupported_statement_error(node: ast.stmt, scope: Scope) -> Diagnostic:
     span = scope.span(node)
     match node:
         case ast.FunctionDef() | ast.ClassDef():
@@ -152,20 +152,20 @@ def _unsupported_error(node: ast.stmt, scope: Scope) -> Diagnostic:
             return GlobalStatement(keyword, span=span)
         case ast.AsyncFor() | ast.AsyncWith() | ast.AsyncFunctionDef():
             return AsynchronousCode("async", span=span)
-        case _ if type(node) in _UNSUPPORTED:
-            return _UNSUPPORTED[type(node)](span=span)
+        case _ if type(node) in _UNSUPPORTED_STATEMENTS:
+            return _UNSUPPORTED_STATEMENTS[type(node)](span=span)
         case _:
             return ExpressionWithoutEffect("leave it out", span=span)
 
 
 def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
     hint = "assign it, `require` it, or leave it out"
-    if scope.result is not None:
+    if scope.return_type is not None:
         hint = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
     return LoweringError(ExpressionWithoutEffect(hint, span=scope.span(value)))
 
 
-def _expression(value: ast.expr, scope: Scope) -> Block:
+def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
     span = scope.span(value)
     if isinstance(value, ast.Constant) and isinstance(value.value, str | type(...)):
         return (), True
@@ -174,9 +174,9 @@ def _expression(value: ast.expr, scope: Scope) -> Block:
         raise _unused_value_error(value, scope)
     callee = lookup_qualified(value.func, scope)
     if callee is require:
-        (condition,), _ = match_arguments(value, scope, "require(condition)", least=1)
+        (condition,), _ = match_arguments(value, scope, "require(condition)", min_args=1)
         test = dispatch.lower_condition(condition, scope)
-        scope.facts = {**scope.facts, **narrowing_maps(test)[0]}
+        scope.narrowed = {**scope.narrowed, **narrowing_maps(test)[0]}
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
     if callee is fail:
@@ -191,18 +191,18 @@ def _expression(value: ast.expr, scope: Scope) -> Block:
         mutations = lower_mutation(value, value.func, scope)
         invalidate_mutated(mutations, scope)
         return mutations, True
-    call = _call_statement(value, scope)
+    call = _lower_discarded_call(value, scope)
     if isinstance(call, Call) and has_effect(call.function):
-        scope.forget_fields()
+        scope.invalidate_field_narrowing()
         return (CallStmt(call, None, span=span),), True
     if isinstance(call, Call) and call.function.result is None:
         return (CallStmt(call, None, span=span),), True
     raise _unused_value_error(value, scope)
 
 
-def _call_statement(value: ast.Call, scope: Scope) -> Expr:
+def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:
     try:
-        return lower_call_or_helper(value, scope, None)
+        return lower_call_allowing_effects(value, scope, None)
     except LoweringError as error:
         callee = value.func
         if not isinstance(error.diagnostic, MutationInExpression) or not (
@@ -218,7 +218,7 @@ def _call_statement(value: ast.Call, scope: Scope) -> Expr:
         raise LoweringError(diagnostic) from None
 
 
-def _assertion(node: ast.Assert, scope: Scope) -> Block:
+def _lower_assert(node: ast.Assert, scope: Scope) -> Block:
     """Lower `assert` to a conditional failure, and narrow by its condition."""
     span = scope.span(node)
     message = f"`{ast.unparse(node.test)}` is false"
@@ -233,23 +233,25 @@ def _assertion(node: ast.Assert, scope: Scope) -> Block:
         return (Fail(message, asserted=True, span=span),), False
     test = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(test)
-    scope.facts = {**scope.facts, **when_true}
+    scope.narrowed = {**scope.narrowed, **when_true}
     if NEVER in when_false.values():  # the assertion only serves type checkers
         return (), True
     return (If(test, (), (Fail(message, asserted=True, span=span),), span=span),), True
 
 
-def _return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stmt, ...]:
+def _lower_return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stmt, ...]:
     span = scope.span(node)
-    if scope.result is None:
+    if scope.return_type is None:
         if value is None or (isinstance(value, ast.Constant) and value.value is None):
             return (Return(None, span=span),)
         if not isinstance(value, ast.Call):
             dispatch.lower_expr(value, scope)
         hint = "end it with `return` alone, or write its effect as assignments"
-        if scope.body is FunctionKind.HELPER:
+        if scope.function_kind is FunctionKind.HELPER:
             hint = "annotate its result with the type of what it returns"
-        raise LoweringError(UnexpectedReturnValue(scope.body.value, hint, span=scope.span(value)))
+        raise LoweringError(
+            UnexpectedReturnValue(scope.function_kind.value, hint, span=scope.span(value))
+        )
     if value is None:
-        raise LoweringError(MissingReturn(scope.calls[-1].rpartition(".")[2], span=span))
-    return (Return(dispatch.lower_as(value, scope, scope.result), span=span),)
+        raise LoweringError(MissingReturn(scope.call_stack[-1].rpartition(".")[2], span=span))
+    return (Return(dispatch.lower_as(value, scope, scope.return_type), span=span),)

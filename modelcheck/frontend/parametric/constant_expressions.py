@@ -36,7 +36,7 @@ class ConstantExprLowerer:
 
     source: SourceFile
     integers: Mapping[str, int]
-    unknown: AbstractSet[str]
+    symbolic: AbstractSet[str]
     sorts: Mapping[str, SortType] = field(default_factory=dict[str, SortType])
 
     def lower(self, node: ast.expr) -> Expr | None:
@@ -61,19 +61,19 @@ class ConstantExprLowerer:
             ):
                 op = _OPERATORS[type(operator)]
                 left, right = self.lower(left_node), self.lower(right_node)
-                if left is None or right is None or not self._is_defined(op, right):
+                if left is None or right is None or not self._has_nonzero_divisor(op, right):
                     return None
                 return Arith(op, left, right, span=span)
             case _:
                 return None
 
-    def _is_defined(self, op: ArithOp, right: Expr) -> bool:
+    def _has_nonzero_divisor(self, op: ArithOp, right: Expr) -> bool:
         if op not in {ArithOp.FLOORDIV, ArithOp.MOD}:
             return True
         match right:
             case Literal(value=value):
                 return value != 0
             case Constant(name, value):
-                return name not in self.unknown and value != 0
+                return name not in self.symbolic and value != 0
             case _:
                 return False

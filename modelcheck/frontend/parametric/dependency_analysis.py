@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from modelcheck.frontend.errors.parametric import UnknownSize, UnsupportedDependency
+from modelcheck.frontend.errors.parametric import SymbolicSortSize, UnsupportedDependency
 from modelcheck.frontend.parametric.constant_expressions import ConstantExprLowerer
 from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
@@ -22,15 +22,15 @@ from modelcheck.ir.types import SortType
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
 
-Roots: TypeAlias = Mapping[str, frozenset[str]]
+DependencyMap: TypeAlias = Mapping[str, frozenset[str]]
 """The symbolic parameters that each module-level name may depend on."""
 
-_Part: TypeAlias = ast.expr | ast.stmt | ast.keyword
+_Node: TypeAlias = ast.expr | ast.stmt | ast.keyword
 
 _REFLECTION: Final = ("eval", "exec", "globals", "importlib", "inspect", "locals", "sys", "vars")
 """Names through which a file can read any constant."""
 
-_LONGEST: Final = 60
+_MAX_SNIPPET_LENGTH: Final = 60
 
 
 @dataclass(frozen=True)
@@ -41,19 +41,19 @@ class Dependencies:
     over them. `aliases` has the dependent type aliases, and `classes` the top-level classes.
     """
 
-    roots: Roots
+    by_name: DependencyMap
     definitions: tuple[tuple[str, Expr], ...]
     arithmetic: ConstantExprLowerer
     aliases: Mapping[str, ast.expr]
     classes: Mapping[str, ast.ClassDef]
-    findings: tuple[Diagnostic, ...]
+    diagnostics: tuple[Diagnostic, ...]
 
-    def of(self, node: ast.AST) -> frozenset[str]:
+    def parameters_in(self, node: ast.AST) -> frozenset[str]:
         """Return the symbolic parameters that `node` may depend on."""
-        return symbolic_dependencies(node, self.roots)
+        return symbolic_dependencies(node, self.by_name)
 
 
-def symbolic_dependencies(node: ast.AST, by_name: Roots) -> frozenset[str]:
+def symbolic_dependencies(node: ast.AST, by_name: DependencyMap) -> frozenset[str]:
     """Return the symbolic parameters that the names read in `node` may depend on."""
     names = [each for each in ast.walk(node) if isinstance(each, ast.Name)]
     read = (each.id for each in names if isinstance(each.ctx, ast.Load))
@@ -73,11 +73,11 @@ def analyse_dependencies(
     `sorts` the symbolic parameters that are sorts.
     """
     tree = normalise_annotations(parse(source))
-    by_name = _roots(tree, symbolic)
-    return _DependencyVisitor(source, tree, by_name, symbolic, modules, sorts).find(integers)
+    by_name = _transitive_dependencies(tree, symbolic)
+    return _DependencyVisitor(source, tree, by_name, symbolic, modules, sorts).analyse(integers)
 
 
-def _roots(tree: ast.Module, symbolic: tuple[str, ...]) -> Roots:
+def _transitive_dependencies(tree: ast.Module, symbolic: tuple[str, ...]) -> DependencyMap:
     everything = frozenset(symbolic)
     by_name = {name: frozenset({name}) for name in symbolic} | dict.fromkeys(
         _REFLECTION, everything
@@ -86,7 +86,7 @@ def _roots(tree: ast.Module, symbolic: tuple[str, ...]) -> Roots:
     while previous != by_name:
         previous = dict(by_name)
         for statement in tree.body:
-            for name in _bound(statement):
+            for name in _bound_names(statement):
                 value = statement.value if isinstance(statement, ast.AnnAssign) else statement
                 parameters = (
                     frozenset[str]() if value is None else symbolic_dependencies(value, by_name)
@@ -96,7 +96,7 @@ def _roots(tree: ast.Module, symbolic: tuple[str, ...]) -> Roots:
     return by_name
 
 
-def _bound(statement: ast.stmt) -> list[str]:
+def _bound_names(statement: ast.stmt) -> list[str]:
     """Return the names that a top-level statement binds or deletes."""
     match statement:
         case ast.FunctionDef(name=name) | ast.ClassDef(name=name):
@@ -115,16 +115,16 @@ def _bound(statement: ast.stmt) -> list[str]:
 class _DependencyVisitor:
     source: SourceFile
     tree: ast.Module
-    roots: Roots
-    unknowns: tuple[str, ...]
+    by_name: DependencyMap
+    symbolic: tuple[str, ...]
     modules: Mapping[str, Mapping[str, object]]
     sorts: Mapping[str, SortType]
 
-    def find(self, integers: Mapping[str, int]) -> Dependencies:
+    def analyse(self, integers: Mapping[str, int]) -> Dependencies:
         api = find_api_imports(self.tree)
-        values = {n: v for n, v in integers.items() if n not in self.roots or n in self.unknowns}
-        arithmetic = ConstantExprLowerer(self.source, values, self.roots.keys(), self.sorts)
-        diagnostics = [*self._bound_twice()]
+        values = {n: v for n, v in integers.items() if n not in self.by_name or n in self.symbolic}
+        arithmetic = ConstantExprLowerer(self.source, values, self.by_name.keys(), self.sorts)
+        diagnostics = [*self._check_rebinding()]
         definitions: list[tuple[str, Expr]] = []
         aliases: dict[str, ast.expr] = {}
         for statement in self.tree.body:
@@ -133,34 +133,34 @@ class _DependencyVisitor:
                     ast.AnnAssign(target=ast.Name(id=name), value=value)
                     | ast.Assign(targets=[ast.Name(id=name)], value=value)
                 ) if value is not None:
-                    if name in self.unknowns or not symbolic_dependencies(value, self.roots):
+                    if name in self.symbolic or not symbolic_dependencies(value, self.by_name):
                         continue
-                    if self._is_element(value, api):
+                    if self._is_sort_element(value, api):
                         continue
                     expression = arithmetic.lower(value)
-                    if _is_alias(statement) and name not in integers:
+                    if _is_type_alias(statement) and name not in integers:
                         aliases[name] = value
                     elif expression is None or name not in integers:
-                        diagnostics.append(self._unfollowed(f"`{name}`", value))
+                        diagnostics.append(self._unsupported_dependency(f"`{name}`", value))
                     else:
                         definitions.append((name, expression))
                         values[name] = integers[name]
                 case ast.ClassDef():
-                    diagnostics += self._class(statement, api)
+                    diagnostics += self._check_class(statement, api)
                 case ast.FunctionDef():
-                    diagnostics += self._executed(
+                    diagnostics += self._check_import_time_code(
                         "a default or decorator", [*_definition_time_nodes(statement)]
                     )
-                case _ if symbolic_dependencies(statement, self.roots):
-                    diagnostics.append(self._unfollowed("this statement", statement))
+                case _ if symbolic_dependencies(statement, self.by_name):
+                    diagnostics.append(self._unsupported_dependency("this statement", statement))
                 case _:
                     pass
         defined = {each.name: each for each in module_classes(self.tree)}
         return Dependencies(
-            self.roots, tuple(definitions), arithmetic, aliases, defined, tuple(diagnostics)
+            self.by_name, tuple(definitions), arithmetic, aliases, defined, tuple(diagnostics)
         )
 
-    def _is_element(self, value: ast.expr, api: ApiImports) -> bool:
+    def _is_sort_element(self, value: ast.expr, api: ApiImports) -> bool:
         """Return whether `value` is `one(Sort)`, which exists at every size of the sort."""
         match value:
             case ast.Call(func=function, args=[ast.Name(id=name)], keywords=[]):
@@ -168,41 +168,47 @@ class _DependencyVisitor:
             case _:
                 return False
 
-    def _bound_twice(self) -> Iterator[Diagnostic]:
+    def _check_rebinding(self) -> Iterator[Diagnostic]:
         """Report dependent names that are bound more than once."""
         seen: set[str] = set()
         for statement in self.tree.body:
-            names = _bound(statement)
+            names = _bound_names(statement)
             if isinstance(statement, ast.ImportFrom) and names == ["*"]:
                 names = [*self.modules.get(statement.module or "", {})]
             for name in names:
-                if name in seen and name in self.roots and name not in _REFLECTION:
-                    yield self._unfollowed(f"`{name}`", statement, self.roots[name])
+                if name in seen and name in self.by_name and name not in _REFLECTION:
+                    yield self._unsupported_dependency(f"`{name}`", statement, self.by_name[name])
             seen |= {*names}
 
-    def _class(self, node: ast.ClassDef, api: ApiImports) -> Iterator[Diagnostic]:
+    def _check_class(self, node: ast.ClassDef, api: ApiImports) -> Iterator[Diagnostic]:
         if any(api.resolve(base) in {"Symmetric", "Ordered"} for base in node.bases):
             for keyword in node.keywords:
-                if symbolic_dependencies(keyword, self.roots):
+                if symbolic_dependencies(keyword, self.by_name):
                     text, span = ast.unparse(keyword.value), self.source.span(keyword.value)
-                    yield UnknownSize(node.name, text, span=span)
+                    yield SymbolicSortSize(node.name, text, span=span)
         else:
-            yield from self._executed(f"the class `{node.name}`", [*node.bases, *node.keywords])
-        yield from self._executed(f"the class `{node.name}`", [*node.decorator_list])
+            yield from self._check_import_time_code(
+                f"the class `{node.name}`", [*node.bases, *node.keywords]
+            )
+        yield from self._check_import_time_code(f"the class `{node.name}`", [*node.decorator_list])
         for statement in node.body:
             match statement:
                 case ast.FunctionDef(name=name):
                     description = f"a default or decorator of `{name}`"
-                    yield from self._executed(description, [*_definition_time_nodes(statement)])
+                    yield from self._check_import_time_code(
+                        description, [*_definition_time_nodes(statement)]
+                    )
                 case ast.AnnAssign(target=target, value=value):
                     if value is not None:
-                        yield from self._executed(
+                        yield from self._check_import_time_code(
                             f"the default of `{ast.unparse(target)}`", [value]
                         )
                 case _:
-                    yield from self._executed(f"the class `{node.name}`", [statement])
+                    yield from self._check_import_time_code(f"the class `{node.name}`", [statement])
 
-    def _executed(self, description: str, nodes: Sequence[_Part]) -> Iterator[Diagnostic]:
+    def _check_import_time_code(
+        self, description: str, nodes: Sequence[_Node]
+    ) -> Iterator[Diagnostic]:
         """Report dependencies in code that runs at import time.
 
         A dependent class or function may be mentioned there, but not called.
@@ -210,22 +216,22 @@ class _DependencyVisitor:
         definitions = {
             each.name for each in self.tree.body if isinstance(each, ast.FunctionDef | ast.ClassDef)
         }
-        values = {name: each for name, each in self.roots.items() if name not in definitions}
+        values = {name: each for name, each in self.by_name.items() if name not in definitions}
         for node in nodes:
             calls = [each.func for each in ast.walk(node) if isinstance(each, ast.Call)]
             parameters = symbolic_dependencies(node, values).union(
-                *(symbolic_dependencies(each, self.roots) for each in calls)
+                *(symbolic_dependencies(each, self.by_name) for each in calls)
             )
             if parameters:
-                yield self._unfollowed(description, node, parameters)
+                yield self._unsupported_dependency(description, node, parameters)
 
-    def _unfollowed(
-        self, description: str, node: _Part, parameters: frozenset[str] | None = None
+    def _unsupported_dependency(
+        self, description: str, node: _Node, parameters: frozenset[str] | None = None
     ) -> UnsupportedDependency:
         text = ast.unparse(node).partition("\n")[0]
-        snippet = text if len(text) <= _LONGEST else f"{text[:_LONGEST]}..."
+        snippet = text if len(text) <= _MAX_SNIPPET_LENGTH else f"{text[:_MAX_SNIPPET_LENGTH]}..."
         names = format_names(
-            symbolic_dependencies(node, self.roots) if parameters is None else parameters
+            symbolic_dependencies(node, self.by_name) if parameters is None else parameters
         )
         return UnsupportedDependency(description, names, snippet, span=self.source.span(node))
 
@@ -235,7 +241,7 @@ def format_names(names: frozenset[str]) -> str:
     return ", ".join(f"`{each}`" for each in sorted(names))
 
 
-def _is_alias(statement: ast.AnnAssign | ast.Assign) -> bool:
+def _is_type_alias(statement: ast.AnnAssign | ast.Assign) -> bool:
     if isinstance(statement, ast.AnnAssign):
         return "TypeAlias" in ast.unparse(statement.annotation)
     return isinstance(statement.value, ast.Subscript)

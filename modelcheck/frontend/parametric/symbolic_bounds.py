@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
-from modelcheck.frontend.errors.parametric import NotCounters
+from modelcheck.frontend.errors.parametric import NonCounterField
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.parametric.constant_expressions import synthetic_literal
 from modelcheck.frontend.parametric.dependency_analysis import Dependencies, format_names
@@ -38,97 +38,110 @@ def field_bounds(field: Field, annotation: ast.expr | None, dependencies: Depend
 
     Raises: `LoweringError` (MC344) if they are symbolic and the field is not a counter.
     """
-    return _BoundsExtractor(field, dependencies).read(annotation, field.type)
+    return _BoundsExtractor(field, dependencies).extract(annotation, field.type)
 
 
 @dataclass(frozen=True)
 class _BoundsExtractor:
     field: Field
-    dependence: Dependencies
+    dependencies: Dependencies
 
-    def read(self, node: ast.expr | None, type_: Type) -> Bounds:
-        if node is None or not self.dependence.of(node):
-            return _of_type(type_)
+    def extract(self, node: ast.expr | None, type_: Type) -> Bounds:
+        if node is None or not self.dependencies.parameters_in(node):
+            return _concrete_bounds(type_)
         match node, type_:
-            case ast.Name(id=name), _ if name in self.dependence.aliases:
-                return self.read(self.dependence.aliases[name], type_)
-            case ast.Name(id=name), RecordType() if name in self.dependence.classes:
-                return self._record(self.dependence.classes[name], type_)
-            case ast.Subscript(value=head, slice=inner), _ if _last_name(head) == "Ghost":
-                return self.read(inner, type_)
+            case ast.Name(id=name), _ if name in self.dependencies.aliases:
+                return self.extract(self.dependencies.aliases[name], type_)
+            case ast.Name(id=name), RecordType() if name in self.dependencies.classes:
+                return self._record_bounds(self.dependencies.classes[name], type_)
+            case ast.Subscript(value=head, slice=inner), _ if _unqualified_name(head) == "Ghost":
+                return self.extract(inner, type_)
             case ast.Subscript(value=head, slice=ast.Tuple(elts=[base, *metadata])), _ if (
-                _last_name(head) == "Annotated"
+                _unqualified_name(head) == "Annotated"
             ):
-                return self._annotated(base, metadata, type_)
+                return self._annotated_bounds(base, metadata, type_)
             case ast.Subscript(slice=ast.Tuple(elts=[key, value])), MapType():
-                if self.dependence.of(key):
+                if self.dependencies.parameters_in(key):
                     raise LoweringError(
-                        self._no(f"how many keys, `{ast.unparse(key)}`, it has {self._depend(key)}")
+                        self._not_a_counter_error(
+                            f"how many keys, `{ast.unparse(key)}`, "
+                            f"it has {self._format_dependencies(key)}"
+                        )
                     )
-                return MapBounds(self.read(value, type_.value))
+                return MapBounds(self.extract(value, type_.value))
             case _:
-                raise LoweringError(self._no(f"`{ast.unparse(node)}` {self._depend(node)}"))
+                raise LoweringError(
+                    self._not_a_counter_error(
+                        f"`{ast.unparse(node)}` {self._format_dependencies(node)}"
+                    )
+                )
 
-    def _record(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
+    def _record_bounds(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
         annotations = dict(field_annotations(node))
         return RecordBounds(
-            tuple((name, self.read(annotations.get(name), each)) for name, each in type_.fields)
+            tuple((name, self.extract(annotations.get(name), each)) for name, each in type_.fields)
         )
 
-    def _annotated(self, base: ast.expr, metadata: list[ast.expr], type_: Type) -> Bounds:
-        is_concrete = not any(self.dependence.of(each) for each in metadata)
-        is_partly_concrete = is_concrete or not self.dependence.of(base)
-        if is_partly_concrete and isinstance(type_, IntType) and _last_name(base) != "int":
+    def _annotated_bounds(self, base: ast.expr, metadata: list[ast.expr], type_: Type) -> Bounds:
+        is_concrete = not any(self.dependencies.parameters_in(each) for each in metadata)
+        is_partly_concrete = is_concrete or not self.dependencies.parameters_in(base)
+        if is_partly_concrete and isinstance(type_, IntType) and _unqualified_name(base) != "int":
             # Both bounds apply, and which is tighter depends on the parameters.
-            raise LoweringError(self._no(f"bounds stand in `{ast.unparse(base)}` and beside it"))
+            raise LoweringError(
+                self._not_a_counter_error(f"bounds stand in `{ast.unparse(base)}` and beside it")
+            )
         if is_concrete:
-            return self.read(base, type_)
-        depends = self._depend(*metadata)
+            return self.extract(base, type_)
+        depends = self._format_dependencies(*metadata)
         match type_:
-            case IntType() if not self.dependence.of(base):
-                return self._interval(metadata)
+            case IntType() if not self.dependencies.parameters_in(base):
+                return self._interval_bounds(metadata)
             case ListType():
-                raise LoweringError(self._no(f"the length of the list {depends}"))
+                raise LoweringError(self._not_a_counter_error(f"the length of the list {depends}"))
             case BagType():
-                raise LoweringError(self._no(f"what the Counter may hold {depends}"))
+                raise LoweringError(
+                    self._not_a_counter_error(f"what the Counter may hold {depends}")
+                )
             case _:
-                raise LoweringError(self._no(f"what bounds `{ast.unparse(base)}` {depends}"))
+                raise LoweringError(
+                    self._not_a_counter_error(f"what bounds `{ast.unparse(base)}` {depends}")
+                )
 
-    def _interval(self, metadata: list[ast.expr]) -> IntBounds:
+    def _interval_bounds(self, metadata: list[ast.expr]) -> IntBounds:
         ends: dict[_Side, Expr] = {}
-        for keyword, node in [pair for each in metadata for pair in self._bounds(each)]:
+        for keyword, node in [pair for each in metadata for pair in self._bound_arguments(each)]:
             side, offset = _SIDES[keyword]
-            bound = self.dependence.arithmetic.lower(node)
+            bound = self.dependencies.arithmetic.lower(node)
             if bound is None or side in ends:
-                raise LoweringError(self._unread(node))
+                raise LoweringError(self._unsupported_bound_error(node))
             ends[side] = Arith(ArithOp.ADD, bound, synthetic_literal(offset)) if offset else bound
         return IntBounds(ends.get("low"), ends.get("high"))
 
-    def _bounds(self, node: ast.expr) -> Iterator[tuple[str, ast.expr]]:
+    def _bound_arguments(self, node: ast.expr) -> Iterator[tuple[str, ast.expr]]:
         """Yield (keyword, bound) for `Interval(ge=0, le=N)`, `Ge(0)` and the like."""
         match node:
             case ast.Call(func=function, args=[], keywords=keywords) if (
-                _last_name(function) == "Interval"
+                _unqualified_name(function) == "Interval"
             ):
                 for each in keywords:
                     if each.arg not in _SIDES:
-                        raise LoweringError(self._unread(each))
+                        raise LoweringError(self._unsupported_bound_error(each))
                     yield each.arg, each.value
             case ast.Call(func=function, args=[bound], keywords=[]) if (
-                _last_name(function).lower() in _SIDES
+                _unqualified_name(function).lower() in _SIDES
             ):
-                yield _last_name(function).lower(), bound
+                yield _unqualified_name(function).lower(), bound
             case _:
-                raise LoweringError(self._unread(node))
+                raise LoweringError(self._unsupported_bound_error(node))
 
-    def _unread(self, bound: ast.AST) -> NotCounters:
-        return self._no(f"the bound `{ast.unparse(bound)}` is not followed")
+    def _unsupported_bound_error(self, bound: ast.AST) -> NonCounterField:
+        return self._not_a_counter_error(f"the bound `{ast.unparse(bound)}` is not followed")
 
-    def _no(self, reason: str) -> NotCounters:
-        return NotCounters(self.field.name, reason, span=self.field.span)
+    def _not_a_counter_error(self, reason: str) -> NonCounterField:
+        return NonCounterField(self.field.name, reason, span=self.field.span)
 
-    def _depend(self, *nodes: ast.expr) -> str:
-        names = frozenset[str]().union(*(self.dependence.of(each) for each in nodes))
+    def _format_dependencies(self, *nodes: ast.expr) -> str:
+        names = frozenset[str]().union(*(self.dependencies.parameters_in(each) for each in nodes))
         return f"depends on {format_names(names)}"
 
 
@@ -142,7 +155,7 @@ def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
                 pass
 
 
-def _last_name(node: ast.expr) -> str:
+def _unqualified_name(node: ast.expr) -> str:
     """Return the last component of a dotted name."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
@@ -151,15 +164,15 @@ def _last_name(node: ast.expr) -> str:
             return ""
 
 
-def _of_type(type_: Type) -> Bounds:
+def _concrete_bounds(type_: Type) -> Bounds:
     """Return the bounds of a type that has no symbolic parameter."""
     match type_:
         case IntType(low, high):
             ends = (None if each is None else synthetic_literal(each) for each in (low, high))
             return IntBounds(*ends)
         case MapType(value=value):
-            return MapBounds(_of_type(value))
+            return MapBounds(_concrete_bounds(value))
         case RecordType(fields=fields):
-            return RecordBounds(tuple((name, _of_type(each)) for name, each in fields))
+            return RecordBounds(tuple((name, _concrete_bounds(each)) for name, each in fields))
         case _:
             return NoSymbolicBounds()

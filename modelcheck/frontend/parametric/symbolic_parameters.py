@@ -13,11 +13,11 @@ from typing import Final
 
 from modelcheck.frontend.errors.parametric import (
     ConstantNameCollision,
-    NoInteger,
+    NonCounterField,
+    NonIntegerSymbolicParameter,
     NoSuchSymbolicParameter,
-    NotCounters,
     SymbolicDomainSize,
-    UnknownSize,
+    SymbolicSortSize,
 )
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.context import LoweringError
@@ -39,7 +39,9 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
 
-_HERE: Final = "prove the spec in the file that declares it, or declare the constant in this one"
+_OTHER_FILE_HINT: Final = (
+    "prove the spec in the file that declares it, or declare the constant in this one"
+)
 
 
 def analyse_symbolic_parameters(
@@ -53,10 +55,10 @@ def analyse_symbolic_parameters(
     or a constant of another file has the same name as one (MC346).
     """
     names = tuple(dict.fromkeys(names))
-    dependencies = dependencies_of(loaded, names, {})
-    diagnostics = [*dependencies.findings]
+    dependencies = analyse_file_dependencies(loaded, names, {})
+    diagnostics = [*dependencies.diagnostics]
     bounds: list[tuple[str, Bounds]] = []
-    annotations = _annotations(loaded, spec, dependencies)
+    annotations = _local_field_annotations(loaded, spec, dependencies)
     for field in spec.module.fields:
         try:
             bounds.append(
@@ -64,9 +66,9 @@ def analyse_symbolic_parameters(
             )
         except LoweringError as error:
             diagnostics += [each for each in [error.diagnostic] if each is not None]
-    diagnostics += _components(spec, loaded.source, annotations)
-    if not any(isinstance(each, UnknownSize) for each in diagnostics):
-        diagnostics += _symbolic_domains(loaded, spec, dependencies)
+    diagnostics += _reject_components(spec, loaded.source, annotations)
+    if not any(isinstance(each, SymbolicSortSize) for each in diagnostics):
+        diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
     constants = {*names, *(name for name, _ in dependencies.definitions)}
     diagnostics += find_name_collisions(spec.module, constants)
     if diagnostics:
@@ -74,23 +76,23 @@ def analyse_symbolic_parameters(
     return SymbolicParameters(names, dependencies.definitions, tuple(bounds))
 
 
-def dependencies_of(
+def analyse_file_dependencies(
     loaded: LoadedFile, names: tuple[str, ...], sorts: Mapping[str, SortType]
 ) -> Dependencies:
     """Analyse what in a file depends on the parameters `names`, which include `sorts`.
 
     Raises: `ConfigError` if one cannot be symbolic (MC340, MC341).
     """
-    if diagnostics := [*_invalid_names(loaded, names)]:
+    if diagnostics := [*_check_parameter_names(loaded, names)]:
         raise ConfigError(*diagnostics)
     integers = {name: each for name, each in loaded.namespace.items() if type(each) is int}
     modules = {name: module.namespace for name, module in loaded.imported.items()}
     return analyse_dependencies(loaded.source, names, integers, modules, sorts)
 
 
-def _invalid_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:
+def _check_parameter_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:
     parameters = {each.name: each for each in loaded.parameters}
-    integers = [name for name, each in parameters.items() if _kind(each) is None]
+    integers = [name for name, each in parameters.items() if _describe_non_integer(each) is None]
     available = f"it may name {', '.join(f'`{each}`' for each in integers)}"
     hint = available if integers else "declare an integer constant: `N: Final[int] = 3`"
     declared = find_parameters(loaded.tree, loaded.source)
@@ -106,22 +108,26 @@ def _invalid_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagn
                 )
             else:
                 expected, text, specific_hint = "integer", f"it is computed, as `{size}`", hint
-            yield NoInteger(name, text, specific_hint, expected, span=constant.span)
-        elif (module := _module_of(name, loaded, declared)) is not None:
-            yield NoInteger(name, f"`{module}` defines it, and this is `{loaded.name}`", _HERE)
+            yield NonIntegerSymbolicParameter(
+                name, text, specific_hint, expected, span=constant.span
+            )
+        elif (module := _defining_module(name, loaded, declared)) is not None:
+            yield NonIntegerSymbolicParameter(
+                name, f"`{module}` defines it, and this is `{loaded.name}`", _OTHER_FILE_HINT
+            )
         elif name not in parameters:
             yield NoSuchSymbolicParameter(name, did_you_mean(name, integers) or hint)
-        elif (kind := _kind(parameters[name])) is not None:
-            yield NoInteger(name, kind, hint, span=parameters[name].span)
+        elif (kind := _describe_non_integer(parameters[name])) is not None:
+            yield NonIntegerSymbolicParameter(name, kind, hint, span=parameters[name].span)
 
 
-def _module_of(name: str, loaded: LoadedFile, declared: Declarations) -> str | None:
+def _defining_module(name: str, loaded: LoadedFile, declared: Declarations) -> str | None:
     """Return the other user module that defines `name`, or `None`."""
     module = name.rpartition(".")[0] or declared.imported.get(name, "")
-    return module if module != loaded.name and loaded.authored(module) is not None else None
+    return module if module != loaded.name and loaded.user_module(module) is not None else None
 
 
-def _kind(parameter: ParameterValue) -> str | None:
+def _describe_non_integer(parameter: ParameterValue) -> str | None:
     """Describe a parameter that is neither an integer nor a sort, else return `None`."""
     match parameter:
         case ParameterValue(value=bool()):
@@ -134,7 +140,7 @@ def _kind(parameter: ParameterValue) -> str | None:
             return None
 
 
-def _annotations(
+def _local_field_annotations(
     loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Mapping[str, ast.expr]:
     """Return the annotations of the fields that are declared in the spec's own file."""
@@ -153,17 +159,17 @@ def _own_classes(
             yield dependencies.classes[cls.__name__]
 
 
-def _components(
+def _reject_components(
     spec: LoadedSpec, source: SourceFile, annotations: Mapping[str, ast.expr]
 ) -> Iterator[Diagnostic]:
     for wiring in spec.components:
         reason = f"it is a `{wiring.cls.__name__}`, and what components are given is not followed"
         annotation = annotations.get(wiring.path.partition(".")[0])
         span = spec.module.span if annotation is None else source.span(annotation)
-        yield NotCounters(wiring.path, reason, span=span)
+        yield NonCounterField(wiring.path, reason, span=span)
 
 
-def _symbolic_domains(
+def _reject_symbolic_domains(
     loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Iterator[Diagnostic]:
     actions = {each.name for each in spec.module.actions}
@@ -173,7 +179,9 @@ def _symbolic_domains(
             if not isinstance(method, ast.FunctionDef) or method.name not in actions | claims:
                 continue
             for each in method.args.args:
-                if each.annotation is not None and (parameters := dependencies.of(each.annotation)):
+                if each.annotation is not None and (
+                    parameters := dependencies.parameters_in(each.annotation)
+                ):
                     action_hint = "choose in the body: `k = oneof(range(N + 1))`"
                     claim_hint = "claim it of the state alone: not every value can be tried"
                     hint = action_hint if method.name in actions else claim_hint

@@ -17,7 +17,10 @@ from modelcheck.frontend.parametric.dependency_analysis import (
     format_names,
     symbolic_dependencies,
 )
-from modelcheck.frontend.parametric.symbolic_parameters import dependencies_of, find_name_collisions
+from modelcheck.frontend.parametric.symbolic_parameters import (
+    analyse_file_dependencies,
+    find_name_collisions,
+)
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.ir.expr import Expr
@@ -54,8 +57,11 @@ def analyse_unbounded_sorts(
     (MC342, MC343), or shares its name with another constant (MC346).
     """
     sorts = sorts_among(module, names)
-    dependencies = dependencies_of(loaded, names, sorts)
-    diagnostics = [*dependencies.findings, *_dependent_bounds(loaded, dependencies, sorts)]
+    dependencies = analyse_file_dependencies(loaded, names, sorts)
+    diagnostics = [
+        *dependencies.diagnostics,
+        *_reject_dependent_bounds(loaded, dependencies, sorts),
+    ]
     integers = tuple(name for name in names if name not in sorts)
     diagnostics += find_name_collisions(
         module, {*integers, *(name for name, _ in dependencies.definitions)}
@@ -65,20 +71,20 @@ def analyse_unbounded_sorts(
     return UnboundedSorts(sorts, integers, dependencies.definitions)
 
 
-def _dependent_bounds(
+def _reject_dependent_bounds(
     loaded: LoadedFile, dependencies: Dependencies, sorts: Mapping[str, SortType]
 ) -> Iterator[Diagnostic]:
     """Report types whose bounds depend on a parameter: they were lowered at one value of it."""
     tree = normalise_annotations(parse(loaded.source))
     dependent_names = {
-        name for name, parameters in dependencies.roots.items() if parameters - sorts.keys()
+        name for name, parameters in dependencies.by_name.items() if parameters - sorts.keys()
     }
     dependent_names |= {name for name, _ in dependencies.definitions}
 
     def is_dependent(expression: ast.expr) -> bool:
         calls = (each for each in ast.walk(expression) if isinstance(each, ast.Call))
-        return bool(_names(expression) & dependent_names) or any(
-            _names(each) & sorts.keys() for each in calls
+        return bool(_mentioned_names(expression) & dependent_names) or any(
+            _mentioned_names(each) & sorts.keys() for each in calls
         )
 
     for name, value in dependencies.aliases.items():
@@ -92,7 +98,7 @@ def _dependent_bounds(
                 description = f"the type of `{name}`"
             case _:
                 continue
-        parameters = symbolic_dependencies(annotation, dependencies.roots)
+        parameters = symbolic_dependencies(annotation, dependencies.by_name)
         text, span = ast.unparse(annotation), loaded.source.span(annotation)
         if parameters <= sorts.keys():
             yield SizeDependentSpec(
@@ -102,7 +108,7 @@ def _dependent_bounds(
             yield UnsupportedDependency(description, format_names(parameters), text, span=span)
 
 
-def _names(expression: ast.expr) -> frozenset[str]:
+def _mentioned_names(expression: ast.expr) -> frozenset[str]:
     return frozenset(each.id for each in ast.walk(expression) if isinstance(each, ast.Name))
 
 
@@ -114,7 +120,7 @@ def check_size_independent(
     Raises: `ConfigError` (MC347) at the first other difference.
     """
     for (description, text), (_, other_text) in zip(
-        _definitions(first), _definitions(second), strict=True
+        _printed_definitions(first), _printed_definitions(second), strict=True
     ):
         if text != other_text:
             lines = zip(text.splitlines(), other_text.splitlines(), strict=False)
@@ -125,7 +131,7 @@ def check_size_independent(
             )
 
 
-def _definitions(normal: NormalModule) -> Iterator[tuple[str, str]]:
+def _printed_definitions(normal: NormalModule) -> Iterator[tuple[str, str]]:
     """Yield a description and the printed IR of every type, step and claim."""
     for field in normal.module.fields:
         yield f"the type of `{field.name}`", show_type(field.type)

@@ -22,7 +22,7 @@ REPLACEMENTS: Final = {
 }
 """Hints for operators that other checkers have and this language lacks."""
 
-_ELSEWHERE: Final = {
+_HOME_MODULES: Final = {
     **dict.fromkeys(("Ge", "Gt", "Interval", "Le", "Lt", "MaxLen"), "annotated_types"),
     **dict.fromkeys(("Annotated", "Final", "NamedTuple", "TypeAlias"), "typing"),
     "Counter": "collections",
@@ -46,7 +46,7 @@ class ApiImports:
         match expression:
             case ast.Name(id=name):
                 return self.names.get(name)
-            case ast.Attribute(value=value, attr=attribute) if _dotted(value) in self.modules:
+            case ast.Attribute(value=value, attr=attribute) if _dotted_name(value) in self.modules:
                 return attribute
             case _:
                 return None
@@ -56,7 +56,7 @@ def find_api_imports(tree: ast.Module) -> ApiImports:
     """Collect the names that the imports in `tree` bind to the language API."""
     names: dict[str, str] = {}
     modules: set[str] = set()
-    for node in _statements(tree):
+    for node in _walk_statements(tree):
         match node:
             case ast.Import(names=aliases):
                 for alias in aliases:
@@ -75,7 +75,7 @@ def find_api_imports(tree: ast.Module) -> ApiImports:
     return ApiImports(names, frozenset(modules))
 
 
-def _statements(tree: ast.Module) -> Iterator[ast.AST]:
+def _walk_statements(tree: ast.Module) -> Iterator[ast.AST]:
     """Yield all statements breadth-first, skipping the far more numerous expressions."""
     level: list[ast.AST] = [tree]
     while level:
@@ -91,29 +91,31 @@ def _statements(tree: ast.Module) -> Iterator[ast.AST]:
 def check_api_names(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
     """Report the names that `tree` takes from the language API but that do not exist (MC108)."""
     return [
-        UnknownApiName(api_name, _hint(api_name), span=span)
-        for api_name, span in _uses(tree, source, find_api_imports(tree))
+        UnknownApiName(api_name, _unknown_name_hint(api_name), span=span)
+        for api_name, span in _api_references(tree, source, find_api_imports(tree))
         if api_name not in lang.__all__ and api_name not in FOR_PROGRAMS
     ]
 
 
-def _uses(tree: ast.Module, source: SourceFile, api: ApiImports) -> Iterator[tuple[str, Span]]:
+def _api_references(
+    tree: ast.Module, source: SourceFile, api: ApiImports
+) -> Iterator[tuple[str, Span]]:
     for node in walk(tree):
         match node:
             case ast.ImportFrom(module=module, names=aliases, level=0) if module in _PACKAGES:
                 for alias in aliases:
                     if alias.name not in ("*", "lang"):
                         yield alias.name, source.span(alias)
-            case ast.Attribute(value=value, attr=name) if _dotted(value) in api.modules:
+            case ast.Attribute(value=value, attr=name) if _dotted_name(value) in api.modules:
                 if name != "lang" and not name.startswith("__"):
                     yield name, source.span(node)
             case _:
                 pass
 
 
-def _hint(api_name: str) -> str:
-    if api_name in _ELSEWHERE:
-        return f"write `from {_ELSEWHERE[api_name]} import {api_name}`"
+def _unknown_name_hint(api_name: str) -> str:
+    if api_name in _HOME_MODULES:
+        return f"write `from {_HOME_MODULES[api_name]} import {api_name}`"
     return (
         REPLACEMENTS.get(api_name)
         or did_you_mean(api_name, list(lang.__all__))
@@ -121,12 +123,12 @@ def _hint(api_name: str) -> str:
     )
 
 
-def _dotted(expression: ast.expr) -> str | None:
+def _dotted_name(expression: ast.expr) -> str | None:
     match expression:
         case ast.Name(id=name):
             return name
         case ast.Attribute(value=value, attr=attribute):
-            prefix = _dotted(value)
+            prefix = _dotted_name(value)
             return prefix and f"{prefix}.{attribute}"
         case _:
             return None

@@ -16,9 +16,9 @@ from modelcheck.lang.order import in_order
 
 _N = TypeVar("_N", bound=ast.AST)
 
-_NAME: Final = "__in_order__"
-_COPIES: Final = ("list", "tuple")
-_ORDERED: Final = ("range", "sorted")
+_IN_ORDER_NAME: Final = "__in_order__"
+_SEQUENCE_CONSTRUCTORS: Final = ("list", "tuple")
+_ORDERED_BUILTINS: Final = ("range", "sorted")
 
 
 def canonicalise_iteration(tree: _N) -> _N:
@@ -29,24 +29,24 @@ def canonicalise_iteration(tree: _N) -> _N:
     for node in walk(tree):
         match node:
             case ast.comprehension(iter=iterable) | ast.For(iter=iterable):
-                node.iter = _wrapped(iterable)
-            case ast.Call(func=ast.Name(id=name), args=[only]) if name in _COPIES:
-                node.args = [_wrapped(only)]
+                node.iter = _wrap_in_order(iterable)
+            case ast.Call(func=ast.Name(id=name), args=[only]) if name in _SEQUENCE_CONSTRUCTORS:
+                node.args = [_wrap_in_order(only)]
             case _:
                 pass
     return tree
 
 
-INJECTED_GLOBALS: Final = {_NAME: in_order}
+INJECTED_GLOBALS: Final = {_IN_ORDER_NAME: in_order}
 """The globals that the rewritten code needs."""
 
 
-def _wrapped(iterable: ast.expr) -> ast.expr:
+def _wrap_in_order(iterable: ast.expr) -> ast.expr:
     match iterable:
-        case ast.Call(func=ast.Name(id=name)) if name in _ORDERED:
+        case ast.Call(func=ast.Name(id=name)) if name in _ORDERED_BUILTINS:
             return iterable
         case ast.GeneratorExp() | ast.ListComp() | ast.List() | ast.Starred():
             return iterable
         case _:
-            function = ast.copy_location(ast.Name(_NAME, ast.Load()), iterable)
+            function = ast.copy_location(ast.Name(_IN_ORDER_NAME, ast.Load()), iterable)
             return ast.copy_location(ast.Call(function, [iterable], []), iterable)

@@ -27,14 +27,14 @@ _ALLOWED_KEYWORDS: Final[Mapping[str, tuple[str, ...]]] = {
     "constraint": ("within",),
     "variant": ("breaks", "parameters", "of"),
 }
-_LITERAL: Final = {
+_LITERAL_KEYWORDS: Final = {
     ("invariant", "lemma"): bool,
     ("action", "fault"): bool,
     ("action", "hears"): str,
     ("constraint", "within"): bool,
 }
 """The keyword arguments that must be literals, with their types."""
-_NO_KIND: Final = "`@fair` is missing the kind of fairness"
+_MISSING_FAIRNESS_KIND: Final = "`@fair` is missing the kind of fairness"
 _EXAMPLES: Final[Mapping[str, str]] = {
     "action": (
         'write `@action`, `@action(fair="weak")`, `@action(by="p")`, `@action(fault=True)` '
@@ -57,33 +57,41 @@ def check_declarations(tree: ast.Module, source: SourceFile) -> list[Diagnostic]
     diagnostics: list[Diagnostic] = []
     for node in walk(tree):
         if isinstance(node, ast.ClassDef):
-            diagnostics += _missing_size(node, api, source)
+            diagnostics += _check_sort_size(node, api, source)
         if isinstance(node, ast.ClassDef | ast.FunctionDef):
             for decorator in node.decorator_list:
-                diagnostics += _misuse(decorator, api, source)
+                diagnostics += _check_decorator_arguments(decorator, api, source)
     return diagnostics
 
 
-def _missing_size(node: ast.ClassDef, api: ApiImports, source: SourceFile) -> Iterator[Diagnostic]:
+def _check_sort_size(
+    node: ast.ClassDef, api: ApiImports, source: SourceFile
+) -> Iterator[Diagnostic]:
     kinds = [api_name for base in node.bases if (api_name := api.resolve(base)) in _SORTS]
     if kinds and not any(each.arg in {None, "size"} for each in node.keywords):
         yield SortWithoutSize(node.name, str(kinds[0]), span=source.name_span(node))
 
 
-def _misuse(decorator: ast.expr, api: ApiImports, source: SourceFile) -> Iterator[Diagnostic]:
+def _check_decorator_arguments(
+    decorator: ast.expr, api: ApiImports, source: SourceFile
+) -> Iterator[Diagnostic]:
     span = source.span(decorator)
     match decorator:
         case ast.Call(func=function, args=args, keywords=keywords):
             api_name = api.resolve(function)
             if api_name == "refines":
-                if len(args) != 1 or not isinstance(args[0], ast.Name) or not _is_fair(keywords):
+                if (
+                    len(args) != 1
+                    or not isinstance(args[0], ast.Name)
+                    or not _are_valid_refines_keywords(keywords)
+                ):
                     problem = "`@refines` takes the name of one spec"
                     yield InvalidDecoratorArguments(problem, _EXAMPLES["refines"], span=span)
             elif api_name == "fair":
                 if keywords or len(args) != 1:
                     problem = "`@fair` takes only the kind of fairness"
                     if not keywords and not args:
-                        problem = _NO_KIND
+                        problem = _MISSING_FAIRNESS_KIND
                     yield InvalidDecoratorArguments(problem, _EXAMPLES["fair"], span=span)
             elif api_name in _NO_ARGUMENT_DECORATORS:
                 yield InvalidDecoratorArguments(
@@ -102,7 +110,7 @@ def _misuse(decorator: ast.expr, api: ApiImports, source: SourceFile) -> Iterato
             problem = "`@refines` does not say which spec is refined"
             yield InvalidDecoratorArguments(problem, _EXAMPLES["refines"], span=span)
         case _ if api.resolve(decorator) == "fair":
-            yield InvalidDecoratorArguments(_NO_KIND, _EXAMPLES["fair"], span=span)
+            yield InvalidDecoratorArguments(_MISSING_FAIRNESS_KIND, _EXAMPLES["fair"], span=span)
         case _ if api.resolve(decorator) == "variant":
             problem = "`@variant` is missing `breaks`"
             yield InvalidDecoratorArguments(problem, _EXAMPLES["variant"], span=span)
@@ -110,7 +118,7 @@ def _misuse(decorator: ast.expr, api: ApiImports, source: SourceFile) -> Iterato
             pass
 
 
-def _is_fair(keywords: list[ast.keyword]) -> bool:
+def _are_valid_refines_keywords(keywords: list[ast.keyword]) -> bool:
     """Return whether `keywords` is empty or only `fair=` with a bool literal."""
     match keywords:
         case []:
@@ -123,7 +131,7 @@ def _is_fair(keywords: list[ast.keyword]) -> bool:
 
 def _accepts_keyword(keyword: ast.keyword, api_name: str) -> bool:
     """Return whether the decorator accepts `keyword`, as a literal where that is required."""
-    literal_type = _LITERAL.get((api_name, keyword.arg or ""))
+    literal_type = _LITERAL_KEYWORDS.get((api_name, keyword.arg or ""))
     if literal_type is not None:
         value = keyword.value
         return (

@@ -20,9 +20,9 @@ def normalise_annotations(tree: ast.Module) -> ast.Module:
 
 class _AnnotationNormaliser(ast.NodeTransformer):
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
-        node.annotation = _type(node.annotation)
+        node.annotation = _parse_forward_references(node.annotation)
         if node.value is not None and "TypeAlias" in ast.unparse(node.annotation):
-            node.value = _type(node.value)
+            node.value = _parse_forward_references(node.value)
         return self.generic_visit(node)
 
     def visit_TypeAlias(self, node: _TypeStatement) -> ast.AST:
@@ -32,26 +32,26 @@ class _AnnotationNormaliser(ast.NodeTransformer):
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST:
         if isinstance(node.value, ast.Subscript):
-            node.value = _type(node.value)
+            node.value = _parse_forward_references(node.value)
         return self.generic_visit(node)
 
     def visit_arg(self, node: ast.arg) -> ast.AST:
         if node.annotation is not None:
-            node.annotation = _type(node.annotation)
+            node.annotation = _parse_forward_references(node.annotation)
         return node
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         if node.returns is not None:
-            node.returns = _type(node.returns)
+            node.returns = _parse_forward_references(node.returns)
         return self.generic_visit(node)
 
 
-class _StringParser(ast.NodeTransformer):
+class _ForwardReferenceParser(ast.NodeTransformer):
     def visit_Constant(self, node: ast.Constant) -> ast.expr:
         if not isinstance(node.value, str):
             return node
         try:
-            parsed = _type(ast.parse(node.value, mode="eval").body)
+            parsed = _parse_forward_references(ast.parse(node.value, mode="eval").body)
         except SyntaxError:
             return node
         for each in ast.walk(parsed):
@@ -59,5 +59,7 @@ class _StringParser(ast.NodeTransformer):
         return parsed
 
 
-def _type(node: ast.expr) -> ast.expr:
-    return cast("ast.expr", _StringParser().visit(node))  # maps expressions to expressions
+def _parse_forward_references(node: ast.expr) -> ast.expr:
+    return cast(
+        "ast.expr", _ForwardReferenceParser().visit(node)
+    )  # maps expressions to expressions

@@ -17,7 +17,7 @@ class OpaqueModule(Enum):
 
     LANGUAGE = "modelcheck itself"
     STANDARD = "the standard library, or compiled"
-    NOWHERE = "not found"
+    NOT_FOUND = "not found"
 
 
 @dataclass(frozen=True)
@@ -44,21 +44,21 @@ def find_module(name: str, folder: Path) -> Module:
         return OpaqueModule.LANGUAGE
     for module in _top_level_candidates(first, folder):
         for part in rest:
-            module = submodule(module, part)  # noqa: PLW2901  # descend one level
-        if module is not OpaqueModule.NOWHERE:
+            module = find_submodule(module, part)  # noqa: PLW2901  # descend one level
+        if module is not OpaqueModule.NOT_FOUND:
             return module
-    return OpaqueModule.NOWHERE
+    return OpaqueModule.NOT_FOUND
 
 
 def _top_level_candidates(name: str, folder: Path) -> Iterator[Module]:
     """Yield the possible locations of a top-level module, most likely first."""
-    yield _search_path((folder,), name)
-    installed = _installed(name)
+    yield _find_in_folders((folder,), name)
+    installed = _find_installed(name)
     # Packages leave stray folders such as `tests` in site-packages; try those last.
     is_folder = isinstance(installed, ModuleLocation) and installed.file is None
     if not is_folder:
         yield installed
-    yield _search_path(folder.parents, name)
+    yield _find_in_folders(folder.parents, name)
     if is_folder:
         yield installed
 
@@ -66,24 +66,24 @@ def _top_level_candidates(name: str, folder: Path) -> Iterator[Module]:
 def find_relative_module(name: str, level: int, folder: Path) -> Module:
     """Locate a relative import with `level` leading dots, from a file in `folder`."""
     above = [folder, *folder.parents][level - 1 :][:1]
-    module: Module = _package(above[0]) if above else OpaqueModule.NOWHERE
+    module: Module = _package_location(above[0]) if above else OpaqueModule.NOT_FOUND
     for part in name.split(".") if name else ():
-        module = submodule(module, part)
+        module = find_submodule(module, part)
     return module
 
 
-def submodule(module: Module, name: str) -> Module:
+def find_submodule(module: Module, name: str) -> Module:
     """Locate the submodule `name` of a package."""
-    return _search_path(module.folders, name) if isinstance(module, ModuleLocation) else module
+    return _find_in_folders(module.folders, name) if isinstance(module, ModuleLocation) else module
 
 
-def _search_path(folders: Sequence[Path], name: str) -> Module:
+def _find_in_folders(folders: Sequence[Path], name: str) -> Module:
     """Return the first module `name` in `folders`, falling back to a namespace package."""
     namespace_folders: list[Path] = []
     for folder in folders:
         inner = folder / name
         if (inner / "__init__.py").is_file():
-            return _package(inner)
+            return _package_location(inner)
         if (file := folder / f"{name}.py").is_file():
             return ModuleLocation(file.resolve(), ())
         if any((folder / f"{name}{suffix}").is_file() for suffix in all_suffixes()):
@@ -93,25 +93,25 @@ def _search_path(folders: Sequence[Path], name: str) -> Module:
     return (
         ModuleLocation(None, tuple(namespace_folders))
         if namespace_folders
-        else OpaqueModule.NOWHERE
+        else OpaqueModule.NOT_FOUND
     )
 
 
-def _package(folder: Path) -> ModuleLocation:
+def _package_location(folder: Path) -> ModuleLocation:
     file = folder / "__init__.py"
     return ModuleLocation(file.resolve() if file.is_file() else None, (folder,))
 
 
-def _installed(name: str) -> Module:
+def _find_installed(name: str) -> Module:
     """Locate an installed top-level module. For undotted names `find_spec` runs no code."""
     if name in sys.stdlib_module_names:
         return OpaqueModule.STANDARD
     try:
         module_spec = find_spec(name)
     except (ImportError, ValueError):
-        return OpaqueModule.NOWHERE
+        return OpaqueModule.NOT_FOUND
     if module_spec is None:
-        return OpaqueModule.NOWHERE
+        return OpaqueModule.NOT_FOUND
     folders = tuple(map(Path, module_spec.submodule_search_locations or ()))
     if module_spec.origin is not None and module_spec.origin.endswith(".py"):
         return ModuleLocation(Path(module_spec.origin).resolve(), folders)

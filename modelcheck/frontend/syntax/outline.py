@@ -22,25 +22,29 @@ CLAIM_DECORATORS: Final = frozenset({"invariant", "refines", "step_invariant", "
 
 
 @dataclass(frozen=True)
-class Outline:
+class SpecOutline:
     """A spec with its claims and variants, each with its line number."""
 
     name: str
     line: int
     claims: tuple[tuple[str, int], ...]
-    twins: tuple[tuple[str, int], ...]
+    variants: tuple[tuple[str, int], ...]
 
 
-def outlines(tree: ast.Module) -> list[Outline]:
+def spec_outlines(tree: ast.Module) -> list[SpecOutline]:
     """Return an outline of each spec in a module, with variants listed under their specs."""
-    classes = {each.name: each for each in specs(module_classes(tree))}
+    classes = {each.name: each for each in spec_class_nodes(module_classes(tree))}
     ancestors = {name: _local_ancestors(each, classes) for name, each in classes.items()}
     variants = [each for each in classes.values() if "variant" in decorator_names(each)]
     return [
-        Outline(
+        SpecOutline(
             name,
             node.lineno,
-            tuple({each.name: each.lineno for each in _claims(ancestors[name], classes)}.items()),
+            tuple(
+                {
+                    each.name: each.lineno for each in _claim_methods(ancestors[name], classes)
+                }.items()
+            ),
             tuple((each.name, each.lineno) for each in variants if name in ancestors[each.name]),
         )
         for name, node in classes.items()
@@ -48,11 +52,11 @@ def outlines(tree: ast.Module) -> list[Outline]:
     ]
 
 
-def specs(classes: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
+def spec_class_nodes(classes: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
     """Yield the variants and the classes that derive from `Spec` or from an earlier spec."""
     spec_names = {"Spec"}
     for each in classes:
-        if {*map(_last_name, each.bases)} & spec_names or "variant" in decorator_names(each):
+        if {*map(_unqualified_name, each.bases)} & spec_names or "variant" in decorator_names(each):
             spec_names.add(each.name)
             yield each
 
@@ -60,11 +64,12 @@ def specs(classes: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
 def decorator_names(node: ast.stmt) -> set[str]:
     decorators: Iterable[ast.expr] = getattr(node, "decorator_list", ())
     return {
-        _last_name(each.func if isinstance(each, ast.Call) else each) or "" for each in decorators
+        _unqualified_name(each.func if isinstance(each, ast.Call) else each) or ""
+        for each in decorators
     }
 
 
-def _last_name(expression: ast.expr) -> str | None:
+def _unqualified_name(expression: ast.expr) -> str | None:
     return getattr(expression, "attr", getattr(expression, "id", None))
 
 
@@ -79,13 +84,15 @@ def _local_ancestors(node: ast.ClassDef, classes: dict[str, ast.ClassDef]) -> di
         if each.arg == "of"
     )
     for base in (*node.bases, *originals):
-        name = _last_name(base)
+        name = _unqualified_name(base)
         if name in classes and name != node.name:
             ancestors |= _local_ancestors(classes[name], classes)
     return ancestors
 
 
-def _claims(lineage: Iterable[str], classes: dict[str, ast.ClassDef]) -> Iterator[ast.FunctionDef]:
+def _claim_methods(
+    lineage: Iterable[str], classes: dict[str, ast.ClassDef]
+) -> Iterator[ast.FunctionDef]:
     """Yield the claims of a spec, inherited ones first."""
     for name in reversed([*lineage]):
         for each in classes[name].body:
@@ -98,7 +105,7 @@ def spec_locations(source: SourceFile) -> dict[str, dict[str, Span]]:
 
     Raises: `SpecError` if the source is not valid Python.
     """
-    classes = {each.name: each for each in specs(module_classes(parse(source)))}
+    classes = {each.name: each for each in spec_class_nodes(module_classes(parse(source)))}
     return {
         name: {
             each.name: source.name_span(each)

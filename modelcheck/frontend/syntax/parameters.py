@@ -34,10 +34,10 @@ class RecordLiteral:
 
 LiteralValue: TypeAlias = "int | bool | EnumLiteral | RecordLiteral | tuple[LiteralValue, ...]"
 
-Known: TypeAlias = Mapping[str, tuple[str, ...] | None]
+EnumMembers: TypeAlias = Mapping[str, tuple[str, ...] | None]
 """Maps each class in a file to its members if it is an enum, else to `None`."""
 
-Kind: TypeAlias = Literal["sort", "constant", "each"]
+ParameterKind: TypeAlias = Literal["sort", "constant", "each"]
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class ParameterDeclaration:
 
     name: str
     default: LiteralValue
-    of: Kind
+    kind: ParameterKind
     node: ast.expr
     span: Span
     sort: str | None = None
@@ -57,7 +57,7 @@ class ParameterDeclaration:
 
 
 @dataclass(frozen=True)
-class Computed:
+class ComputedDeclaration:
     """A constant or a size that is not a literal."""
 
     name: str
@@ -74,8 +74,8 @@ class Declarations:
     """
 
     parameters: Mapping[str, ParameterDeclaration]
-    computed: Mapping[str, Computed]
-    enums: Known
+    computed: Mapping[str, ComputedDeclaration]
+    enums: EnumMembers
     imported: Mapping[str, str]
     plain: frozenset[str]
 
@@ -87,7 +87,7 @@ class ParameterValue:
     name: str
     value: object
     default: object
-    of: Kind
+    of: ParameterKind
     span: Span
 
 
@@ -95,24 +95,24 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
     """Return the top-level declarations of `tree`, in source order."""
     api = find_api_imports(tree)
     enums = {
-        node.name: _members(node) if any(map(_is_enum, node.bases)) else None
+        node.name: _enum_member_names(node) if any(map(_is_enum_base, node.bases)) else None
         for node in tree.body
         if isinstance(node, ast.ClassDef)
     }
     parameters: dict[str, ParameterDeclaration] = {}
-    computed: dict[str, Computed] = {}
+    computed: dict[str, ComputedDeclaration] = {}
     for node in tree.body:
-        declaration = _declaration(node, api, enums, source)
+        declaration = _parse_declaration(node, api, enums, source)
         if isinstance(declaration, ParameterDeclaration):
             parameters[declaration.name] = declaration
-        elif isinstance(declaration, Computed):
+        elif isinstance(declaration, ComputedDeclaration):
             computed[declaration.name] = declaration
     return Declarations(
         parameters,
         {name: each for name, each in computed.items() if name not in parameters},
         enums,
-        _imports(tree),
-        frozenset(_plain(tree)),
+        _imported_names(tree),
+        frozenset(_assigned_names(tree)),
     )
 
 
@@ -124,7 +124,9 @@ def substitute_parameters(
     Requires: `tree` was parsed from `source` and is not shared.
     """
     declared = find_parameters(tree, source).parameters
-    substituter = _Substituter({id(declared[name].node): value for name, value in values.items()})
+    substituter = _LiteralSubstituter(
+        {id(declared[name].node): value for name, value in values.items()}
+    )
     for statement in tree.body:
         substituter.visit(statement)
     return tree
@@ -138,16 +140,16 @@ def substitute_matching(
     matching = {
         name: value
         for name, value in values.items()
-        if name in declared and _kind(declared[name].default) == _kind(value)
+        if name in declared and _literal_type(declared[name].default) == _literal_type(value)
     }
     return substitute_parameters(tree, source, matching)
 
 
-def _kind(value: LiteralValue) -> type | str:
+def _literal_type(value: LiteralValue) -> type | str:
     return value.enum if isinstance(value, EnumLiteral) else type(value)
 
 
-class _Substituter(ast.NodeTransformer):
+class _LiteralSubstituter(ast.NodeTransformer):
     """Replaces expression nodes, identified by `id`, with literals."""
 
     def __init__(self, values: Mapping[int, LiteralValue]) -> None:
@@ -155,70 +157,76 @@ class _Substituter(ast.NodeTransformer):
 
     def visit(self, node: ast.AST) -> ast.AST:
         if id(node) in self.values and isinstance(node, ast.expr):
-            literal = _expression(self.values[id(node)])
+            literal = _literal_to_ast(self.values[id(node)])
             return ast.fix_missing_locations(ast.copy_location(literal, node))
         if isinstance(node, ast.AnnAssign | ast.ClassDef | ast.Call | ast.keyword):
             return self.generic_visit(node)
         return node  # nothing deeper declares a parameter
 
 
-def _expression(value: LiteralValue) -> ast.expr:
+def _literal_to_ast(value: LiteralValue) -> ast.expr:
     match value:
         case EnumLiteral(enum, name):
             return ast.Attribute(ast.Name(enum, ast.Load()), name, ast.Load())
         case RecordLiteral(record, parts):
-            return ast.Call(ast.Name(record, ast.Load()), [_expression(each) for each in parts], [])
+            return ast.Call(
+                ast.Name(record, ast.Load()), [_literal_to_ast(each) for each in parts], []
+            )
         case tuple():
-            return ast.Tuple([_expression(each) for each in value], ast.Load())
+            return ast.Tuple([_literal_to_ast(each) for each in value], ast.Load())
         case _:
             return ast.Constant(value)
 
 
-def _declaration(
-    node: ast.stmt, api: ApiImports, enums: Known, source: SourceFile
-) -> ParameterDeclaration | Computed | None:
+def _parse_declaration(
+    node: ast.stmt, api: ApiImports, enums: EnumMembers, source: SourceFile
+) -> ParameterDeclaration | ComputedDeclaration | None:
     match node:
         case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation, value=ast.expr() as it):
-            return _constant(name, it, api, enums, source) if _is_final(annotation) else None
+            return (
+                _parse_constant(name, it, api, enums, source)
+                if _is_final_annotation(annotation)
+                else None
+            )
         case ast.ClassDef(name=name, bases=bases, keywords=keywords):
             sizes = [each.value for each in keywords if each.arg == "size"]
             if not sizes or all(
                 api.resolve(base) not in ("Symmetric", "Ordered") for base in bases
             ):
                 return None
-            size = _literal(sizes[0], {})
+            size = _parse_literal(sizes[0], {})
             if type(size) is int:
                 return ParameterDeclaration(name, size, "sort", sizes[0], source.span(sizes[0]))
-            return Computed(name, sizes[0], source.span(sizes[0]))
+            return ComputedDeclaration(name, sizes[0], source.span(sizes[0]))
         case _:
             return None
 
 
-def _constant(
+def _parse_constant(
     name: str,
     value: ast.expr,
     api: ApiImports,
-    enums: Known,
+    enums: EnumMembers,
     source: SourceFile,
-) -> ParameterDeclaration | Computed:
-    literal = _literal(value, enums)
+) -> ParameterDeclaration | ComputedDeclaration:
+    literal = _parse_literal(value, enums)
     if literal is not None:
         return ParameterDeclaration(name, literal, "constant", value, source.span(value))
     match value:
         case ast.Call(lineno=line, func=func, args=[ast.Name(id=sort), ast.expr() as values]) if (
             api.resolve(func) == "each"
         ):
-            literal = _literal(values, {})
+            literal = _parse_literal(values, {})
             if isinstance(literal, tuple) and all(type(each) is int for each in literal):
                 return ParameterDeclaration(
                     name, literal, "each", values, source.span(values), sort, line
                 )
         case _:
             pass
-    return Computed(name, value, source.span(value))
+    return ComputedDeclaration(name, value, source.span(value))
 
 
-def _literal(node: ast.expr, enums: Known) -> LiteralValue | None:
+def _parse_literal(node: ast.expr, enums: EnumMembers) -> LiteralValue | None:
     match node:
         case ast.Constant(value=bool() | int() as value):
             return value
@@ -227,54 +235,56 @@ def _literal(node: ast.expr, enums: Known) -> LiteralValue | None:
         case ast.Attribute(value=ast.Name(id=enum), attr=name) if name in (enums.get(enum) or ()):
             return EnumLiteral(enum, name)
         case ast.Tuple(elts=parts):
-            elements = _parts(parts, enums) or ()
-            return elements if len({shape_of(each) for each in elements}) == 1 else None
+            elements = _parse_tuple_elements(parts, enums) or ()
+            return elements if len({literal_shape(each) for each in elements}) == 1 else None
         case _:
             return None
 
 
-def _inner(node: ast.expr, enums: Known) -> LiteralValue | None:
+def _parse_tuple_element(node: ast.expr, enums: EnumMembers) -> LiteralValue | None:
     """Parse an element of a tuple literal, where records and mixed tuples are allowed."""
     match node:
         case ast.Tuple(elts=[_, *_] as parts):
-            return _parts(parts, enums)
+            return _parse_tuple_elements(parts, enums)
         case ast.Call(func=ast.Name(id=name), args=[_, *_] as parts, keywords=[]) if (
             enums.get(name, ()) is None
         ):
-            elements = _parts(parts, enums)
+            elements = _parse_tuple_elements(parts, enums)
             return None if elements is None else RecordLiteral(name, elements)
         case _:
-            return _literal(node, enums)
+            return _parse_literal(node, enums)
 
 
-def _parts(nodes: list[ast.expr], enums: Known) -> tuple[LiteralValue, ...] | None:
-    values = [_inner(each, enums) for each in nodes]
+def _parse_tuple_elements(
+    nodes: list[ast.expr], enums: EnumMembers
+) -> tuple[LiteralValue, ...] | None:
+    values = [_parse_tuple_element(each, enums) for each in nodes]
     literals = tuple(each for each in values if each is not None)
     return literals if len(literals) == len(values) else None
 
 
-def shape_of(value: LiteralValue) -> object:
+def literal_shape(value: LiteralValue) -> object:
     """Return the structural type of `value`, which all elements of a tuple must share."""
     match value:
         case tuple():
-            return tuple(map(shape_of, value))
+            return tuple(map(literal_shape, value))
         case RecordLiteral(record):
             return record
         case _:
-            return _kind(value)
+            return _literal_type(value)
 
 
-def _is_final(annotation: ast.expr) -> bool:
+def _is_final_annotation(annotation: ast.expr) -> bool:
     match annotation:
         case ast.Name(id="Final") | ast.Attribute(attr="Final"):
             return True
         case ast.Subscript(value=value):
-            return _is_final(value)
+            return _is_final_annotation(value)
         case _:
             return False
 
 
-def _is_enum(base: ast.expr) -> bool:
+def _is_enum_base(base: ast.expr) -> bool:
     match base:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name in ("Enum", "IntEnum", "StrEnum")
@@ -282,7 +292,7 @@ def _is_enum(base: ast.expr) -> bool:
             return False
 
 
-def _members(node: ast.ClassDef) -> tuple[str, ...]:
+def _enum_member_names(node: ast.ClassDef) -> tuple[str, ...]:
     return tuple(
         target.id
         for statement in node.body
@@ -292,7 +302,7 @@ def _members(node: ast.ClassDef) -> tuple[str, ...]:
     )
 
 
-def _imports(tree: ast.Module) -> dict[str, str]:
+def _imported_names(tree: ast.Module) -> dict[str, str]:
     return {
         alias.asname or alias.name: f"{'.' * node.level}{node.module or ''}"
         for node in tree.body
@@ -301,7 +311,7 @@ def _imports(tree: ast.Module) -> dict[str, str]:
     }
 
 
-def _plain(tree: ast.Module) -> list[str]:
+def _assigned_names(tree: ast.Module) -> list[str]:
     names: list[str] = []
     for node in tree.body:
         match node:

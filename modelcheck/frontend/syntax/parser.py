@@ -32,7 +32,7 @@ def read_source(path: Path, display_path: str) -> SourceFile:
         encoding, _ = tokenize.detect_encoding(lines.readline)
         return SourceFile(display_path, data.decode(encoding))
     except (SyntaxError, LookupError, UnicodeError) as error:
-        reason = _undecodable(error, data)
+        reason = _describe_decode_error(error, data)
         raise SpecError(
             InvalidSyntax(
                 reason, "save the file as UTF-8 text", span=Span(display_path, 0, 0, 0, 0)
@@ -58,7 +58,7 @@ def parse(source: SourceFile) -> ast.Module:
     except SyntaxError as error:
         raise SpecError(syntax_diagnostic(error, source)) from None
     except (RecursionError, MemoryError):
-        raise SpecError(_too_deep(source)) from None
+        raise SpecError(_nesting_diagnostic(source)) from None
 
 
 def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeType:
@@ -74,7 +74,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
     except SyntaxError as error:
         raise SpecError(syntax_diagnostic(error, source, in_bytes=True)) from None
     except (RecursionError, MemoryError):
-        raise SpecError(_too_deep(source)) from None
+        raise SpecError(_nesting_diagnostic(source)) from None
 
 
 # NOTE(syntax-offsets): CPython's parser counts the columns of a `SyntaxError` in characters,
@@ -92,7 +92,9 @@ def syntax_diagnostic(
     start, end = error.offset or 0, error.end_offset or 0
     text = error.text or ""
     if in_bytes or "\n" in text.rstrip("\n"):
-        start, end = (_column(line, each, "" if in_bytes else text) for each in (start, end))
+        start, end = (
+            _offset_to_column(line, each, "" if in_bytes else text) for each in (start, end)
+        )
     if start < 1 or isinstance(error, IndentationError):
         start, end = indent, 0
     if error.end_lineno != error.lineno or end <= start:
@@ -104,7 +106,7 @@ def syntax_diagnostic(
     return InvalidSyntax(error.msg, span=span)
 
 
-def _column(line: str, offset: int, text: str) -> int:
+def _offset_to_column(line: str, offset: int, text: str) -> int:
     """Convert a byte offset in `line` to a column; see NOTE(syntax-offsets) for `text`."""
     if offset < 1:
         return 0
@@ -157,7 +159,7 @@ def _suggest_path(path: Path) -> str:
     )
 
 
-def _undecodable(error: Exception, data: bytes) -> str:
+def _describe_decode_error(error: Exception, data: bytes) -> str:
     match error:
         case UnicodeDecodeError(start=start, encoding=encoding):
             line = data.count(b"\n", 0, start) + 1
@@ -168,5 +170,5 @@ def _undecodable(error: Exception, data: bytes) -> str:
             return str(error)
 
 
-def _too_deep(source: SourceFile) -> InvalidSyntax:
+def _nesting_diagnostic(source: SourceFile) -> InvalidSyntax:
     return InvalidSyntax(_TOO_DEEP, _NESTING_HINT, span=Span(source.path, 0, 0, 0, 0))

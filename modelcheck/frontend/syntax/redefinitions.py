@@ -30,27 +30,27 @@ def find_redefinitions(
     definitions: dict[str, ast.ClassDef] = {}
     for each in module_classes(tree):
         if each.name not in spec_names:
-            yield from _redefinitions(each.body, api, source)
+            yield from _check_block(each.body, api, source)
         elif definitions.setdefault(each.name, each) is not each:
             yield _duplicate_name_error(each, definitions[each.name], source)
     for block in scope_blocks(tree.body):
         others = [each for each in block if getattr(each, "name", None) not in spec_names]
-        yield from _redefinitions(others, api, source)
+        yield from _check_block(others, api, source)
 
 
-def _redefinitions(
+def _check_block(
     body: Sequence[ast.stmt], api: ApiImports, source: SourceFile
 ) -> Iterator[Diagnostic]:
     definitions: dict[str, ast.stmt] = {}
     for statement in body:
-        for name in _used(statement):
+        for name in _names_read(statement):
             definitions.pop(name, None)
-        name = _defined(statement, api)
+        name = _defined_name(statement, api)
         if name is not None and definitions.setdefault(name, statement) is not statement:
             yield _duplicate_name_error(statement, definitions[name], source)
 
 
-def _defined(statement: ast.stmt, api: ApiImports) -> str | None:
+def _defined_name(statement: ast.stmt, api: ApiImports) -> str | None:
     """Return the name that `statement` defines, unless the object may have escaped."""
     match statement:
         case ast.ClassDef(name=name):
@@ -64,7 +64,7 @@ def _defined(statement: ast.stmt, api: ApiImports) -> str | None:
             return None
 
 
-def _used(statement: ast.stmt) -> Iterator[str]:
+def _names_read(statement: ast.stmt) -> Iterator[str]:
     """Yield the names that `statement` reads immediately, not in bodies or annotations."""
     match statement:
         case ast.FunctionDef(decorator_list=decorators, args=arguments):
@@ -72,7 +72,7 @@ def _used(statement: ast.stmt) -> Iterator[str]:
         case ast.ClassDef(decorator_list=decorators, bases=bases, keywords=keywords, body=body):
             parts = [*decorators, *bases, *(each.value for each in keywords)]
             for each in body:
-                yield from _used(each)
+                yield from _names_read(each)
         case ast.AnnAssign(value=value):
             parts = () if value is None else (value,)
         case _:

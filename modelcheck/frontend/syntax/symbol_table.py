@@ -37,7 +37,7 @@ class ImportRef:
         """The module's name as written in the import."""
         return f"{'.' * self.level}{self.module}"
 
-    def place(self, folder: Path) -> Module:
+    def locate(self, folder: Path) -> Module:
         """Locate the module, as imported by a file in `folder`."""
         if self.level:
             return find_relative_module(self.module, self.level, folder)
@@ -66,7 +66,7 @@ def read_symbols(path: Path) -> ModuleSymbols:
     names: dict[str, tuple[Binding, ...]] = {}
     starred: list[ImportRef] = []
     for statement in scope_statements(tree.body):
-        for name, binding in _bound(statement):
+        for name, binding in _statement_bindings(statement):
             if name == "*" and isinstance(binding, ImportRef):
                 starred.append(binding)
             else:
@@ -74,7 +74,7 @@ def read_symbols(path: Path) -> ModuleSymbols:
     return ModuleSymbols(path.parent, tree, names, tuple(starred))
 
 
-def _bound(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
+def _statement_bindings(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
     """Yield each name that `statement` binds, with its binding."""
     match statement:
         case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
@@ -88,20 +88,20 @@ def _bound(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
                 yield each.asname or each.name, ImportRef(module or "", level, each.name)
         case ast.Assign(targets=targets, value=value):
             for each in targets:
-                yield from ((name, value) for name in _stored(each))
+                yield from ((name, value) for name in _target_names(each))
         case ast.AnnAssign(target=target, value=ast.expr() as value):
-            yield from ((name, value) for name in _stored(target))
+            yield from ((name, value) for name in _target_names(target))
         case ast.For(target=target):
-            yield from ((name, statement) for name in _stored(target))
+            yield from ((name, statement) for name in _target_names(target))
         case ast.With(items=items):
             for each in items:
                 if each.optional_vars is not None:
-                    yield from ((name, statement) for name in _stored(each.optional_vars))
+                    yield from ((name, statement) for name in _target_names(each.optional_vars))
         case _:
             pass
 
 
-def _stored(target: ast.expr) -> Iterator[str]:
+def _target_names(target: ast.expr) -> Iterator[str]:
     return (each.id for each in ast.walk(target) if isinstance(each, ast.Name))
 
 
@@ -113,21 +113,21 @@ def imports_language(path: Path, text: str, seen: set[Path]) -> bool:
     """
     seen.add(path)
     for line in _IMPORT.finditer(text):
-        for each in _imported(line[1], line[2]):
-            match each.place(path.parent):
+        for each in _parse_import_line(line[1], line[2]):
+            match each.locate(path.parent):
                 case OpaqueModule.LANGUAGE:
                     return True
                 case ModuleLocation(file=Path() as file) if file not in seen and _is_user_module(
                     file
                 ):
-                    if imports_language(file, _raw(file), seen):
+                    if imports_language(file, _read_or_empty(file), seen):
                         return True
                 case _:
                     pass
     return False
 
 
-def _imported(keyword: str, rest: str) -> Iterator[ImportRef]:
+def _parse_import_line(keyword: str, rest: str) -> Iterator[ImportRef]:
     first, *others = _NAME.findall(rest) or [""]
     if keyword == "import":
         yield from (ImportRef(each) for each in (first, *others) if each.strip("."))
@@ -143,7 +143,7 @@ def _is_user_module(file: Path) -> bool:
     return "site-packages" not in file.parts
 
 
-def _raw(file: Path) -> str:
+def _read_or_empty(file: Path) -> str:
     try:
         return read_source(file, str(file)).text
     except (SpecError, ConfigError):

@@ -47,7 +47,7 @@ def scope_blocks(body: list[ast.stmt]) -> Iterator[list[ast.stmt]]:
     """Yield `body` and its nested blocks, without entering classes or functions."""
     yield body
     for statement in body:
-        for block in _blocks(statement):
+        for block in _nested_blocks(statement):
             yield from scope_blocks(block)
 
 
@@ -55,7 +55,7 @@ def scope_statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
     """Yield the statements of `body` recursively, without entering classes or functions."""
     for statement in body:
         yield statement
-        for block in _blocks(statement):
+        for block in _nested_blocks(statement):
             yield from scope_statements(block)
 
 
@@ -64,7 +64,7 @@ def module_classes(tree: ast.Module) -> Iterator[ast.ClassDef]:
     return (each for each in scope_statements(tree.body) if isinstance(each, ast.ClassDef))
 
 
-def _blocks(statement: ast.stmt) -> Iterator[list[ast.stmt]]:
+def _nested_blocks(statement: ast.stmt) -> Iterator[list[ast.stmt]]:
     match statement:
         case ast.Try() | ast.TryStar():
             yield statement.body

@@ -75,7 +75,7 @@ def render(doc: Doc, width: int, column: int = 0) -> list[str]:
             case Nest(by, inner):
                 pending.append((indent + by, broken, inner))
             case Group(inner):
-                fits = not broken or used + _flat_width(inner) + _tail(pending) <= width
+                fits = not broken or used + _flat_width(inner) + _trailing_width(pending) <= width
                 pending.append((indent, not fits, inner))
             case tuple():
                 pending.extend((indent, broken, part) for part in reversed(current))
@@ -99,31 +99,31 @@ def _flat_width(doc: Doc) -> int:
     return len(render_flat(doc))
 
 
-def _tail(pending: list[tuple[int, bool, Doc]]) -> int:
+def _trailing_width(pending: list[tuple[int, bool, Doc]]) -> int:
     """Return the width of the pending text before the next break, such as closing brackets."""
     width = 0
     for _, broken, doc in reversed(pending):
-        part, ended = _until_line(doc, broken=broken)
+        part, ended = _width_until_break(doc, broken=broken)
         width += part
         if ended:
             break
     return width
 
 
-def _until_line(doc: Doc, *, broken: bool) -> tuple[int, bool]:
+def _width_until_break(doc: Doc, *, broken: bool) -> tuple[int, bool]:
     match doc:
         case str():
             return len(doc), False
         case Line(flat):
             return (0, True) if broken else (len(flat), False)
         case Nest(_, inner):
-            return _until_line(inner, broken=broken)
+            return _width_until_break(inner, broken=broken)
         case Group(inner):
-            return _until_line(inner, broken=True)
+            return _width_until_break(inner, broken=True)
         case tuple():
             width = 0
             for part in doc:
-                more, ended = _until_line(part, broken=broken)
+                more, ended = _width_until_break(part, broken=broken)
                 width += more
                 if ended:
                     return width, True

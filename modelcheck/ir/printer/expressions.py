@@ -91,18 +91,18 @@ if TYPE_CHECKING:
 class NameContext:
     """Maps each local that holds a fold's result to the names of the fold's accumulators."""
 
-    loops: Mapping[str, tuple[str, ...]]
+    fold_names: Mapping[str, tuple[str, ...]]
 
-    def within(self, name: str, value: Expr) -> NameContext:
+    def with_binding(self, name: str, value: Expr) -> NameContext:
         """Return the context after binding `name` to `value`."""
         names = fold_result_names(value)
-        return self if names is None else NameContext({**self.loops, name: names})
+        return self if names is None else NameContext({**self.fold_names, name: names})
 
-    def item(self, operand: Expr, index: int) -> str:
+    def format_item_selector(self, operand: Expr, index: int) -> str:
         """Return the selector for a tuple item: the user's variable name, else the index."""
         while isinstance(operand, Narrow):
             operand = operand.operand
-        names = self.loops.get(operand.name) if isinstance(operand, Local) else None
+        names = self.fold_names.get(operand.name) if isinstance(operand, Local) else None
         return f".{names[index]}" if names else f"[{index}]"
 
 
@@ -123,68 +123,78 @@ def show_expr(expr: Expr) -> str:
 
 def expr_doc(expr: Expr, naming: NameContext = EMPTY_CONTEXT) -> Doc:
     """Return `expr` as a breakable document."""
-    return _Printer(naming).at(expr, Precedence.LET)
+    return _Printer(naming).format_at_precedence(expr, Precedence.LET)
 
 
 def comprehension_doc(element: Doc, generators: tuple[Generator, ...]) -> Doc:
     """Return `element for ... in ... if ...` for an already formatted element."""
-    return _Printer(EMPTY_CONTEXT).clauses(element, generators)
+    return _Printer(EMPTY_CONTEXT).format_generators(element, generators)
 
 
 @dataclass(frozen=True, slots=True)
 class _Printer:
     naming: NameContext
 
-    def at(self, expr: Expr, level: Precedence) -> Doc:
+    def format_at_precedence(self, expr: Expr, level: Precedence) -> Doc:
         """Format `expr`, in parentheses if it binds less tightly than `level`."""
-        doc = self.text(expr)
+        doc = self.format_bare(expr)
         return bracket("(", doc, ")") if precedence_of(expr) < level else doc
 
-    def text(self, expr: Expr) -> Doc:  # noqa: PLR0915  # one case per node
+    def format_bare(self, expr: Expr) -> Doc:  # noqa: PLR0915  # one case per node
         match expr:
             case Narrow(operand) | CoverageProbe(operand):
-                return self.text(operand)
+                return self.format_bare(operand)
             case Let(name, value, body):
-                head = (f"let {name} = ", Nest(4, self.at(value, Precedence.CONDITIONAL)))
-                inside = _Printer(self.naming.within(name, value))
-                return Group((head, LINE, "in ", inside.at(body, Precedence.LET)))
+                head = (
+                    f"let {name} = ",
+                    Nest(4, self.format_at_precedence(value, Precedence.CONDITIONAL)),
+                )
+                inside = _Printer(self.naming.with_binding(name, value))
+                return Group((head, LINE, "in ", inside.format_at_precedence(body, Precedence.LET)))
             case Fold():
-                return self.fold(expr)
+                return self.format_fold(expr)
             case TupleItem(Fold(names=(_,)) as loop):
-                return self.fold(loop)
+                return self.format_fold(loop)
             # Operators
             case Conditional(test, then, otherwise):
                 parts = (
-                    self.at(then, Precedence.OR),
-                    Nest(4, (LINE, "if ", self.at(test, Precedence.OR))),
-                    Nest(4, (LINE, "else ", self.at(otherwise, Precedence.CONDITIONAL))),
+                    self.format_at_precedence(then, Precedence.OR),
+                    Nest(4, (LINE, "if ", self.format_at_precedence(test, Precedence.OR))),
+                    Nest(
+                        4,
+                        (
+                            LINE,
+                            "else ",
+                            self.format_at_precedence(otherwise, Precedence.CONDITIONAL),
+                        ),
+                    ),
                 )
                 return Group(parts)
             case Or(operands):
-                return self.chain(operands, "or", Precedence.AND)
+                return self.format_boolean_chain(operands, "or", Precedence.AND)
             case And(operands):
-                return self.chain(operands, "and", Precedence.NOT)
+                return self.format_boolean_chain(operands, "and", Precedence.NOT)
             case Not(Membership(element, container)):
-                return self.infix(expr, element, "not in", container)
+                return self.format_infix(expr, element, "not in", container)
             case Not(operand):
-                return ("not ", self.at(operand, Precedence.NOT))
+                return ("not ", self.format_at_precedence(operand, Precedence.NOT))
             case Compare(op, left, right):
-                return self.infix(expr, left, _relation(expr, op), right)
+                return self.format_infix(expr, left, _comparison_symbol(expr, op), right)
             case Membership(element, container):
-                return self.infix(expr, element, "in", container)
+                return self.format_infix(expr, element, "in", container)
             case SetBinary(op, left, right) | Arith(op, left, right):
-                return self.infix(expr, left, op.value, right)
+                return self.format_infix(expr, left, op.value, right)
             case BagBinary(op, left, right):
-                return self.infix(expr, left, "+" if op is BagOp.UPDATE else op.value, right)
+                return self.format_infix(expr, left, "+" if op is BagOp.UPDATE else op.value, right)
             case Merge(left, right):
-                return self.infix(expr, left, "|", right)
+                return self.format_infix(expr, left, "|", right)
             case Concat(left, right):
-                return self.infix(expr, left, "+", right)
+                return self.format_infix(expr, left, "+", right)
             case Negate(operand):
-                return ("-", self.at(operand, Precedence.NEGATE))
+                return ("-", self.format_at_precedence(operand, Precedence.NEGATE))
             # Names, fields and subscripts
             case Literal():
-                return _literal(expr)
+                return _format_literal(expr)
             case Constant(name) | Local(name):
                 return name
             case FieldRead(name, old):
@@ -193,119 +203,170 @@ class _Printer:
                 return of.name
             case MakeRecord(values, type_) if is_tuple(type_.name):
                 comma = "," if len(values) == 1 else ""
-                return bracket("(", (self.listed(values), comma), ")")
+                return bracket("(", (self.format_comma_separated(values), comma), ")")
             case MakeRecord(values, type_):
-                return self.call(type_.name, values)
+                return self.format_call(type_.name, values)
             case Attribute(operand, name):
-                return (self.at(operand, Precedence.ATOM), format_selector(name))
+                return (self.format_at_precedence(operand, Precedence.ATOM), format_selector(name))
             case TupleItem(operand, index):
-                return (self.at(operand, Precedence.ATOM), self.naming.item(operand, index))
+                return (
+                    self.format_at_precedence(operand, Precedence.ATOM),
+                    self.naming.format_item_selector(operand, index),
+                )
             case IsInstance(operand, options):
                 names = ", ".join(map(show_type, options))
                 classes = names if len(options) == 1 else f"({names})"
-                return ("isinstance(", self.at(operand, Precedence.CONDITIONAL), f", {classes})")
+                return (
+                    "isinstance(",
+                    self.format_at_precedence(operand, Precedence.CONDITIONAL),
+                    f", {classes})",
+                )
             case Total(operand):
-                return (self.at(operand, Precedence.ATOM), ".total()")
+                return (self.format_at_precedence(operand, Precedence.ATOM), ".total()")
             case Lookup(operand, key) | Index(operand, key):
                 return (
-                    self.at(operand, Precedence.ATOM),
+                    self.format_at_precedence(operand, Precedence.ATOM),
                     "[",
-                    self.at(key, Precedence.CONDITIONAL),
+                    self.format_at_precedence(key, Precedence.CONDITIONAL),
                     "]",
                 )
             case GetOr(operand, key, Literal(None)):
-                return self.method(operand, "get", key)
+                return self.format_method_call(operand, "get", key)
             case GetOr(operand, key, default):
-                return self.method(operand, "get", key, default)
+                return self.format_method_call(operand, "get", key, default)
             case CountOf(operand, element):
                 if isinstance(operand.type, BagType):
-                    inner = self.at(element, Precedence.CONDITIONAL)
-                    return (self.at(operand, Precedence.ATOM), "[", inner, "]")
-                return self.method(operand, "count", element)
+                    inner = self.format_at_precedence(element, Precedence.CONDITIONAL)
+                    return (self.format_at_precedence(operand, Precedence.ATOM), "[", inner, "]")
+                return self.format_method_call(operand, "count", element)
             case IndexOf(operand, element):
-                return self.method(operand, "index", element)
+                return self.format_method_call(operand, "index", element)
             case Slice(operand, start, stop):
-                low = "" if start is None else self.at(start, Precedence.CONDITIONAL)
-                high = "" if stop is None else (" ", self.at(stop, Precedence.CONDITIONAL))
-                return (self.at(operand, Precedence.ATOM), "[", low, ":", high, "]")
+                low = (
+                    ""
+                    if start is None
+                    else self.format_at_precedence(start, Precedence.CONDITIONAL)
+                )
+                high = (
+                    ""
+                    if stop is None
+                    else (" ", self.format_at_precedence(stop, Precedence.CONDITIONAL))
+                )
+                return (
+                    self.format_at_precedence(operand, Precedence.ATOM),
+                    "[",
+                    low,
+                    ":",
+                    high,
+                    "]",
+                )
             case Keys(operand):
-                return self.at(operand, Precedence.ATOM)
+                return self.format_at_precedence(operand, Precedence.ATOM)
             case MapValues(operand):
-                return self.method(operand, "values")
+                return self.format_method_call(operand, "values")
             case Items(operand):
-                return self.method(operand, "items")
+                return self.format_method_call(operand, "items")
             # Collections
             case SetLiteral(elements, type_):
-                return _set_text(self.listed(elements), type_, empty=not elements)
+                return _set_literal_doc(
+                    self.format_comma_separated(elements), type_, empty=not elements
+                )
             case ListLiteral(elements):
-                return bracket("[", self.listed(elements), "]")
+                return bracket("[", self.format_comma_separated(elements), "]")
             case MakeTuple(items):
                 comma = "," if len(items) == 1 else ""
-                return bracket("(", (self.listed(items), comma), ")")
+                return bracket("(", (self.format_comma_separated(items), comma), ")")
             case MapLiteral(items, type_):
-                pairs = join([self.pair(key, value) for key, value in items], (",", LINE))
-                return _map_text("{}" if not items else bracket("{", pairs, "}"), type_)
+                pairs = join(
+                    [self.format_key_value(key, value) for key, value in items], (",", LINE)
+                )
+                return _map_literal_doc("{}" if not items else bracket("{", pairs, "}"), type_)
             case SetComprehension(element, generators, type_):
-                return _set_text(self.comprehension(element, generators), type_, empty=False)
+                return _set_literal_doc(
+                    self.format_comprehension(element, generators), type_, empty=False
+                )
             case ListComprehension(element, generators, type_):
-                inner = self.comprehension(element, generators)
+                inner = self.format_comprehension(element, generators)
                 is_generator = isinstance(type_, IterableType)
                 return bracket("(", inner, ")") if is_generator else bracket("[", inner, "]")
             case MapComprehension(key, value, generators, type_):
-                inner = self.clauses(self.pair(key, value), generators)
-                return _map_text(bracket("{", inner, "}"), type_)
+                inner = self.format_generators(self.format_key_value(key, value), generators)
+                return _map_literal_doc(bracket("{", inner, "}"), type_)
             case Quantified(quantifier, body, generators):
-                return bracket(f"{quantifier.value}(", self.comprehension(body, generators), ")")
+                return bracket(
+                    f"{quantifier.value}(", self.format_comprehension(body, generators), ")"
+                )
             case Store(operand, key, value, type_):
                 if not isinstance(type_, MapType):
-                    return self.call("updated", (operand, key, value))
-                inner = ("**", self.at(operand, Precedence.UNION), ",", LINE, self.pair(key, value))
-                return _map_text(bracket("{", inner, "}"), type_)
+                    return self.format_call("updated", (operand, key, value))
+                inner = (
+                    "**",
+                    self.format_at_precedence(operand, Precedence.UNION),
+                    ",",
+                    LINE,
+                    self.format_key_value(key, value),
+                )
+                return _map_literal_doc(bracket("{", inner, "}"), type_)
             # Function calls
             case Size(operand):
-                return self.call("len", (operand,))
+                return self.format_call("len", (operand,))
             case Sum(operand):
-                return self.over("sum", operand)
+                return self.format_call_on_iterable("sum", operand)
             case MinMax(extremum, operand, default):
-                return self.over(extremum.value, operand, default=default)
+                return self.format_call_on_iterable(extremum.value, operand, default=default)
             case UniqueElement(operand, default):
-                return self.over("the", operand, default=default)
+                return self.format_call_on_iterable("the", operand, default=default)
             case OneOf(options):
-                return self.over("oneof", options)
+                return self.format_call_on_iterable("oneof", options)
             case Reversed(operand):
-                return self.call("reversed", (operand,))
+                return self.format_call("reversed", (operand,))
             case Sorted(operand, descending):
                 flag = ", reverse=True" if descending else ""
-                return ("sorted(", self.argument(operand, alone=not flag), flag, ")")
+                return ("sorted(", self.format_argument(operand, alone=not flag), flag, ")")
             case Range(start, stop, step):
-                if not _is_integer(step, 1):
-                    return self.call("range", (start, stop, step))
-                return self.call("range", (stop,) if _is_integer(start, 0) else (start, stop))
+                if not _is_int_literal(step, 1):
+                    return self.format_call("range", (start, stop, step))
+                return self.format_call(
+                    "range", (stop,) if _is_int_literal(start, 0) else (start, stop)
+                )
             case Convert(operand, type_):
-                return self.over(_constructor(type_), operand)
+                return self.format_call_on_iterable(_constructor_name(type_), operand)
             case Removed(operand, key):
-                return self.call("removed", (operand, key))
+                return self.format_call("removed", (operand, key))
             case Call(function, arguments, old):
-                return self.call(f"old(self).{function.name}" if old else function.name, arguments)
+                return self.format_call(
+                    f"old(self).{function.name}" if old else function.name, arguments
+                )
             case Happened(action, arguments) | Possible(action, arguments):
                 callee = "happened" if isinstance(expr, Happened) else "possible"
                 is_old = isinstance(expr, Possible) and expr.old
                 first = [] if action is None else [f"old(self).{action}" if is_old else action]
-                argument_docs = [self.at(each, Precedence.CONDITIONAL) for each in arguments]
+                argument_docs = [
+                    self.format_at_precedence(each, Precedence.CONDITIONAL) for each in arguments
+                ]
                 return bracket(f"{callee}(", join([*first, *argument_docs], (",", LINE)), ")")
             case Subsets(operand, minimum, maximum):
                 if minimum == maximum:
-                    return self.over("subsets", operand, size=minimum)
-                lower_bound = None if _is_integer(minimum, 0) else minimum
-                return self.over("subsets", operand, min=lower_bound, max=maximum)
+                    return self.format_call_on_iterable("subsets", operand, size=minimum)
+                lower_bound = None if _is_int_literal(minimum, 0) else minimum
+                return self.format_call_on_iterable(
+                    "subsets", operand, min=lower_bound, max=maximum
+                )
             case _:
                 assert_never(expr)
 
-    def fold(self, expr: Fold) -> Doc:
+    def format_fold(self, expr: Fold) -> Doc:
         pairs = zip(expr.names, expr.initial, strict=True)
-        start = [(f"{name} = ", self.at(value, Precedence.CONDITIONAL)) for name, value in pairs]
+        start = [
+            (f"{name} = ", self.format_at_precedence(value, Precedence.CONDITIONAL))
+            for name, value in pairs
+        ]
         until = expr.until
-        end: Doc = () if until is None else (LINE, "until ", self.at(until, Precedence.OR))
+        end: Doc = (
+            ()
+            if until is None
+            else (LINE, "until ", self.format_at_precedence(until, Precedence.OR))
+        )
         return Group(
             (
                 ("fold ", Nest(5, join(list(start), (",", LINE)))),
@@ -313,88 +374,106 @@ class _Printer:
                     4,
                     (
                         (LINE, "over ", format_targets(expr.targets, unpack=expr.unpack), " in "),
-                        self.at(expr.iterable, Precedence.OR),
+                        self.format_at_precedence(expr.iterable, Precedence.OR),
                         end,
-                        (LINE, "with ", self.step(expr.step)),
+                        (LINE, "with ", self.format_fold_step(expr.step)),
                     ),
                 ),
             )
         )
 
-    def step(self, step: Expr) -> Doc:
+    def format_fold_step(self, step: Expr) -> Doc:
         """Format the new values of a fold's accumulators, without tuple parentheses."""
         if isinstance(step, MakeTuple):
-            return Nest(5, self.listed(step.items))
-        return Nest(5, self.at(step, Precedence.LET))
+            return Nest(5, self.format_comma_separated(step.items))
+        return Nest(5, self.format_at_precedence(step, Precedence.LET))
 
-    def chain(self, operands: tuple[Expr, ...], operator: str, level: Precedence) -> Doc:
+    def format_boolean_chain(
+        self, operands: tuple[Expr, ...], operator: str, level: Precedence
+    ) -> Doc:
         """Join operands with `and` or `or`, breaking before the operator."""
-        parts = [self.at(operand, level) for operand in operands]
+        parts = [self.format_at_precedence(operand, level) for operand in operands]
         return Group(join(parts, (LINE, f"{operator} ")))
 
-    def infix(self, expr: Expr, left: Expr, operator: str, right: Expr) -> Doc:
+    def format_infix(self, expr: Expr, left: Expr, operator: str, right: Expr) -> Doc:
         """Format a left-associative operation; comparisons are non-associative."""
         level = precedence_of(expr)
         left_level = Precedence(level + 1) if level is Precedence.COMPARE else level
         parts = (
-            self.at(left, left_level),
+            self.format_at_precedence(left, left_level),
             LINE,
             f"{operator} ",
-            self.at(right, Precedence(level + 1)),
+            self.format_at_precedence(right, Precedence(level + 1)),
         )
         return Group(parts)
 
-    def call(self, name: str, arguments: Iterable[Expr]) -> Doc:
+    def format_call(self, name: str, arguments: Iterable[Expr]) -> Doc:
         argument_list = list(arguments)
         return (
-            bracket(f"{name}(", self.listed(argument_list), ")") if argument_list else f"{name}()"
+            bracket(f"{name}(", self.format_comma_separated(argument_list), ")")
+            if argument_list
+            else f"{name}()"
         )
 
-    def method(self, operand: Expr, name: str, *arguments: Expr) -> Doc:
-        return (self.at(operand, Precedence.ATOM), f".{name}(", self.listed(arguments), ")")
+    def format_method_call(self, operand: Expr, name: str, *arguments: Expr) -> Doc:
+        return (
+            self.format_at_precedence(operand, Precedence.ATOM),
+            f".{name}(",
+            self.format_comma_separated(arguments),
+            ")",
+        )
 
-    def over(self, name: str, operand: Expr, **named: Expr | None) -> Doc:
+    def format_call_on_iterable(self, name: str, operand: Expr, **named: Expr | None) -> Doc:
         """Format a call on an iterable; a sole generator argument needs no parentheses."""
         keywords = [(key, value) for key, value in named.items() if value is not None]
         keyword_docs = [
-            (f"{key}=", self.at(value, Precedence.CONDITIONAL)) for key, value in keywords
+            (f"{key}=", self.format_at_precedence(value, Precedence.CONDITIONAL))
+            for key, value in keywords
         ]
-        first = self.argument(operand, alone=not keyword_docs)
+        first = self.format_argument(operand, alone=not keyword_docs)
         return bracket(f"{name}(", join([first, *keyword_docs], (",", LINE)), ")")
 
-    def argument(self, operand: Expr, *, alone: bool) -> Doc:
+    def format_argument(self, operand: Expr, *, alone: bool) -> Doc:
         """Format an argument, omitting a generator's parentheses if it is `alone`."""
         match operand:
             case ListComprehension(element, generators, IterableType()) if alone:
-                return self.comprehension(element, generators)
+                return self.format_comprehension(element, generators)
             case _:
-                return self.at(operand, Precedence.CONDITIONAL)
+                return self.format_at_precedence(operand, Precedence.CONDITIONAL)
 
-    def listed(self, exprs: Iterable[Expr]) -> Doc:
-        return join([self.at(expr, Precedence.CONDITIONAL) for expr in exprs], (",", LINE))
+    def format_comma_separated(self, exprs: Iterable[Expr]) -> Doc:
+        return join(
+            [self.format_at_precedence(expr, Precedence.CONDITIONAL) for expr in exprs], (",", LINE)
+        )
 
-    def pair(self, key: Expr, value: Expr) -> Doc:
-        return (self.at(key, Precedence.CONDITIONAL), ": ", self.at(value, Precedence.CONDITIONAL))
+    def format_key_value(self, key: Expr, value: Expr) -> Doc:
+        return (
+            self.format_at_precedence(key, Precedence.CONDITIONAL),
+            ": ",
+            self.format_at_precedence(value, Precedence.CONDITIONAL),
+        )
 
-    def comprehension(self, element: Expr, generators: tuple[Generator, ...]) -> Doc:
-        return self.clauses(self.at(element, Precedence.CONDITIONAL), generators)
+    def format_comprehension(self, element: Expr, generators: tuple[Generator, ...]) -> Doc:
+        return self.format_generators(
+            self.format_at_precedence(element, Precedence.CONDITIONAL), generators
+        )
 
-    def clauses(self, element: Doc, generators: tuple[Generator, ...]) -> Doc:
+    def format_generators(self, element: Doc, generators: tuple[Generator, ...]) -> Doc:
         """Format `element for ... if ...` for an already formatted element."""
         parts: list[Doc] = [element]
         for generator in generators:
             names = f"for {format_targets(generator.targets, unpack=generator.unpack)} in "
-            parts += [LINE, (names, self.at(generator.iterable, Precedence.OR))]
+            parts += [LINE, (names, self.format_at_precedence(generator.iterable, Precedence.OR))]
             for condition in generator.conditions:
-                parts += [LINE, ("if ", self.at(condition, Precedence.OR))]
+                parts += [LINE, ("if ", self.format_at_precedence(condition, Precedence.OR))]
         return Group(tuple(parts))
 
 
-def _is_integer(expr: Expr, value: int) -> bool:
+def _is_int_literal(expr: Expr, value: int) -> bool:
     return isinstance(expr, Literal) and expr.value == value
 
 
-def _relation(expr: Compare, op: Relation) -> str:
+def _comparison_symbol(expr: Compare, op: Relation) -> str:
     """Return the operator's text, using `is` and `is not` for `None`."""
     if isinstance(expr.right, Literal) and expr.right.value is None:
         return {Relation.EQ: "is", Relation.NE: "is not"}.get(op, op.value)
@@ -406,13 +485,13 @@ def format_targets(targets: tuple[str, ...], *, unpack: bool) -> str:
     return f"{targets[0]}," if unpack and len(targets) == 1 else ", ".join(targets)
 
 
-def _literal(expr: Literal) -> str:
+def _format_literal(expr: Literal) -> str:
     if expr.value == frozenset() and isinstance(expr.type, SetType):
         return "set()"
     return format_value(expr.value)
 
 
-def _set_text(inner: Doc, type_: SetType, *, empty: bool) -> Doc:
+def _set_literal_doc(inner: Doc, type_: SetType, *, empty: bool) -> Doc:
     name = "frozenset" if type_.frozen else "set"
     if empty:
         return f"{name}()"
@@ -420,11 +499,11 @@ def _set_text(inner: Doc, type_: SetType, *, empty: bool) -> Doc:
     return ("frozenset(", braces, ")") if type_.frozen else braces
 
 
-def _map_text(inner: Doc, type_: MapType) -> Doc:
+def _map_literal_doc(inner: Doc, type_: MapType) -> Doc:
     return ("Map(", inner, ")") if type_.frozen else inner
 
 
-def _constructor(type_: SetType | ListType | MapType | BagType) -> str:
+def _constructor_name(type_: SetType | ListType | MapType | BagType) -> str:
     match type_:
         case SetType(frozen=frozen):
             return "frozenset" if frozen else "set"

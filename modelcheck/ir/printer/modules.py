@@ -48,7 +48,7 @@ _KEYWORD_WIDTH = 6
 
 def show_typed(module: Typed) -> str:
     """Format the typed IR, with in-place mutations shown as assignments."""
-    blocks = [_header(module), function_lines("init", module.init)]
+    blocks = [_header_lines(module), function_lines("init", module.init)]
     blocks += [function_lines(_action_title(each), each.function) for each in module.actions]
     blocks += [function_lines(_claim_title(each), each.function) for each in module.claims]
     blocks += [temporal_lines(each) for each in module.temporal]
@@ -59,26 +59,26 @@ def show_typed(module: Typed) -> str:
     bodies += [body for each in module.temporal for body in each.bodies]
     bodies += [each.function for each in module.fair]
     for each in module.refinements:
-        blocks.append(_mapping(each, each.function))
+        blocks.append(_refinement_lines(each, each.function))
         bodies.append(each.function)
     blocks += [function_lines("helper", each) for each in transitive_callees(bodies)]
-    return _text(blocks)
+    return _join_blocks(blocks)
 
 
 def show_normal(normal: NormalModule) -> str:
     """Format the normal form: actions as guarded commands, claims as expressions."""
     module = normal.module
-    blocks = [_header(module), _step(normal.init, "init", module.init)]
+    blocks = [_header_lines(module), _titled_command_lines(normal.init, "init", module.init)]
     for action, step in zip(module.actions, normal.actions, strict=True):
-        blocks.append(_step(step, _action_title(action), action.function))
+        blocks.append(_titled_command_lines(step, _action_title(action), action.function))
     for claim, condition in zip(module.claims, normal.claims, strict=True):
-        blocks.append(_claim(condition, claim.function))
-    return _text(blocks)
+        blocks.append(_titled_claim_lines(condition, claim.function))
+    return _join_blocks(blocks)
 
 
 def show_step(step: GuardedCommand) -> str:
     """Format a guarded command without its signature."""
-    return "\n".join(_step_lines(step))
+    return "\n".join(_command_lines(step))
 
 
 def show_normal_claim(claim: NormalClaim) -> str:
@@ -88,26 +88,26 @@ def show_normal_claim(claim: NormalClaim) -> str:
 
 def show_mapping(refinement: Refinement) -> str:
     """Format a refinement mapping without its docstring."""
-    return "\n".join(_mapping(refinement, replace(refinement.function, doc="")))
+    return "\n".join(_refinement_lines(refinement, replace(refinement.function, doc="")))
 
 
 def show_temporal(claim: Temporal) -> str:
     """Format a claim's formula and the helpers that it calls."""
-    return _with_helpers(formula_lines(claim), claim.bodies)
+    return _format_with_helpers(formula_lines(claim), claim.bodies)
 
 
 def show_fairness(constraint: FairnessConstraint) -> str:
     """Format a fairness constraint, without its docstring, and the helpers that it calls."""
     function = replace(constraint.function, doc="")
-    return _with_helpers(function_lines(f"{constraint.kind}ly fair", function), (function,))
+    return _format_with_helpers(function_lines(f"{constraint.kind}ly fair", function), (function,))
 
 
-def _with_helpers(lines: list[str], bodies: Iterable[Function]) -> str:
+def _format_with_helpers(lines: list[str], bodies: Iterable[Function]) -> str:
     helpers = [function_lines("helper", each) for each in transitive_callees(bodies)]
-    return _text([lines, *helpers]).rstrip("\n")
+    return _join_blocks([lines, *helpers]).rstrip("\n")
 
 
-def _mapping(refinement: Refinement, function: Function) -> list[str]:
+def _refinement_lines(refinement: Refinement, function: Function) -> list[str]:
     return function_lines(f"refines {refinement.abstract.name} by", function)
 
 
@@ -116,18 +116,18 @@ def show_signature(name: str, parameters: tuple[Parameter, ...]) -> str:
     return render_flat((name, "(", parameters_doc(parameters), ")"))
 
 
-def _text(blocks: list[list[str]]) -> str:
+def _join_blocks(blocks: list[list[str]]) -> str:
     return "\n\n".join("\n".join(block) for block in blocks) + "\n"
 
 
-def _header(module: Module) -> list[str]:
-    lines = [f"spec {module.name}", *_indented(_first_line(module.doc))]
+def _header_lines(module: Module) -> list[str]:
+    lines = [f"spec {module.name}", *_indent_lines(_first_line(module.doc))]
     if module.parameters:
         assignments = ", ".join(
             f"{name} = {format_value(value)}" for name, value in module.parameters
         )
         lines += render(f"  parameters  {assignments}", WIDTH)
-    rows = [_named_row(each) for each in module.named]
+    rows = [_type_declaration_row(each) for each in module.named]
     sizes = {each.type.name for each in module.named if isinstance(each.type, SortType)}
     rows += [
         ("constant", each.name, f"= {format_value(each.value)}")
@@ -143,7 +143,7 @@ def _header(module: Module) -> list[str]:
     return [*lines, "", *table] if table else lines
 
 
-def _named_row(declaration: TypeDeclaration) -> tuple[str, str, str]:
+def _type_declaration_row(declaration: TypeDeclaration) -> tuple[str, str, str]:
     match declaration.type:
         case SortType(name, size, symmetric):
             elements = "1 element" if size == 1 else f"{size} elements"
@@ -169,14 +169,14 @@ def _claim_title(claim: Claim | NormalClaim) -> str:
     return "lemma" if claim.lemma else claim.kind.value.replace("_", " ")
 
 
-def _step(step: GuardedCommand, title: str, function: Function) -> list[str]:
+def _titled_command_lines(step: GuardedCommand, title: str, function: Function) -> list[str]:
     head = (f"{title} {step.name}(", parameters_doc(step.parameters), ")")
-    return [*render(head, WIDTH), *_indented(_first_line(function.doc)), *_step_lines(step)]
+    return [*render(head, WIDTH), *_indent_lines(_first_line(function.doc)), *_command_lines(step)]
 
 
-def _claim(claim: NormalClaim, function: Function) -> list[str]:
+def _titled_claim_lines(claim: NormalClaim, function: Function) -> list[str]:
     head = (f"{_claim_title(claim)} {claim.name}(", parameters_doc(claim.parameters), ")")
-    doc = _indented(_first_line(function.doc))
+    doc = _indent_lines(_first_line(function.doc))
     return [*render(head, WIDTH), *doc, *_condition_lines(claim)]
 
 
@@ -185,19 +185,19 @@ def _condition_lines(claim: NormalClaim) -> list[str]:
     naming, body = EMPTY_CONTEXT, claim.condition
     while isinstance(body, Let):
         rows.append(("let", (f"{body.name} = ", expr_doc(body.value, naming))))
-        naming, body = naming.within(body.name, body.value), body.body
+        naming, body = naming.with_binding(body.name, body.value), body.body
     rows.append(("holds", expr_doc(body, naming)))
-    return _table(rows)
+    return _keyword_table_lines(rows)
 
 
-def _step_lines(step: GuardedCommand) -> list[str]:
+def _command_lines(step: GuardedCommand) -> list[str]:
     naming = EMPTY_CONTEXT
     rows: list[tuple[str, Doc]] = []
     for clause in step.clauses:
         match clause:
             case Bind(name, value):
                 rows.append(("let", (f"{name} = ", expr_doc(value, naming))))
-                naming = naming.within(name, value)
+                naming = naming.with_binding(name, value)
             case Guard(test):
                 rows.append(("when", expr_doc(test, naming)))
             case FailIf(test, why):
@@ -208,10 +208,10 @@ def _step_lines(step: GuardedCommand) -> list[str]:
         rows += [("then", doc) for doc in update_docs(name, value, naming)]
     if not step.updates:
         rows.append(("then", "nothing changes"))
-    return _table(rows)
+    return _keyword_table_lines(rows)
 
 
-def _table(rows: list[tuple[str, Doc]]) -> list[str]:
+def _keyword_table_lines(rows: list[tuple[str, Doc]]) -> list[str]:
     """Lay out `(keyword, doc)` rows, omitting a keyword that repeats the previous one."""
     lines: list[str] = []
     previous = ""
@@ -228,5 +228,5 @@ def _first_line(doc: str) -> list[str]:
     return doc.strip().splitlines()[:1]
 
 
-def _indented(lines: Iterable[str]) -> list[str]:
+def _indent_lines(lines: Iterable[str]) -> list[str]:
     return [f"  {line}" for line in lines]

@@ -50,21 +50,21 @@ def function_lines(title: str, function: Function) -> list[str]:
     head = (f"{title} {function.name}(", parameters_doc(function.parameters), f"){result}")
     doc = [f"  {line}" for line in function.doc.strip().splitlines()[:1]]
     declared = {each.name for each in function.parameters}
-    return [*render(head, WIDTH), *doc, *_StatementPrinter(declared).block(function.body, 2)]
+    return [*render(head, WIDTH), *doc, *_StatementPrinter(declared).format_block(function.body, 2)]
 
 
 def transitive_callees(bodies: Iterable[Function]) -> list[Function]:
     """Return the helpers that `bodies` call, directly or not, in order of first use."""
     callees: list[Function] = []
     for body in bodies:
-        for helper in _calls(body):
+        for helper in _direct_callees(body):
             if helper not in callees:
                 callees.append(helper)
                 callees += [each for each in transitive_callees([helper]) if each not in callees]
     return callees
 
 
-def _calls(function: Function) -> Iterator[Function]:
+def _direct_callees(function: Function) -> Iterator[Function]:
     for statement in function.body:
         for node in walk(statement):
             if isinstance(node, Call):
@@ -77,46 +77,51 @@ class _StatementPrinter:
     def __init__(self, declared: set[str]) -> None:
         self._declared = declared
 
-    def block(self, body: tuple[Stmt, ...], indent: int) -> list[str]:
-        lines = [line for statement in body for line in self.statement(statement, indent)]
+    def format_block(self, body: tuple[Stmt, ...], indent: int) -> list[str]:
+        lines = [line for statement in body for line in self.format_statement(statement, indent)]
         return lines or [" " * indent + "pass"]
 
-    def statement(self, statement: Stmt, indent: int) -> list[str]:
+    def format_statement(self, statement: Stmt, indent: int) -> list[str]:
         match statement:
             case Assign(place, value):
-                return self.line((self.place(place), " = ", expr_doc(value)), indent)
+                return self.render_indented(
+                    (self.format_place(place), " = ", expr_doc(value)), indent
+                )
             case Require(test):
-                return self.line(bracket("require(", expr_doc(test), ")"), indent)
+                return self.render_indented(bracket("require(", expr_doc(test), ")"), indent)
             case Fail(why):
-                return self.line(f'fail("{why}")', indent)
+                return self.render_indented(f'fail("{why}")', indent)
             case If(test, then, otherwise):
-                lines = self.line(("if ", expr_doc(test), ":"), indent)
-                lines += self.block(then, indent + _INDENT)
+                lines = self.render_indented(("if ", expr_doc(test), ":"), indent)
+                lines += self.format_block(then, indent + _INDENT)
                 if otherwise:
-                    lines += [" " * indent + "else:", *self.block(otherwise, indent + _INDENT)]
+                    lines += [
+                        " " * indent + "else:",
+                        *self.format_block(otherwise, indent + _INDENT),
+                    ]
                 return lines
             case For(targets, unpack, iterable, body):
                 self._declared |= set(targets)
                 names = format_targets(targets, unpack=unpack)
-                head = self.line((f"for {names} in ", expr_doc(iterable), ":"), indent)
-                return head + self.block(body, indent + _INDENT)
+                head = self.render_indented((f"for {names} in ", expr_doc(iterable), ":"), indent)
+                return head + self.format_block(body, indent + _INDENT)
             case Break():
-                return self.line("break", indent)
+                return self.render_indented("break", indent)
             case Continue():
-                return self.line("continue", indent)
+                return self.render_indented("continue", indent)
             case Return(value):
                 value_doc: Doc = () if value is None else (" ", Nest(_INDENT, expr_doc(value)))
-                return self.line(("return", value_doc), indent)
+                return self.render_indented(("return", value_doc), indent)
             case CallStmt(call, result):
-                place_doc: Doc = () if result is None else (self.place(result), " = ")
-                return self.line((place_doc, expr_doc(call)), indent)
+                place_doc: Doc = () if result is None else (self.format_place(result), " = ")
+                return self.render_indented((place_doc, expr_doc(call)), indent)
             case _:
                 assert_never(statement)
 
-    def line(self, doc: Doc, indent: int) -> list[str]:
+    def render_indented(self, doc: Doc, indent: int) -> list[str]:
         return [" " * indent + line for line in render(doc, WIDTH, column=indent)]
 
-    def place(self, place: Place) -> Doc:
+    def format_place(self, place: Place) -> Doc:
         """Format an assignment target, with its type if it declares a local."""
         match place:
             case FieldPlace(name):
@@ -127,6 +132,6 @@ class _StatementPrinter:
                 self._declared.add(name)
                 return f"{name}: {show_type(type_)}"
             case KeyPlace(base, key):
-                return (self.place(base), "[", expr_doc(key), "]")
+                return (self.format_place(base), "[", expr_doc(key), "]")
             case _:
                 assert_never(place)

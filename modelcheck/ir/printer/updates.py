@@ -23,22 +23,22 @@ def update_docs(name: str, value: Expr, naming: NameContext = EMPTY_CONTEXT) -> 
     value after the preceding lines.
     """
     field_read = FieldRead(name, old=False, type=value.type)
-    lines = _lines(field_read, value, f"{name}'", naming)
+    lines = _update_lines(field_read, value, f"{name}'", naming)
     return lines or [(f"{name}' = ", expr_doc(value, naming))]
 
 
-def _lines(before: Expr, after: Expr, place: str, naming: NameContext) -> list[Doc] | None:
+def _update_lines(before: Expr, after: Expr, place: str, naming: NameContext) -> list[Doc] | None:
     """Return the possibly conditional assignments that turn `before` into `after`."""
     if not isinstance(after, Conditional):
         return _keyed_updates(before, after, place, naming)
-    if _same(before, after.otherwise):
+    if _is_same_place(before, after.otherwise):
         return _conditional_lines(before, after, place, naming)
-    first = _lines(before, after.otherwise, place, naming)
+    first = _update_lines(before, after.otherwise, place, naming)
     if first is None or isinstance(after.otherwise, Conditional):
         return None
     updated = FieldRead(place, old=False, type=after.type)
-    then = _assignment_line(after.then, after.otherwise, updated)
-    last = _lines(updated, replace(after, then=then, otherwise=updated), place, naming)
+    then = _replace_subexpression(after.then, after.otherwise, updated)
+    last = _update_lines(updated, replace(after, then=then, otherwise=updated), place, naming)
     # With several lines, later ones would read what earlier ones have written.
     return None if last is None or len(last) > 1 else [*first, *last]
 
@@ -48,7 +48,7 @@ def _conditional_lines(
 ) -> list[Doc] | None:
     tests: list[Expr] = []
     then: Expr = after
-    while isinstance(then, Conditional) and _same(before, then.otherwise):
+    while isinstance(then, Conditional) and _is_same_place(before, then.otherwise):
         tests.append(then.test)
         then = then.then
     changes = _keyed_updates(before, then, place, naming)
@@ -59,7 +59,7 @@ def _conditional_lines(
     return [Group((head, Nest(4, (LINE, change)))) for change in changes]
 
 
-def _assignment_line(expr: Expr, old: Expr, new: Expr) -> Expr:
+def _replace_subexpression(expr: Expr, old: Expr, new: Expr) -> Expr:
     return rewrite(expr, lambda each: new if each == old else each)
 
 
@@ -67,16 +67,16 @@ def _keyed_updates(before: Expr, after: Expr, place: Doc, naming: NameContext) -
     """Return the assignments from `before` to `after`, or `None` unless all are keyed."""
     match after:
         case Store(operand, key, value):
-            first = _earlier(before, operand, place, naming)
+            first = _preceding_updates(before, operand, place, naming)
             if first is None:
                 return None
             subscripted = (place, "[", expr_doc(key, naming), "]")
             inner = None
-            if _same(before, operand):
+            if _is_same_place(before, operand):
                 inner = _nested_updates(before, key, value, subscripted, naming)
             return [*first, *(inner or [(subscripted, " = ", expr_doc(value, naming))])]
         case Removed(operand, key) if isinstance(operand.type, MapType):
-            first = _earlier(before, operand, place, naming)
+            first = _preceding_updates(before, operand, place, naming)
             if first is None:
                 return None
             return [*first, ("del ", place, "[", expr_doc(key, naming), "]")]
@@ -84,8 +84,10 @@ def _keyed_updates(before: Expr, after: Expr, place: Doc, naming: NameContext) -
             return None
 
 
-def _earlier(before: Expr, operand: Expr, place: Doc, naming: NameContext) -> list[Doc] | None:
-    return [] if _same(before, operand) else _keyed_updates(before, operand, place, naming)
+def _preceding_updates(
+    before: Expr, operand: Expr, place: Doc, naming: NameContext
+) -> list[Doc] | None:
+    return [] if _is_same_place(before, operand) else _keyed_updates(before, operand, place, naming)
 
 
 def _nested_updates(
@@ -93,28 +95,28 @@ def _nested_updates(
 ) -> list[Doc] | None:
     match value:
         case Store() | Removed():
-            inner = _innermost(value)
-            if isinstance(inner, Lookup | Index) and _reads(inner, before, key):
+            inner = _base_of_updates(value)
+            if isinstance(inner, Lookup | Index) and _is_lookup_of(inner, before, key):
                 return _keyed_updates(inner, value, place, naming)
         case _:
             pass
     return None
 
 
-def _innermost(value: Expr) -> Expr:
+def _base_of_updates(value: Expr) -> Expr:
     while isinstance(value, Store | Removed):
         value = value.operand
     return value
 
 
-def _reads(inner: Lookup | Index, before: Expr, key: Expr) -> bool:
+def _is_lookup_of(inner: Lookup | Index, before: Expr, key: Expr) -> bool:
     operand, subscript = (
         (inner.operand, inner.key) if isinstance(inner, Lookup) else (inner.operand, inner.index)
     )
-    return _same(before, operand) and subscript == key
+    return _is_same_place(before, operand) and subscript == key
 
 
-def _same(left: Expr, right: Expr) -> bool:
+def _is_same_place(left: Expr, right: Expr) -> bool:
     """Return whether both denote the same place, ignoring the types of field reads."""
     if isinstance(left, FieldRead) and isinstance(right, FieldRead):
         return left.name == right.name and left.old == right.old

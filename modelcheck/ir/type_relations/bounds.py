@@ -67,7 +67,7 @@ def widen(before: Type, after: Type) -> Type:
             return after
 
 
-def narrowed(declared: Type, target: Type) -> Type:
+def narrow_union(declared: Type, target: Type) -> Type:
     """Return the members of `declared` that match the unbounded type `target`."""
     matching = [
         member

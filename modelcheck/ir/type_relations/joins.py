@@ -64,10 +64,10 @@ def interval_join(left: Type, right: Type) -> Type:
             is_ordered = left.ordered and right.ordered
             return IterableType(interval_join(left.element, right.element), ordered=is_ordered)
         case _:
-            return left if left == right else _union(left, right)
+            return left if left == right else _join_as_union(left, right)
 
 
-def _union(left: Type, right: Type) -> Type:
+def _join_as_union(left: Type, right: Type) -> Type:
     members: list[Type] = []
     for member in (*union_members(left), *union_members(right)):
         for index, other in enumerate(members):

@@ -39,20 +39,20 @@ def may_compare_equal(left: Type, right: Type) -> bool:
                 for (_, a), (_, b) in zip(left_fields, right_fields, strict=True)
             )
         case (IntType() as number, BoolType()) | (BoolType(), IntType() as number):
-            return _has(number, 0) or _has(number, 1)
+            return _range_contains(number, 0) or _range_contains(number, 1)
         case IntType(low, high), IntType(other_low, other_high):
-            return not (_below(high, other_low) or _below(other_high, low))
+            return not (_is_known_less(high, other_low) or _is_known_less(other_high, low))
         case (SetType(), SetType()) | (MapType(), MapType()) | (ListType(), ListType()):
             return True  # the empty collections are equal
         case _:
             return left == right
 
 
-def _has(type_: IntType, number: int) -> bool:
-    return not (_below(number, type_.low) or _below(type_.high, number))
+def _range_contains(type_: IntType, number: int) -> bool:
+    return not (_is_known_less(number, type_.low) or _is_known_less(type_.high, number))
 
 
-def _below(high: int | None, low: int | None) -> bool:
+def _is_known_less(high: int | None, low: int | None) -> bool:
     return high is not None and low is not None and high < low
 
 
@@ -64,7 +64,7 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
     match type_:
         case UnionType(options):
             pairs = combinations(options, 2)
-            return next((pair for pair in pairs if _is_confused(*pair)), None)
+            return next((pair for pair in pairs if _is_ambiguous_pair(*pair)), None)
         case SetType(element) | ListType(element) | BagType(element) | IterableType(element):
             return overlapping_members(element)
         case MapType(key, value):
@@ -73,7 +73,7 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
             return None
 
 
-def _is_confused(left: Type, right: Type) -> bool:
+def _is_ambiguous_pair(left: Type, right: Type) -> bool:
     both = isinstance(left, IntType) and isinstance(right, IntType)
     return not both and is_overlapping(left, right)
 
@@ -93,10 +93,12 @@ def overlapping_operands(left: Type, right: Type) -> tuple[Type, Type] | None:
     In CPython, values of unrelated types can be equal: `S(1) == T(1)` and `1 == True`.
     """
     pairs = product(union_members(left), union_members(right))
-    return next((overlap for pair in pairs if (overlap := _confused_pair(*pair)) is not None), None)
+    return next(
+        (overlap for pair in pairs if (overlap := _find_overlapping_pair(*pair)) is not None), None
+    )
 
 
-def _confused_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
+def _find_overlapping_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
     match [left, right]:
         case (IntType(), BoolType()) | (BoolType(), IntType()):
             return (left, right) if may_compare_equal(left, right) else None

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.ci.github import annotation, join_annotations, notice
+from modelcheck.report.ci.github import format_annotation, format_notice, join_annotations
 from modelcheck.report.ci.junit import gate_junit
 from modelcheck.report.ci.problems import problem_from_diagnostic
-from modelcheck.report.ci.sarif import sarif, sarif_fragment
+from modelcheck.report.ci.sarif import sarif_fragment, sarif_log
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.no_verdict import NoVerdictReason, no_verdict_object
 from modelcheck.report.results.gate import GateResult, GateRow
-from modelcheck.report.text.gate import gate_markdown, skipped_line
+from modelcheck.report.text.gate import gate_markdown, skipped_models_note
 
 if TYPE_CHECKING:
     from modelcheck.report.ci.problems import Problem
@@ -20,24 +20,24 @@ if TYPE_CHECKING:
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.source.diagnostic import Diagnostic
 
-_UNKNOWN = -1
+_UNKNOWN_EXIT_CODE = -1
 
 
-def gate_github(gate: GateResult) -> str:
+def gate_github_annotations(gate: GateResult) -> str:
     """Return an annotation per location and code, and notices for what was skipped."""
-    notices = map(notice, (*gate.notes, *skipped_line(gate)))
-    return join_annotations([*map(annotation, _problems(gate)), *notices])
+    notices = map(format_notice, (*gate.notes, *skipped_models_note(gate)))
+    return join_annotations([*map(format_annotation, _gate_problems(gate)), *notices])
 
 
 def gate_sarif(gate: GateResult) -> str:
     """Return the gate's diagnostics as a SARIF log."""
-    problems = _problems(gate)
+    problems = _gate_problems(gate)
     located = [each for each in problems if each.span.line]
     rest = [each.message for each in problems if not each.span.line]
-    return sarif([sarif_fragment(located), *(sarif_fragment((), each) for each in rest)])
+    return sarif_log([sarif_fragment(located), *(sarif_fragment((), each) for each in rest)])
 
 
-def _problems(gate: GateResult) -> list[Problem]:
+def _gate_problems(gate: GateResult) -> list[Problem]:
     return [problem_from_diagnostic(row.title, each) for row in gate.rows for each in row.findings]
 
 
@@ -47,8 +47,8 @@ def gate_json(gate: GateResult) -> str:
         "schema": SCHEMA,
         "gate": gate.path,
         "exit_code": gate.exit_code,
-        "as_declared": not gate.red,
-        "runs": [_run(row) for row in gate.rows],
+        "as_declared": not gate.failed_rows,
+        "runs": [_job_json(row) for row in gate.rows],
         "not_run": [{"spec": each.spec, "model": each.model} for each in gate.not_run],
         "notes": list(gate.notes),
         "seconds": {"total": round(gate.seconds, 3)},
@@ -56,32 +56,32 @@ def gate_json(gate: GateResult) -> str:
     return json_line(report)
 
 
-def _run(row: GateRow) -> Json:
+def _job_json(row: GateRow) -> Json:
     statistics = row.figures
     return {
         "spec": row.spec,
         "model": row.model,
         "result": row.result,
-        "reason": _reason(row),
+        "reason": _no_result_reason(row),
         "exit_code": row.exit_code,
         "distinct": None if statistics is None else statistics.distinct,
         "generated": None if statistics is None else statistics.generated,
         "depth": None if statistics is None else statistics.depth,
         "orbits": row.orbits,
-        "known": row.is_remembered,
-        "findings": [_diagnostic(each) for each in row.findings],
+        "known": row.is_cached,
+        "findings": [_gate_diagnostic_json(each) for each in row.findings],
         "seconds": {"total": round(row.seconds, 3)},
     }
 
 
-def _reason(row: GateRow) -> str | None:
+def _no_result_reason(row: GateRow) -> str | None:
     """Return why the job has no result, or `None` if it has one."""
     if row.stopped is not None:
         return row.stopped.value
     return NoVerdictReason.REFUSED.value if row.result is None else None
 
 
-def _diagnostic(diagnostic: Diagnostic) -> Json:
+def _gate_diagnostic_json(diagnostic: Diagnostic) -> Json:
     entry = diagnostic_json(diagnostic)
     return {**entry, "file": entry["path"]}
 
@@ -89,11 +89,11 @@ def _diagnostic(diagnostic: Diagnostic) -> Json:
 def no_verdict_gate_report(no_verdict: NoVerdict, form: str, done: tuple[GateRow, ...] = ()) -> str:
     """Return the report of an aborted gate: the jobs `done` so far, plus one that failed."""
     if form == "json":
-        rest: dict[str, Json] = {"as_declared": False, "runs": [_run(each) for each in done]}
+        rest: dict[str, Json] = {"as_declared": False, "runs": [_job_json(each) for each in done]}
         return json_line({**no_verdict_object(no_verdict, "gate"), **rest})
     name = no_verdict.subject or "mc gate"
-    code = _UNKNOWN if no_verdict.exit_code is None else no_verdict.exit_code
+    code = _UNKNOWN_EXIT_CODE if no_verdict.exit_code is None else no_verdict.exit_code
     row = GateRow(name, None, None, None, None, 0.0, no_verdict.findings, code)
     gate = GateResult(name, (*done, row), 0.0, code)
     forms = {"junit": gate_junit, "sarif": gate_sarif, "markdown": gate_markdown}
-    return forms.get(form, gate_github)(gate)
+    return forms.get(form, gate_github_annotations)(gate)

@@ -15,7 +15,7 @@ _MAX_ANNOTATIONS: Final = 10
 """GitHub shows this many errors per step, and as many warnings."""
 
 
-def annotation(problem: Problem) -> str:
+def format_annotation(problem: Problem) -> str:
     """Return the `::error` or `::warning` command for a problem."""
     span = problem.span
     properties = {"file": span.path or problem.spec.partition("::")[0]}
@@ -28,16 +28,16 @@ def annotation(problem: Problem) -> str:
         }
     properties["title"] = f"{problem.code} in {escape_controls(problem.spec)}"
     escaped = (
-        f"{name}={_escaped(text).replace(':', '%3A').replace(',', '%2C')}"
+        f"{name}={_escape_command_data(text).replace(':', '%3A').replace(',', '%2C')}"
         for name, text in properties.items()
     )
-    kind = "warning" if problem.is_open else "error"
-    return f"::{kind} {','.join(escaped)}::{_escaped(problem.message)}"
+    kind = "warning" if problem.is_viable else "error"
+    return f"::{kind} {','.join(escaped)}::{_escape_command_data(problem.message)}"
 
 
-def notice(text: str) -> str:
+def format_notice(text: str) -> str:
     """Return a `::notice` command without a location."""
-    return f"::notice::{_escaped(text)}"
+    return f"::notice::{_escape_command_data(text)}"
 
 
 def join_annotations(lines: Iterable[str]) -> str:
@@ -54,7 +54,7 @@ def join_annotations(lines: Iterable[str]) -> str:
     for kind, each in by_level.items():
         if len(each) > _MAX_ANNOTATIONS:
             rest = f"{len(each) - _MAX_ANNOTATIONS} more {kind}s are in the job summary"
-            others.append(notice(rest))
+            others.append(format_notice(rest))
     return "\n".join(
         [
             *(line for each in by_level.values() for line in [*each.values()][:_MAX_ANNOTATIONS]),
@@ -63,5 +63,5 @@ def join_annotations(lines: Iterable[str]) -> str:
     )
 
 
-def _escaped(text: str) -> str:
+def _escape_command_data(text: str) -> str:
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")

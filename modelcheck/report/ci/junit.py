@@ -112,7 +112,7 @@ def _case_statuses(outcome: Outcome) -> Iterator[tuple[str, _Status, str]]:
             case _:
                 yield each.name, "passed", ""
     for cover in outcome.result.covers:
-        is_unreached = cover.witness is None and outcome.result.is_answered
+        is_unreached = cover.witness is None and outcome.result.is_exhaustive_within_constraints
         yield cover.name, "failure" if is_unreached else "passed", "not reached"
     if outcome.reason is not None and outcome.result.stopped is None:
         yield "whole", overall, outcome.reason

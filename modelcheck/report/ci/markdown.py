@@ -15,7 +15,7 @@ from modelcheck.report.markdown.escaping import (
     truncate,
 )
 from modelcheck.report.results.outcome import OverallVerdict
-from modelcheck.report.trace_formats.mermaid import mermaid
+from modelcheck.report.trace_formats.mermaid import render_mermaid
 from modelcheck.report.trace_formats.selection import select_trace
 from modelcheck.semantics.results.verdict import Violated
 
@@ -32,7 +32,7 @@ _REPORT_LIMIT: Final = 25_000
 _MESSAGE_LIMIT: Final = 1_000
 _SUMMARY_LIMIT: Final = 8_000
 """The most characters of a failure's heading and messages, when its details do not fit."""
-_NOTE_ROOM: Final = 200
+_NOTE_RESERVE: Final = 200
 """The characters reserved for the line that says what was left out."""
 _MAX_DIAGRAM_LENGTH: Final = 15_000
 """Longer diagrams are unreadable, and are omitted."""
@@ -49,19 +49,19 @@ def markdown_section(outcome: Outcome, text: str) -> str:
         return f"{_PASSED_PREFIX}{name}: violates {violated}, as declared"
     if not outcome.exit_code:
         result = outcome.result
-        counted = f"{result.figures.distinct:,} states"
+        counted = f"{result.statistics.distinct:,} states"
         how = counted if result.method.counts_states else result.method.value
         if outcome.not_proved:
             how += f"; use `mc check` for {', '.join(map(code_span, outcome.not_proved))}"
-        untested = "".join(f"\n  - {_message(each)}" for each in collect_problems(outcome))
+        untested = "".join(f"\n  - {_escaped_message(each)}" for each in collect_problems(outcome))
         return f"{_PASSED_PREFIX}{name}: {verdict}, {how}{untested}"
     lines = [f"### {name}: {'not as declared' if outcome.declared else verdict}", ""]
-    lines += [f"- {_message(each)}" for each in collect_problems(outcome)]
+    lines += [f"- {_escaped_message(each)}" for each in collect_problems(outcome)]
     selected = select_trace(outcome)
     if selected is not None and any(
         isinstance(e.verdict, Violated) for e in outcome.result.properties
     ):
-        diagram = mermaid(selected)
+        diagram = render_mermaid(selected)
         if len(diagram) <= _MAX_DIAGRAM_LENGTH:
             lines += ["", "```mermaid", diagram, "```"]
     return "\n".join([*lines, "", *_details_block("Full report", text)])
@@ -69,10 +69,10 @@ def markdown_section(outcome: Outcome, text: str) -> str:
 
 def markdown_error_section(spec: str, text: str) -> str:
     """Return the section of a spec without a verdict."""
-    return "\n".join([f"### {code_span(spec)}: no verdict", "", _fenced(text)])
+    return "\n".join([f"### {code_span(spec)}: no verdict", "", _truncated_code_block(text)])
 
 
-def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
+def join_markdown_sections(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
     """Join parts into at most `limit` characters: violations, other failures, passing specs.
 
     Room goes first to a summary of each violation, then to their details, then likewise to the
@@ -80,13 +80,13 @@ def markdown(parts: Sequence[str], limit: int = COMMENT_LIMIT) -> str:
     """
     passing = [each for each in parts if each.startswith(_PASSED_PREFIX)]
     failures = [each for each in parts if not each.startswith(_PASSED_PREFIX)]
-    budget = limit - _NOTE_ROOM
+    budget = limit - _NOTE_RESERVE
     blocks: list[str] = []
     omitted: list[str] = []
     shortened = 0
     for is_violation in (True, False):
         group = [each for each in failures if _is_violation(each) == is_violation]
-        summaries = fitting_prefix(map(_summary, group), budget)
+        summaries = fitting_prefix(map(_failure_summary, group), budget)
         budget -= sum(len(each) + 2 for each in summaries)
         for summary, full in zip(summaries, group, strict=False):
             fits = len(full) - len(summary) <= budget
@@ -110,22 +110,29 @@ def _is_violation(part: str) -> bool:
     return part.partition("\n")[0].endswith(f": {OverallVerdict.VIOLATED.value}")
 
 
-def _summary(part: str) -> str:
+def _failure_summary(part: str) -> str:
     """Return the heading of a failure and its first messages."""
     heading, _, *lines = part.split("\n")
     messages = takewhile(lambda each: each.startswith("- "), lines)
     return "\n".join([heading, "", *fitting_prefix(messages, _SUMMARY_LIMIT)]).rstrip()
 
 
-def _message(problem: Problem) -> str:
+def _escaped_message(problem: Problem) -> str:
     return escape(truncate(problem.message, _MESSAGE_LIMIT))
 
 
 def _details_block(title: str, text: str) -> list[str]:
-    return ["<details>", f"<summary>{title}</summary>", "", _fenced(text), "", "</details>"]
+    return [
+        "<details>",
+        f"<summary>{title}</summary>",
+        "",
+        _truncated_code_block(text),
+        "",
+        "</details>",
+    ]
 
 
-def _fenced(text: str) -> str:
+def _truncated_code_block(text: str) -> str:
     if len(text) > _REPORT_LIMIT:  # A trace ends with the violation, so keep both ends.
         half = _REPORT_LIMIT // 2
         text = f"{text[:half]}\n[{len(text) - 2 * half:,} characters left out]\n{text[-half:]}"

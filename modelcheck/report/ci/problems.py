@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from modelcheck.source.span import Span
 
 
-_NAMED: Final = re.compile("`([^`]*)`")
+_QUOTED_NAME: Final = re.compile("`([^`]*)`")
 
 
 @dataclass(frozen=True)
@@ -51,20 +51,20 @@ class Problem:
     name: str
     message: str
     span: Span
-    run: tuple[FlowStep, ...] = ()
-    is_open: bool = False
+    flow: tuple[FlowStep, ...] = ()
+    is_viable: bool = False
     rule: str = ""
 
 
 def problem_from_diagnostic(spec: str, diagnostic: Diagnostic) -> Problem:
     """Convert a diagnostic; the first name that its message quotes identifies the problem."""
     message = f"{diagnostic.message}; {diagnostic.help}" if diagnostic.help else diagnostic.message
-    named = _NAMED.search(diagnostic.message)
+    named = _QUOTED_NAME.search(diagnostic.message)
     name = named[1] if named else diagnostic.message
     rule = first_paragraph(type(diagnostic).__doc__ or "")
     is_warning = diagnostic.severity == "warning"
     return Problem(
-        spec, diagnostic.code, name, message, diagnostic.span, is_open=is_warning, rule=rule
+        spec, diagnostic.code, name, message, diagnostic.span, is_viable=is_warning, rule=rule
     )
 
 
@@ -80,30 +80,34 @@ def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
 def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
     module = outcome.module
     if not outcome.exit_code:
-        return () if outcome.declared is not None else tuple(_untested(outcome))
+        return () if outcome.declared is not None else tuple(_vacuity_problems(outcome))
     if outcome.declared is not None:
         message = f"the variant is not as declared: {outcome.reason}"
-        others = (each for each in _claims(outcome) if each.name in outcome.declared.undeclared)
-        flow = next((each.run for each in others), ())
+        others = (
+            each
+            for each in _violation_problems(outcome)
+            if each.name in outcome.declared.undeclared
+        )
+        flow = next((each.flow for each in others), ())
         return (Problem(outcome.spec, "variant", module.name, message, module.span, flow),)
-    problems = [*_claims(outcome), *_covers(outcome)]
+    problems = [*_violation_problems(outcome), *_unreached_cover_problems(outcome)]
     if not problems:
         why = next((each for each in Reason if each.value == outcome.reason), None)
         reason = outcome.reason or "" if why is None else inconclusive_reason_text(why)
         message = f"{module.name} is not verified: {reason}"
         code = "inconclusive" if outcome.result.stopped else "refinement"
-        problems = [Problem(outcome.spec, code, module.name, message, module.span, is_open=True)]
+        problems = [Problem(outcome.spec, code, module.name, message, module.span, is_viable=True)]
     return tuple(problems)
 
 
-def _untested(outcome: Outcome) -> Iterator[Problem]:
+def _vacuity_problems(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.untested:
         span = vacuity_span(each, outcome.module)
         message = untested_message(each, outcome.module, outcome.sources)
-        yield Problem(outcome.spec, "untested", each.name, message, span, is_open=True)
+        yield Problem(outcome.spec, "untested", each.name, message, span, is_viable=True)
 
 
-def _claims(outcome: Outcome) -> Iterator[Problem]:
+def _violation_problems(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.properties:
         match each.verdict:
             case Violated(trace, binding, message, loop=loop):
@@ -122,8 +126,8 @@ def _claims(outcome: Outcome) -> Iterator[Problem]:
                     each.kind.value,
                     each.name,
                     f"{', '.join(parts)}: {claimed}",
-                    _place(outcome, each),
-                    _run(outcome.module_of(each.name), trace, start),
+                    _violation_span(outcome, each),
+                    _flow_steps(outcome.module_for_claim(each.name), trace, start),
                 )
             case Holds() | Inconclusive():
                 pass
@@ -131,17 +135,17 @@ def _claims(outcome: Outcome) -> Iterator[Problem]:
                 assert_never(each.verdict)
 
 
-def _covers(outcome: Outcome) -> Iterator[Problem]:
+def _unreached_cover_problems(outcome: Outcome) -> Iterator[Problem]:
     module = outcome.module
     for each in outcome.result.covers:
-        if each.witness is None and outcome.result.is_answered:
+        if each.witness is None and outcome.result.is_exhaustive_within_constraints:
             description = claim_docstring(module, each.name)
             message = f"`{each.name}` is not reached, so the claims may be vacuous: {description}"
             span = module.evaluated_claims()[each.name].span
             yield Problem(outcome.spec, "cover", each.name, message.rstrip(": "), span)
 
 
-def _place(outcome: Outcome, claim_result: PropertyResult) -> Span:
+def _violation_span(outcome: Outcome, claim_result: PropertyResult) -> Span:
     """Return the span of the claim, of the action that raised, or else of the spec."""
     module = outcome.module
     claim = module.evaluated_claims().get(claim_result.name)
@@ -153,7 +157,7 @@ def _place(outcome: Outcome, claim_result: PropertyResult) -> Span:
     return module.span
 
 
-def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
+def _flow_steps(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
     names = [each.name for each in module.fields]
     flow = [FlowStep(module.init.span, "start")]
     for number, step in enumerate(trace.steps[1:], start=1):
@@ -162,7 +166,7 @@ def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
         if before is not None and step.state is not None:
             changes += map(str, diff_states(names, before, step.state))
         text = f"{number}. {format_step(module, step)}: {'; '.join(changes) or 'nothing changes'}"
-        flow.append(FlowStep(_action(module, step.action), text))
+        flow.append(FlowStep(_action_span(module, step.action), text))
     if loop is not None:
         last = f"steps {loop + 1} to {trace.depth} repeat forever"
         ended = "the last state stutters forever"
@@ -170,5 +174,5 @@ def _run(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
     return tuple(flow)
 
 
-def _action(module: Module, name: str | None) -> Span:
+def _action_span(module: Module, name: str | None) -> Span:
     return module.init.span if name is None else module.action(name).function.span

@@ -55,14 +55,14 @@ def sarif_fragment(problems: Sequence[Problem], failure: str | None = None) -> s
     """Serialize one spec's problems for `sarif_log`; `failure` says why there is no result."""
     root = _repository_root()
     part: dict[str, Json] = {
-        "results": [_result(each, root) for each in problems],
-        "rules": {each.code: _rule(each) for each in problems},
+        "results": [_result_json(each, root) for each in problems],
+        "rules": {each.code: _rule_json(each) for each in problems},
         "failure": failure,
     }
     return json_line(part)
 
 
-def sarif(parts: Sequence[str]) -> str:
+def sarif_log(parts: Sequence[str]) -> str:
     """Merge the results of `sarif_fragment` into one log, cut down to GitHub's limits."""
     fragments: list[dict[str, Any]] = [
         json.loads(each) for each in parts
@@ -77,7 +77,7 @@ def sarif(parts: Sequence[str]) -> str:
     kept = results if count == len(results) else errors_first[:count]
     while True:
         omitted = len(results) - count, sum("codeFlows" in e for e in errors_first[traced:count])
-        log = _log(kept, rules, failures, *omitted)
+        log = _serialize_log(kept, rules, failures, *omitted)
         encoded = log.encode()
         if not count or len(encoded) < _MAX_GZIP_BYTES:
             return log
@@ -92,18 +92,18 @@ def _without_trace(result: dict[str, Json]) -> dict[str, Json]:
     return {key: value for key, value in result.items() if key != "codeFlows"}
 
 
-def _log(
+def _serialize_log(
     results: Sequence[Json],
     rules: Mapping[str, Json],
     failures: Sequence[str],
     omitted_results: int,
     omitted_traces: int,
 ) -> str:
-    notifications: list[Json] = [{"level": "error", "message": _message(e)} for e in failures]
+    notifications: list[Json] = [{"level": "error", "message": _message_json(e)} for e in failures]
     if omitted_results or omitted_traces:
         omitted = f"{omitted_results:,} results and the traces of {omitted_traces:,} others"
         text = f"{omitted} are left out to fit GitHub's limits"
-        notifications.append({"level": "warning", "message": _message(text)})
+        notifications.append({"level": "warning", "message": _message_json(text)})
     invocation: dict[str, Json] = {"executionSuccessful": not failures}
     if notifications:
         invocation["toolExecutionNotifications"] = notifications
@@ -121,14 +121,14 @@ def _log(
     return json_line({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]})
 
 
-def _rule(problem: Problem) -> Json:
+def _rule_json(problem: Problem) -> Json:
     if problem.code in _RULES:
         description = _RULES[problem.code]
         hint = "Run `mc check` on the spec for the full report."
     else:
         description = problem.rule or f"Diagnostic {problem.code}."
         hint = f"Run `mc explain {problem.code}` for an example and its fix."
-    text: Json = {"text": _escape(description)[:_MAX_DESCRIPTION]}
+    text: Json = {"text": _escape_message(description)[:_MAX_DESCRIPTION]}
     return {
         "id": problem.code,
         "shortDescription": text,
@@ -137,38 +137,43 @@ def _rule(problem: Problem) -> Json:
     }
 
 
-def _message(text: str) -> Json:
-    return {"text": _escape(escape_controls_multiline(text))}
+def _message_json(text: str) -> Json:
+    return {"text": _escape_message(escape_controls_multiline(text))}
 
 
-def _escape(text: str) -> str:
+def _escape_message(text: str) -> str:
     """Escape what SARIF reads as a placeholder (section 3.11.5) or a link (3.11.6)."""
     return _EMBEDDED_LINK.sub(r"\\[\1\\]", text).replace("{", "{{").replace("}", "}}")
 
 
-def _result(problem: Problem, root: Path) -> Json:
-    fingerprint = _fingerprint(problem)
+def _result_json(problem: Problem, root: Path) -> Json:
+    fingerprint = _problem_fingerprint(problem)
     result: dict[str, Json] = {
         "ruleId": problem.code,
-        "level": "warning" if problem.is_open else "error",
-        "message": _message(problem.message),
-        "locations": [_location(problem.span, problem.spec, root)],
+        "level": "warning" if problem.is_viable else "error",
+        "message": _message_json(problem.message),
+        "locations": [_location_json(problem.span, problem.spec, root)],
         # GitHub reads only `primaryLocationLineHash`.
         "partialFingerprints": {
             "modelcheck/v1": fingerprint,
             "primaryLocationLineHash": f"{fingerprint[:16]}:1",
         },
     }
-    if problem.run:
+    if problem.flow:
         steps: list[Json] = [
-            {"location": {**_location(e.span, problem.spec, root), "message": _message(e.text)}}
-            for e in _shortened(problem.run)
+            {
+                "location": {
+                    **_location_json(e.span, problem.spec, root),
+                    "message": _message_json(e.text),
+                }
+            }
+            for e in _truncate_flow(problem.flow)
         ]
         result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
     return result
 
 
-def _shortened(steps: Sequence[FlowStep]) -> Sequence[FlowStep]:
+def _truncate_flow(steps: Sequence[FlowStep]) -> Sequence[FlowStep]:
     """Return a trace without its middle if it exceeds the limit of a code flow."""
     if len(steps) <= _MAX_FLOW_LOCATIONS:
         return steps
@@ -177,17 +182,17 @@ def _shortened(steps: Sequence[FlowStep]) -> Sequence[FlowStep]:
     return [*steps[:half], gap, *steps[-half:]]
 
 
-def _fingerprint(problem: Problem) -> str:
+def _problem_fingerprint(problem: Problem) -> str:
     """Return an identifier that is stable when lines move or the trace changes."""
     identity = "\0".join((problem.spec.replace("\\", "/"), problem.code, problem.name))
     return hashlib.sha256(identity.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
-def _location(span: Span, spec: str, root: Path) -> dict[str, Json]:
+def _location_json(span: Span, spec: str, root: Path) -> dict[str, Json]:
     bounds = (span.line, span.column, span.end_line, span.end_column) if span.line else (1, 1, 1, 1)
     keys = ("startLine", "startColumn", "endLine", "endColumn")
     location: dict[str, Json] = {
-        "artifactLocation": {"uri": _uri(span.path or spec.partition("::")[0], root)},
+        "artifactLocation": {"uri": _artifact_uri(span.path or spec.partition("::")[0], root)},
         "region": dict[str, "Json"](zip(keys, bounds, strict=True)),
     }
     return {"physicalLocation": location}
@@ -199,7 +204,7 @@ def _repository_root() -> Path:
     return next((each for each in (here, *here.parents) if os.path.lexists(each / ".git")), here)
 
 
-def _uri(path: str, root: Path) -> str:
+def _artifact_uri(path: str, root: Path) -> str:
     """Return a URI relative to `root`, or a `file:` URI for a path outside of it."""
     absolute = Path(os.path.normpath(Path.cwd() / path))
     if absolute.is_relative_to(root):

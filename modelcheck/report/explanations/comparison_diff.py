@@ -54,24 +54,24 @@ def diff_operands(fact: Fact) -> tuple[str, ...]:
     if not isinstance(fact.expr, Compare) or len(fact.values) != 2:  # noqa: PLR2004  # two sides
         return ()
     (_, left), (_, right) = fact.values
-    if max(_size(left), _size(right)) < _MAX_SIZE_WITHOUT_DIFF:
+    if max(_collection_size(left), _collection_size(right)) < _MAX_SIZE_WITHOUT_DIFF:
         return ()
-    match fact.expr.op, fact.held:
+    match fact.expr.op, fact.truth:
         case Relation.EQ, False:
-            return tuple(_differences(left, right))
+            return tuple(_describe_differences(left, right))
         case ((Relation.LE | Relation.LT), False) if isinstance(left, frozenset):
-            return tuple(_only_in(sorted_canonically(left - _set(right)), []))
+            return tuple(_describe_unique_elements(sorted_canonically(left - _as_set(right)), []))
         case ((Relation.GE | Relation.GT), False) if isinstance(left, frozenset):
-            return tuple(_only_in([], sorted_canonically(_set(right) - left)))
+            return tuple(_describe_unique_elements([], sorted_canonically(_as_set(right) - left)))
         case _:
             return ()
 
 
-def _set(value: Value) -> frozenset[Value]:
+def _as_set(value: Value) -> frozenset[Value]:
     return value if isinstance(value, frozenset) else frozenset()
 
 
-def _size(value: Value) -> int:
+def _collection_size(value: Value) -> int:
     match value:
         case frozenset() | tuple():
             return len(value)
@@ -83,10 +83,12 @@ def _size(value: Value) -> int:
             return 0
 
 
-def _differences(left: Value, right: Value) -> Iterator[str]:
+def _describe_differences(left: Value, right: Value) -> Iterator[str]:
     match left, right:
         case frozenset(), frozenset():
-            yield from _only_in(sorted_canonically(left - right), sorted_canonically(right - left))
+            yield from _describe_unique_elements(
+                sorted_canonically(left - right), sorted_canonically(right - left)
+            )
         case tuple(), tuple():
             pairs = enumerate(zip(left, right, strict=False))
             for index, (one, other) in pairs:
@@ -94,9 +96,9 @@ def _differences(left: Value, right: Value) -> Iterator[str]:
                     yield f"at {index}: {format_value(one)} and {format_value(other)}"
                     return
             shorter = min(len(left), len(right))
-            yield from _only_in(left[shorter:], right[shorter:])
+            yield from _describe_unique_elements(left[shorter:], right[shorter:])
         case MapValue(), MapValue():
-            yield from _only_in(
+            yield from _describe_unique_elements(
                 [key for key in left if key not in right], [key for key in right if key not in left]
             )
             for key in left:
@@ -118,12 +120,12 @@ def _differences(left: Value, right: Value) -> Iterator[str]:
             return
 
 
-def _only_in(left: Sequence[Value], right: Sequence[Value]) -> Iterator[str]:
+def _describe_unique_elements(left: Sequence[Value], right: Sequence[Value]) -> Iterator[str]:
     if left:
-        yield f"only on the left: {_listed(left)}"
+        yield f"only on the left: {_format_values(left)}"
     if right:
-        yield f"only on the right: {_listed(right)}"
+        yield f"only on the right: {_format_values(right)}"
 
 
-def _listed(values: Sequence[Value]) -> str:
+def _format_values(values: Sequence[Value]) -> str:
     return ", ".join(map(format_value, values))

@@ -34,7 +34,7 @@ def lasso_length_text(trace: Trace, start: int) -> str:
 def fairness_lines(module: Module, loop: LassoLoop, trace: Trace) -> Iterator[str]:
     """Yield how the lasso satisfies each fairness condition, and why it may stutter."""
     for each in loop.fair:
-        yield f"{_steps(each)}: {_why(each)}"
+        yield f"{_fairness_condition_name(each)}: {_fairness_evidence_text(each)}"
     if loop.start == trace.depth:
         has_fairness = bool(module.fair) or any(each.fair for each in module.actions)
         yield (
@@ -49,13 +49,13 @@ def required_fairness_lines(name: str, verdict: Holds | Inconclusive) -> Iterato
     for each in verdict.needs:
         yield (
             f"{name} needs {each.kind} fairness of {each.name}; "
-            f"otherwise {_loop_actions_text(each.broken)}"
+            f"otherwise {_loop_actions_text(each.counterexample)}"
         )
 
 
 def missing_fairness_text(loop: LassoLoop) -> str:
     """Describe the fairness conditions under which a violated claim would hold."""
-    if loop.is_lost:
+    if loop.is_unfixable_by_fairness:
         return "no fairness condition on actions would make the claim hold"
     wanted = " and ".join(f"{name} were {kind}ly fair" for name, kind in loop.missing)
     if loop.is_missing_vacuous:
@@ -74,16 +74,16 @@ def _loop_actions_text(violation: Violated) -> str:
     return f"{shown} may repeat forever"
 
 
-def _steps(witness: FairnessWitness) -> str:
+def _fairness_condition_name(witness: FairnessWitness) -> str:
     arguments = ", ".join(format_value(value) for _, value in witness.binding)
     return f"{witness.name}({arguments})" if arguments else witness.name
 
 
-def _why(witness: FairnessWitness) -> str:
+def _fairness_evidence_text(witness: FairnessWitness) -> str:
     if witness.taken is not None:
         return f"taken in step {witness.taken}"
     return (
-        f"disabled after step {witness.impossible}"
-        if witness.impossible
+        f"disabled after step {witness.disabled_after}"
+        if witness.disabled_after
         else ("disabled in the initial state")
     )

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.explanations.source_text import source_text, truncate
-from modelcheck.report.explanations.violations import Line, _Writer, format_binding
+from modelcheck.report.explanations.violations import ExplanationFormatter, Line, format_binding
 from modelcheck.semantics.explanation import explain_expr
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
@@ -57,22 +57,22 @@ def explain_false_guard(
     try:
         execute(function.body, start)
     except ActionDisabled as disabled:
-        if disabled.moment is None:
+        if disabled.context is None:
             return ["`oneof` has no options to choose from"]
-        guard, env = disabled.moment
+        guard, env = disabled.context
     except EvaluationError:
         return []
     else:
         return []
     location = f"{guard.span.path}:{guard.span.line}" if guard.span.line else function.name
     binding_text = f", with {format_binding(arguments)}" if arguments else ""
-    writer = _Writer(sources, width - LABEL_WIDTH)
+    writer = ExplanationFormatter(sources, width - LABEL_WIDTH)
     text = truncate(source_text(guard.test, sources), width - LABEL_WIDTH - len("  require()"))
     lines = [
         Line(0, f"the guard at {location} is false{binding_text}:"),
         Line(2, f"require({text})"),
     ]
-    return writer.aligned([*lines, *writer.told(explain_expr(guard.test, env), "since ")])
+    return writer.align_values([*lines, *writer.to_lines(explain_expr(guard.test, env), "since ")])
 
 
 class _PreferredChoices(ChoiceSequence):
@@ -80,8 +80,8 @@ class _PreferredChoices(ChoiceSequence):
 
     def __init__(self, wanted: Sequence[Value]) -> None:
         super().__init__()
-        self._left = iter(wanted)
+        self._remaining = iter(wanted)
 
     def choose(self, options: Sequence[Value]) -> Value:
-        wanted = next(self._left, options[0])
+        wanted = next(self._remaining, options[0])
         return wanted if wanted in options else options[0]

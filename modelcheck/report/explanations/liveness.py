@@ -24,8 +24,8 @@ from modelcheck.semantics.ltl.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.ltl.grounding import GroundFormula, lasso_of
-from modelcheck.semantics.ltl.grounding import ground as grounded
+from modelcheck.semantics.ltl.grounding import GroundFormula, trace_to_lasso
+from modelcheck.semantics.ltl.grounding import ground_claim as grounded
 from modelcheck.semantics.ltl.lasso import Lasso, satisfies
 
 if TYPE_CHECKING:
@@ -45,12 +45,12 @@ def explain_liveness_violation(
     ground, loop = grounded(claim, violated.binding), violated.loop
     start = violated.trace.depth if loop is None else loop.start
     try:
-        lasso = lasso_of(module, ground, violated.trace, start)
+        lasso = trace_to_lasso(module, ground, violated.trace, start)
     except EvaluationError:
         return []
     explainer = _LassoExplainer(sources, ground, lasso, violated.binding, is_prefix=loop is None)
     binding_text = ", ".join(f"{each} = {format_value(value)}" for each, value in violated.binding)
-    first, *others = explainer.why_false(ground.formula, 0)
+    first, *others = explainer.explain_false(ground.formula, 0)
     return [f"with {binding_text}, {first}" if binding_text else first, *others]
 
 
@@ -65,59 +65,61 @@ class _LassoExplainer:
     is_prefix: bool
     """Whether the trace is a bad prefix, so that nothing follows from its last position."""
 
-    def why_false(self, formula: Formula, position: int) -> Iterator[str]:
+    def explain_false(self, formula: Formula, position: int) -> Iterator[str]:
         """Yield lines that explain why `formula` is false at `position`."""
         match formula:
             case Proposition():
-                yield f"{self._when(position)}this is false:"
-                yield from self._text(formula)
+                yield f"{self._at_position_text(position)}this is false:"
+                yield from self._formula_lines(formula)
             case Always(of=of):
-                yield from self.why_false(of, self._first_false(of, position))
+                yield from self.explain_false(of, self._first_false_position(of, position))
             case Eventually(of=Always(of=Proposition() as of)):
                 yield "this is false infinitely often:"
-                yield from self._text(of)
+                yield from self._formula_lines(of)
             case Eventually(of=of):
-                yield f"{self._since(position)}this is never true:"
-                yield from self._text(of)
+                yield f"{self._from_position_text(position)}this is never true:"
+                yield from self._formula_lines(of)
             case Implies(first=first, then=then):
-                yield f"{self._when(position)}this is true:"
-                yield from self._text(first)
-                inner = self.why_false(then, position)
+                yield f"{self._at_position_text(position)}this is true:"
+                yield from self._formula_lines(first)
+                inner = self.explain_false(then, position)
                 yield f"and {next(inner)}"
                 yield from inner
             case Conjunction(of=parts):
                 part = next(each for each in parts if self._is_false(each, position))
-                yield from self.why_false(part, position)
+                yield from self.explain_false(part, position)
             case Disjunction(of=parts):
                 if not parts:
                     yield "the disjunction is empty"
                 for number, each in enumerate(parts):
-                    inner = self.why_false(each, position)
+                    inner = self.explain_false(each, position)
                     yield f"{'and ' if number else ''}{next(inner)}"
                     yield from inner
 
     def _is_false(self, formula: Formula, position: int) -> bool:
         if self.is_prefix:
-            return is_refuted(formula, [each.truths for each in self.lasso.moments[:-1]], position)
+            return is_refuted(
+                formula, [each.truths for each in self.lasso.positions[:-1]], position
+            )
         return not satisfies(formula, self.lasso, position)
 
-    def _first_false(self, formula: Formula, start: int) -> int:
+    def _first_false_position(self, formula: Formula, start: int) -> int:
         """Return the first position from `start` on, around the loop, where `formula` is false."""
-        later = [*range(start, len(self.lasso.moments)), *range(self.lasso.loop, start)]
+        later = [*range(start, len(self.lasso.positions)), *range(self.lasso.loop, start)]
         return next(each for each in later if self._is_false(formula, each))
 
-    def _when(self, position: int) -> str:
-        return f"after step {self._step(position)} " if position else "initially "
+    def _at_position_text(self, position: int) -> str:
+        return f"after step {self._step_number(position)} " if position else "initially "
 
-    def _since(self, position: int) -> str:
-        return f"from step {self._step(position)} on, " if position else ""
+    def _from_position_text(self, position: int) -> str:
+        return f"from step {self._step_number(position)} on, " if position else ""
 
-    def _step(self, position: int) -> int:
+    def _step_number(self, position: int) -> int:
         """Return the step that led to `position`; stuttering counts as the last step."""
-        is_end = self.lasso.loop == len(self.lasso.moments) - 1
-        return min(position, len(self.lasso.moments) - (2 if is_end else 1))
+        is_end = self.lasso.loop == len(self.lasso.positions) - 1
+        return min(position, len(self.lasso.positions) - (2 if is_end else 1))
 
-    def _text(self, formula: Formula) -> Iterator[str]:
+    def _formula_lines(self, formula: Formula) -> Iterator[str]:
         """Yield the formula's source text, one state predicate per line."""
         match formula:
             case Proposition(number=number):
@@ -130,11 +132,11 @@ class _LassoExplainer:
             case Always(of=of) | Eventually(of=of):
                 word = "always:" if isinstance(formula, Always) else "eventually:"
                 yield f"  {word}"
-                yield from (f"  {line}" for line in self._text(of))
+                yield from (f"  {line}" for line in self._formula_lines(of))
             case Implies(first=first, then=then):
-                yield from self._text(first)
+                yield from self._formula_lines(first)
                 yield "  implies"
-                yield from self._text(then)
+                yield from self._formula_lines(then)
             case Conjunction(of=parts) | Disjunction(of=parts):
                 for each in parts:
-                    yield from self._text(each)
+                    yield from self._formula_lines(each)

@@ -33,26 +33,26 @@ def explain_refinement_failure(
     after, before = violation.after, violation.before
     if before is None:
         lead = [f"mapped to {abstract.name}, the initial state is"]
-        lead += _row("", 0, _format_state(names, after), width)
+        lead += _labeled_lines("", 0, _format_state(names, after), width)
         instead = f"which is not an initial state of {abstract.name}:"
         candidates = [
             (name, [", ".join(_format_state(names, each)) for each in states])
-            for name, states in violation.ways
+            for name, states in violation.allowed
         ]
     else:
         lead = [f"mapped to {abstract.name}, the step goes"]
-        lead += _row("from", 4, _format_state(names, before), width)
-        lead += _row("by", 4, _changes(names, before, after), width)
+        lead += _labeled_lines("from", 4, _format_state(names, before), width)
+        lead += _labeled_lines("by", 4, _format_changes(names, before, after), width)
         instead = f"and no action of {abstract.name} matches it:"
         candidates = [
-            (name, [", ".join(_changes(names, before, each)) for each in states])
-            for name, states in violation.ways
+            (name, [", ".join(_format_changes(names, before, each)) for each in states])
+            for name, states in violation.allowed
         ]
     column = max((len(name) for name, _ in candidates), default=0)
     rows = [
         line
         for name, successors in candidates
-        for line in _row(name, column, _shortened(successors), width)
+        for line in _labeled_lines(name, column, _limit_successors(successors), width)
     ]
     return [*lead, instead, *rows]
 
@@ -61,18 +61,18 @@ def _format_state(names: list[str], state: State) -> list[str]:
     return [f"{name} = {format_value(value)}" for name, value in zip(names, state, strict=True)]
 
 
-def _changes(names: list[str], before: State, after: State) -> list[str]:
+def _format_changes(names: list[str], before: State, after: State) -> list[str]:
     return [str(each) for each in diff_states(names, before, after)] or ["nothing changes"]
 
 
-def _shortened(successors: list[str]) -> list[str]:
+def _limit_successors(successors: list[str]) -> list[str]:
     if not successors:
         return ["disabled"]
     more = len(successors) - _MAX_SUCCESSORS_SHOWN
     return successors if more <= 0 else [*successors[:_MAX_SUCCESSORS_SHOWN], f"and {more} more"]
 
 
-def _row(label: str, label_width: int, texts: list[str], width: int) -> list[str]:
+def _labeled_lines(label: str, label_width: int, texts: list[str], width: int) -> list[str]:
     """Return the wrapped `texts` as lines, with `label` before the first."""
     indent = 2 + (label_width + 2 if label_width else 0)
     lines = [

@@ -23,17 +23,17 @@ from modelcheck.semantics.explanation import (
     AllOperands,
     Branch,
     CallExplanation,
-    Element,
+    ElementExplanation,
     Elements,
+    ErrorExplanation,
     Explanation,
     Fact,
-    Raising,
     Witness,
     explain_claim,
     explain_error,
 )
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
-from modelcheck.semantics.interpreter.transition_system import bindings, claim_holds
+from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 
 if TYPE_CHECKING:
@@ -42,12 +42,12 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, State, Trace
     from modelcheck.source.span import SourceFile
 
-_CLAUSE = 48
-_LONG_CLAUSE = 90
+_MAX_CLAUSE_WIDTH = 48
+_MAX_UNWRAPPED_CLAUSE_WIDTH = 90
 """The maximum length of a clause where lines need not fit a terminal."""
-_LEAST = 30
-_ARGUMENT = 24
-_UNBROKEN = 10_000
+_MIN_WRAP_WIDTH = 30
+_MAX_ARGUMENT_WIDTH = 24
+_UNLIMITED_WIDTH = 10_000
 """A width that disables wrapping."""
 
 
@@ -61,8 +61,10 @@ def explain_violation(
     match claim_result.kind:
         case ClaimKind.INVARIANT | ClaimKind.STEP_INVARIANT:
             (claim,) = [each for each in module.claims if each.name == claim_result.name]
-            formatter = _Writer(sources, width)
-            return formatter.aligned(_of_claim(module, formatter, claim, binding, trace))
+            formatter = ExplanationFormatter(sources, width)
+            return formatter.align_values(
+                _explain_invariant(module, formatter, claim, binding, trace)
+            )
         case ClaimKind.TEMPORAL:
             return explain_liveness_violation(
                 module, sources, claim_result.name, claim_result.verdict
@@ -75,12 +77,12 @@ def explain_violation(
                 module.refinement(claim_result.name).abstract, unmatched, width
             )
         case ClaimKind.DEADLOCK:
-            return _explain_deadlock(module, _Writer(sources, width), trace)
+            return _explain_deadlock(module, ExplanationFormatter(sources, width), trace)
         case ClaimKind.EVALUATION:
             message = claim_result.verdict.message or ""
             lines = textwrap.wrap(message, width, break_long_words=False, break_on_hyphens=False)
             return lines + _explain_claim_error(
-                module, _Writer(sources, width), claim_result.verdict
+                module, ExplanationFormatter(sources, width), claim_result.verdict
             )
         case ClaimKind.ASSUME | ClaimKind.FINAL | ClaimKind.CONSTRAINT | ClaimKind.COVER:
             return []  # # These have no counterexamples.
@@ -99,9 +101,9 @@ def explain_violation_unwrapped(
         claim = next((each for each in module.claims if each.name == claim_result.name), None)
         if claim is not None:
             binding, trace = claim_result.verdict.binding, claim_result.verdict.trace
-            formatter = _Writer(sources, _UNBROKEN, _LONG_CLAUSE)
-            return _of_claim(module, formatter, claim, binding, trace)
-    lines = explain_violation(module, sources, claim_result, _UNBROKEN)
+            formatter = ExplanationFormatter(sources, _UNLIMITED_WIDTH, _MAX_UNWRAPPED_CLAUSE_WIDTH)
+            return _explain_invariant(module, formatter, claim, binding, trace)
+    lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
     return [Line(len(each) - len(each.lstrip()), each.strip()) for each in lines]
 
 
@@ -109,19 +111,21 @@ def explanation_lines(
     explanation: Explanation, sources: Mapping[str, SourceFile], lead: str
 ) -> list[Line]:
     """Return an explanation as unwrapped lines, the first of which starts with `lead`."""
-    return _Writer(sources, _UNBROKEN, _LONG_CLAUSE).told(explanation, lead)
+    return ExplanationFormatter(sources, _UNLIMITED_WIDTH, _MAX_UNWRAPPED_CLAUSE_WIDTH).to_lines(
+        explanation, lead
+    )
 
 
 def assumption_lines(
     module: Module, sources: Mapping[str, SourceFile], name: str, width: int
 ) -> list[str]:
     """Return lines that explain why the assumption `name` is false."""
-    (claim,) = [each for each in module.of_kind(ClaimKind.ASSUME) if each.name == name]
-    return _explained(module, _Writer(sources, width), claim, ())
+    (claim,) = [each for each in module.claims_of_kind(ClaimKind.ASSUME) if each.name == name]
+    return _explain_first_false_binding(module, ExplanationFormatter(sources, width), claim, ())
 
 
-def _of_claim(
-    module: Module, formatter: _Writer, claim: Claim, binding: Binding, trace: Trace
+def _explain_invariant(
+    module: Module, formatter: ExplanationFormatter, claim: Claim, binding: Binding, trace: Trace
 ) -> list[Line]:
     last = trace.steps[-1].state
     before = trace.steps[-2].state if trace.depth else None
@@ -133,13 +137,15 @@ def _of_claim(
         )
     except EvaluationError:
         return []
-    return formatter.told(explanation, f"with {format_binding(binding)}, " if binding else "")
+    return formatter.to_lines(explanation, f"with {format_binding(binding)}, " if binding else "")
 
 
-def _explain_claim_error(module: Module, formatter: _Writer, violated: Violated) -> list[str]:
+def _explain_claim_error(
+    module: Module, formatter: ExplanationFormatter, violated: Violated
+) -> list[str]:
     """Show the operation that raises in a claim, with its operands; empty if a step raised."""
     last = violated.trace.steps[-1].state
-    claims = [each for each in module.claims if each.name == violated.raiser]
+    claims = [each for each in module.claims if each.name == violated.raising_claim]
     if not claims or last is None:
         return []
     before = violated.trace.steps[-2].state if violated.trace.depth else None
@@ -150,29 +156,33 @@ def _explain_claim_error(module: Module, formatter: _Writer, violated: Violated)
     lead = f"with {format_binding(names)}" if names else ""
     if failure is None:
         return [lead] if lead else []
-    return formatter.raising(failure, f"{lead}, this raises:" if lead else "this raises:")
+    return formatter.format_exception(failure, f"{lead}, this raises:" if lead else "this raises:")
 
 
-def _explain_deadlock(module: Module, formatter: _Writer, trace: Trace) -> list[str]:
+def _explain_deadlock(module: Module, formatter: ExplanationFormatter, trace: Trace) -> list[str]:
     last = trace.steps[-1].state
-    finals = module.of_kind(ClaimKind.FINAL)
+    finals = module.claims_of_kind(ClaimKind.FINAL)
     text = "deadlock: no action is enabled in the last state"
     if not finals or last is None:
-        return _wrapped(f"{text} (use @final to allow termination)", formatter.width)
-    lines = _wrapped(f"{text}, and it is not final:", formatter.width)
+        return _wrap_words(f"{text} (use @final to allow termination)", formatter.width)
+    lines = _wrap_words(f"{text}, and it is not final:", formatter.width)
     for claim in finals:
-        lines += [f"  {line}" for line in _explained(module, formatter, claim, last)]
+        lines += [
+            f"  {line}" for line in _explain_first_false_binding(module, formatter, claim, last)
+        ]
     return lines
 
 
-def _explained(module: Module, formatter: _Writer, claim: Claim, state: State) -> list[str]:
+def _explain_first_false_binding(
+    module: Module, formatter: ExplanationFormatter, claim: Claim, state: State
+) -> list[str]:
     """Explain why `claim` is false in `state`, for the first binding that falsifies it."""
     try:
-        for binding in bindings(claim.function.parameters, Env({}, {})):
+        for binding in enumerate_bindings(claim.function.parameters, Env({}, {})):
             if isinstance(binding, tuple) and not claim_holds(module, claim, binding, state):
                 lead = f"{claim.name}{f' with {format_binding(binding)}' if binding else ''}: "
                 explanation = explain_claim(module, claim, binding, state)
-                return formatter.written(explanation, lead)
+                return formatter.format_text(explanation, lead)
     except EvaluationError as error:
         return [f"{claim.name}: {error}"]
     return []
@@ -193,131 +203,139 @@ class Line:
 
 
 @dataclass(frozen=True)
-class _Writer:
+class ExplanationFormatter:
     """Formats explanation trees as lines."""
 
     sources: Mapping[str, SourceFile]
     width: int
-    clause: int = _CLAUSE
+    max_clause_width: int = _MAX_CLAUSE_WIDTH
 
-    def written(self, explanation: Explanation, lead: str) -> list[str]:
+    def format_text(self, explanation: Explanation, lead: str) -> list[str]:
         """Return the explanation as aligned text."""
-        return self.aligned(self.told(explanation, lead))
+        return self.align_values(self.to_lines(explanation, lead))
 
-    def told(self, explanation: Explanation, lead: str) -> list[Line]:
+    def to_lines(self, explanation: Explanation, lead: str) -> list[Line]:
         """Return the explanation as unwrapped lines, the first of which starts with `lead`."""
-        return self._block(explanation, lead, 0)
+        return self._explanation_lines(explanation, lead, 0)
 
-    def raising(self, failure: Raising, lead: str) -> list[str]:
+    def format_exception(self, failure: ErrorExplanation, lead: str) -> list[str]:
         """Return `lead`, then the failing operation with the values of its operands."""
         values = [
             format_value(value) for each, value in failure.values if not isinstance(each, Domain)
         ]
         operator = f" {failure.expr.op.value} " if isinstance(failure.expr, Arith) else ", "
-        clause = Line(2, truncate(self._written(failure.expr)), operator.join(values))
-        return self.aligned([Line(0, lead), clause])
+        clause = Line(2, truncate(self._source_text(failure.expr)), operator.join(values))
+        return self.align_values([Line(0, lead), clause])
 
-    def aligned(self, lines: list[Line]) -> list[str]:
+    def align_values(self, lines: list[Line]) -> list[str]:
         """Wrap the lines to the width, with all values in one column."""
         column = max((each.indent + len(each.text) for each in lines if each.values), default=0) + 4
         shown: list[str] = []
         for each in lines:
             if not each.values:
-                shown += _wrapped(each.text, self.width, " " * each.indent, " " * (each.indent + 4))
+                shown += _wrap_words(
+                    each.text, self.width, " " * each.indent, " " * (each.indent + 4)
+                )
                 continue
-            values = _wrapped(each.values, self.width - column)
+            values = _wrap_words(each.values, self.width - column)
             text = f"{' ' * each.indent}{each.text}"
             shown.append(f"{text:<{column}}{values[0]}")
             shown += [f"{' ' * column}{line}" for line in values[1:]]
         return shown
 
-    def _block(self, explanation: Explanation, lead: str, indent: int) -> list[Line]:
+    def _explanation_lines(self, explanation: Explanation, lead: str, indent: int) -> list[Line]:
         """Return a heading that starts with `lead`, followed by the deciding clauses."""
         match explanation:
             case Fact():
-                line, held = self._fact(explanation, indent + 2)
-                return [Line(indent, f"{lead}this is {_truth(held)}:"), line]
+                line, held = self._clause_line(explanation, indent + 2)
+                return [Line(indent, f"{lead}this is {_format_bool(held)}:"), line]
             case AllOperands(_, held, parts):
                 subject = "both are" if len(parts) == 2 else f"all {len(parts)} are"  # noqa: PLR2004
-                heading = f"{lead}{subject} {_truth(held)}:"
-                inner = [line for part in parts for line in self._part(part, held, indent + 2)]
+                heading = f"{lead}{subject} {_format_bool(held)}:"
+                inner = [
+                    line for part in parts for line in self._operand_lines(part, held, indent + 2)
+                ]
                 return [Line(indent, heading), *inner]
             case Witness(_, _, names, body):
-                return self._block(body, f"{lead}for {format_binding(names)}, ", indent)
+                return self._explanation_lines(body, f"{lead}for {format_binding(names)}, ", indent)
             case CallExplanation(expr, _, arguments, body):
-                arguments_text = _given([format_value(value) for _, value in arguments])
-                return self._block(
+                arguments_text = _format_arguments([format_value(value) for _, value in arguments])
+                return self._explanation_lines(
                     body, f"{lead}in {expr.function.name}({arguments_text}), ", indent
                 )
             case Elements():
-                return self._elements(explanation, lead, indent)
+                return self._quantifier_lines(explanation, lead, indent)
             case Branch():
-                return self._branch(explanation, lead, indent)
+                return self._branch_lines(explanation, lead, indent)
             case _:
                 assert_never(explanation)
 
-    def _part(self, part: Explanation, held: bool, indent: int) -> list[Line]:
+    def _operand_lines(self, part: Explanation, held: bool, indent: int) -> list[Line]:
         """Explain one operand; prefix `not` if its value is the opposite of `held`."""
         if not isinstance(part, Fact):
-            return self._block(part, "" if part.held is held else "not, since ", indent)
-        line, is_held = self._fact(part, indent)
+            return self._explanation_lines(
+                part, "" if part.truth is held else "not, since ", indent
+            )
+        line, is_held = self._clause_line(part, indent)
         if is_held is held:
             return [line]
         # A bare Boolean value would be the negated one, so omit it.
         values = None if line.values in {"True", "False"} else line.values
         return [Line(indent, f"not {line.text}", values)]
 
-    def _elements(self, elements: Elements, lead: str, indent: int) -> list[Line]:
-        clause = truncate(self._written(elements.expr), self.clause)
+    def _quantifier_lines(self, elements: Elements, lead: str, indent: int) -> list[Line]:
+        clause = truncate(self._source_text(elements.expr), self.max_clause_width)
         if not elements.shown:
             return [Line(indent, f"{lead}this has no elements:"), Line(indent + 2, clause)]
-        heading = f"{lead}this is {_truth(elements.held)}, element by element:"
+        heading = f"{lead}this is {_format_bool(elements.truth)}, element by element:"
         lines = [Line(indent, heading), Line(indent + 2, clause)]
         for element in elements.shown:
-            lines += self._element(element, elements.held, indent + 2)
+            lines += self._element_lines(element, elements.truth, indent + 2)
         if elements.more:
             lines.append(Line(indent + 2, f"likewise for {elements.more} more"))
         return lines
 
-    def _element(self, element: Element, held: bool, indent: int) -> list[Line]:
+    def _element_lines(self, element: ElementExplanation, held: bool, indent: int) -> list[Line]:
         names = f"{format_binding(element.names)}: " if element.names else ""
         if isinstance(element.why, Fact):
-            line, is_held = self._fact(element.why, indent)
+            line, is_held = self._clause_line(element.why, indent)
             if is_held is held:
                 return [Line(indent, f"{names}{line.text}", line.values)]
-        return self._block(element.why, names, indent)
+        return self._explanation_lines(element.why, names, indent)
 
-    def _branch(self, branch: Branch, lead: str, indent: int) -> list[Line]:
+    def _branch_lines(self, branch: Branch, lead: str, indent: int) -> list[Line]:
         lines: list[Line] = []
         for number, test in enumerate(branch.tests):
-            lines += self._block(test, f"{lead if number == 0 else ''}since ", indent)
+            lines += self._explanation_lines(test, f"{lead if number == 0 else ''}since ", indent)
         if branch.taken is None:
             text = (
-                f"and so it returns {branch.held}" if lines else f"{lead}it returns {branch.held}"
+                f"and so it returns {branch.truth}" if lines else f"{lead}it returns {branch.truth}"
             )
             return [*lines, Line(indent, text)]
-        return [*lines, *self._block(branch.taken, "and " if lines else lead, indent)]
+        return [*lines, *self._explanation_lines(branch.taken, "and " if lines else lead, indent)]
 
-    def _fact(self, fact: Fact, indent: int) -> tuple[Line, bool]:
+    def _clause_line(self, fact: Fact, indent: int) -> tuple[Line, bool]:
         """Return the clause with its values, and its truth value as it is written."""
-        written = self._written(fact.expr)
-        operator, negated = _operator(fact.expr, written)
+        written = self._source_text(fact.expr)
+        operator, negated = _source_operator(fact.expr, written)
         values = [format_value(value) for _, value in fact.values]
         values_text = f" {operator} ".join(values) if operator else ", ".join(values)
         line = Line(
-            indent, truncate(written, self.clause), None if values_text == written else values_text
+            indent,
+            truncate(written, self.max_clause_width),
+            None if values_text == written else values_text,
         )
-        return line, fact.held is not negated
+        return line, fact.truth is not negated
 
-    def _written(self, expr: Expr) -> str:
+    def _source_text(self, expr: Expr) -> str:
         return source_text(expr, self.sources)
 
 
-def _wrapped(text: str, width: int, indent: str = "", subsequent_indent: str = "") -> list[str]:
+def _wrap_words(text: str, width: int, indent: str = "", subsequent_indent: str = "") -> list[str]:
     """Word-wrap `text` to `width`, but to no less than `_MIN_WRAP_WIDTH`."""
     return textwrap.wrap(
         text,
-        max(_LEAST, width),
+        max(_MIN_WRAP_WIDTH, width),
         initial_indent=indent,
         subsequent_indent=subsequent_indent,
         break_long_words=False,
@@ -325,15 +343,15 @@ def _wrapped(text: str, width: int, indent: str = "", subsequent_indent: str = "
     )
 
 
-def _given(values: list[str]) -> str:
+def _format_arguments(values: list[str]) -> str:
     """Join a helper's arguments, eliding long ones: its clauses show what matters."""
     text = ", ".join(values)
-    if len(text) <= _CLAUSE:
+    if len(text) <= _MAX_CLAUSE_WIDTH:
         return text
-    return ", ".join(each if len(each) <= _ARGUMENT else "..." for each in values)
+    return ", ".join(each if len(each) <= _MAX_ARGUMENT_WIDTH else "..." for each in values)
 
 
-def _operator(expr: Expr, written: str) -> tuple[str, bool]:
+def _source_operator(expr: Expr, written: str) -> tuple[str, bool]:
     """Return the operator as written, and whether the source is the negation of `expr`.
 
     For example, `a not in s` is a negated membership test in the IR.
@@ -356,5 +374,5 @@ def _operator(expr: Expr, written: str) -> tuple[str, bool]:
             return own, False
 
 
-def _truth(held: bool) -> str:  # a value, not a flag
+def _format_bool(held: bool) -> str:  # a value, not a flag
     return "true" if held else "false"

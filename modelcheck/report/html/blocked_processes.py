@@ -13,14 +13,14 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import Atom, format_value
-from modelcheck.passes.effects import effects
+from modelcheck.passes.effects import block_effects
 from modelcheck.report.explanations.violations import explanation_lines
 from modelcheck.report.html.state_phrases import values_by_process
 from modelcheck.report.processes.state_items import collection_items, scalar_entries
 from modelcheck.semantics.explanation import explain_expr
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.statements import execute
-from modelcheck.semantics.interpreter.transition_system import bindings, named_fields
+from modelcheck.semantics.interpreter.transition_system import enumerate_bindings, named_fields
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -53,17 +53,20 @@ def explain_blocked_processes(
         (action, process)
         for process in names
         for action in module.actions
-        if action.fair and not _has_done(module, action, process, first, last)
+        if action.fair and not _has_had_effect(module, action, process, first, last)
     )
     explanations = (
-        _blocking_guard(module, sources, action, process, last) for action, process in candidates
+        _explain_blocking_guard(module, sources, action, process, last)
+        for action, process in candidates
     )
     return [line for lines in islice(filter(None, explanations), _MAX_ACTIONS) for line in lines]
 
 
-def _has_done(module: Module, action: Action, process: Atom, first: State, last: State) -> bool:
+def _has_had_effect(
+    module: Module, action: Action, process: Atom, first: State, last: State
+) -> bool:
     """Return whether a field that `action` writes has changed for `process` since the start."""
-    written = effects(action.function.body).fields
+    written = block_effects(action.function.body).fields
     return any(
         [*values_by_process(field, old, [process])] != [*values_by_process(field, now, [process])]
         for field, old, now in zip(module.fields, first, last, strict=True)
@@ -75,13 +78,13 @@ def _is_terminal(module: Module, claim_result: PropertyResult, violated: Violate
     """Return whether the trace ends by stuttering, or its claim tests for a final state."""
     if violated.loop is not None:
         return violated.loop.start == violated.trace.depth
-    finals = {each.name for each in module.of_kind(ClaimKind.FINAL)}
+    finals = {each.name for each in module.claims_of_kind(ClaimKind.FINAL)}
     claims = [each for each in module.claims if each.name == claim_result.name]
     nodes = (node for each in claims for part in each.function.body for node in walk(part))
     return any(isinstance(each, Call) and each.function.name in finals for each in nodes)
 
 
-def _blocking_guard(
+def _explain_blocking_guard(
     module: Module, sources: Mapping[str, SourceFile], action: Action, process: Atom, last: State
 ) -> list[Line]:
     """Explain the guard that blocks `process`, for the arguments that occur most in `last`."""
@@ -91,7 +94,7 @@ def _blocking_guard(
     }
     candidates = [
         each
-        for each in bindings(action.function.parameters, Env(fields, {}))
+        for each in enumerate_bindings(action.function.parameters, Env(fields, {}))
         if isinstance(each, tuple) and action.acting_value(each) == process
     ]
     if not candidates:
@@ -105,8 +108,8 @@ def _blocking_guard(
     try:
         execute(action.function.body, Env(fields, dict(best)))
     except ActionDisabled as disabled:
-        if disabled.moment is not None:
-            guard, env = disabled.moment
+        if disabled.context is not None:
+            guard, env = disabled.context
             call = f"{action.name}({arguments_text})" if arguments_text else action.name
             lead = f"{process.name} cannot take {call}, since "
             return explanation_lines(explain_expr(guard.test, env), sources, lead)

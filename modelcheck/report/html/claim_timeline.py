@@ -10,8 +10,8 @@ from modelcheck.ir.values import format_value
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.html.view_model import ClaimTimeline
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
-from modelcheck.semantics.interpreter.transition_system import bindings, claim_holds
-from modelcheck.semantics.ltl.grounding import ground, holds_at
+from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
+from modelcheck.semantics.ltl.grounding import atom_holds_at, ground_claim
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -47,13 +47,13 @@ def claim_timelines(
     if trace.depth > _MAX_STEPS_FOR_ALL_CLAIMS:
         claims = [each for each in claims if each.name == name]
     timelines = [
-        ClaimTimeline(each.name, tuple(_is_true(module, each, *pair) for pair in pairs))
+        ClaimTimeline(each.name, tuple(_evaluate_claim(module, each, *pair) for pair in pairs))
         for each in sorted(claims, key=lambda each: each.name != name)
     ]
-    return (*_conditions(module, sources, pairs, claim_result), *timelines)
+    return (*_predicate_timelines(module, sources, pairs, claim_result), *timelines)
 
 
-def _is_true(
+def _evaluate_claim(
     module: Module, claim: Claim, before: State | None, state: State | None
 ) -> bool | None:
     """Return whether `claim` holds for all bindings, or `None` if it cannot be evaluated."""
@@ -63,14 +63,14 @@ def _is_true(
     try:
         return all(
             claim_holds(module, claim, binding, state, old)
-            for binding in bindings(claim.function.parameters, Env({}, {}))
+            for binding in enumerate_bindings(claim.function.parameters, Env({}, {}))
             if isinstance(binding, tuple)
         )
     except EvaluationError:
         return None
 
 
-def _conditions(
+def _predicate_timelines(
     module: Module,
     sources: Mapping[str, SourceFile],
     pairs: list[tuple[State | None, State | None]],
@@ -83,7 +83,7 @@ def _conditions(
     binding: Binding = getattr(claim_result and claim_result.verdict, "binding", ())
     if claim is None:
         return
-    for predicate in ground(claim, binding).conditions:
+    for predicate in ground_claim(claim, binding).conditions:
         bound = dict(binding)
         binding_text = ", ".join(
             f"{n} = {format_value(each)}" for n, each in predicate.names if bound.get(n) != each
@@ -91,7 +91,9 @@ def _conditions(
         held: list[bool | None] = []
         for before, state in pairs:
             try:
-                held.append(None if state is None else holds_at(module, predicate, before, state))
+                held.append(
+                    None if state is None else atom_holds_at(module, predicate, before, state)
+                )
             except EvaluationError:
                 held.append(None)
         text = truncate(source_text(predicate.condition, sources), 60)

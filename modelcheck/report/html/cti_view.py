@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import MapValue, format_value, sorted_canonically
 from modelcheck.report.descriptions import claim_docstring
-from modelcheck.report.html.view_model import CtiView, Part
+from modelcheck.report.html.view_model import CtiView, ValueChange
 from modelcheck.report.phrases import claim_location
-from modelcheck.report.text.prove import cti_text, values_text
+from modelcheck.report.text.prove import cti_text, format_parameter_values
 from modelcheck.report.traces.step_table import format_step
 
 if TYPE_CHECKING:
@@ -24,9 +24,9 @@ def cti_views(outcome: Outcome) -> Iterator[CtiView]:
     proofs = {each.name: each for each in outcome.result.proofs}
     for each in outcome.result.properties:
         proof = proofs.get(each.name)
-        if proof is None or proof.obstacle is None:
+        if proof is None or proof.counterexample_to_induction is None:
             continue
-        module, cti = outcome.module, proof.obstacle
+        module, cti = outcome.module, proof.counterexample_to_induction
         start, end = cti.trace.steps
         after = end.state or start.state or ()
         fields = zip(module.fields, start.state or (), after, strict=True)
@@ -34,24 +34,26 @@ def cti_views(outcome: Outcome) -> Iterator[CtiView]:
             name=each.name,
             sentence=claim_docstring(module, each.name),
             place=claim_location(outcome, each),
-            because=_sentence(cti_text(outcome, each, cti)),
-            model=values_text(cti.values),
+            because=_as_sentence(cti_text(outcome, each, cti)),
+            model=format_parameter_values(cti.values),
             step=format_step(module, end),
-            parts=tuple(chain(*(_parts(field.name, old, new) for field, old, new in fields))),
+            parts=tuple(
+                chain(*(_comparison_rows(field.name, old, new) for field, old, new in fields))
+            ),
             error=end.error or "",
         )
 
 
-def _sentence(text: str) -> str:
+def _as_sentence(text: str) -> str:
     return f"{text[:1].upper()}{text[1:]}."
 
 
-def _parts(name: str, old: Value, new: Value) -> Iterator[Part]:
+def _comparison_rows(name: str, old: Value, new: Value) -> Iterator[ValueChange]:
     """Yield a field's old and new value; for a dict, one row per key."""
     match old, new:
         case MapValue(), MapValue() if old or new:
             for key in sorted_canonically({*old, *new}):
                 values = (format_value(each[key]) if key in each else "" for each in (old, new))
-                yield Part(f"{name}[{format_value(key)}]", *values)
+                yield ValueChange(f"{name}[{format_value(key)}]", *values)
         case _:
-            yield Part(name, format_value(old), format_value(new))
+            yield ValueChange(name, format_value(old), format_value(new))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.report.html.view_model import Cell, Place, Run
+    from modelcheck.report.html.view_model import Cell, CellPosition, TraceView
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,17 +20,19 @@ class FooterRow:
     differs: bool
 
 
-def footer_rows(view: Run) -> tuple[FooterRow, ...]:
+def footer_rows(view: TraceView) -> tuple[FooterRow, ...]:
     """Return a row for each per-process field that the claim reads."""
     last = next((each.cells for each in reversed(view.steps) if each.cells), ())
-    rows: dict[str, list[tuple[Place, Cell]]] = {}
+    rows: dict[str, list[tuple[CellPosition, Cell]]] = {}
     for place, cell in zip(view.places, last, strict=bool(last)):
         if place.is_read and place.row == place.field:
             rows.setdefault(place.row, []).append((place, cell))
-    return tuple(_rows(view, rows))
+    return tuple(_per_lane_rows(view, rows))
 
 
-def _rows(view: Run, rows: dict[str, list[tuple[Place, Cell]]]) -> Iterator[FooterRow]:
+def _per_lane_rows(
+    view: TraceView, rows: dict[str, list[tuple[CellPosition, Cell]]]
+) -> Iterator[FooterRow]:
     names = [each.name for each in view.lanes]
     for name, cells in rows.items():
         (place, cell), *_ = cells
@@ -48,7 +50,7 @@ def _rows(view: Run, rows: dict[str, list[tuple[Place, Cell]]]) -> Iterator[Foot
             yield FooterRow(name, values, len(compared) > 1)
 
 
-def format_cell(place: Place, cell: Cell) -> str:
+def format_cell(place: CellPosition, cell: Cell) -> str:
     """Format a cell on one line."""
     if isinstance(cell, str):
         return cell

@@ -34,7 +34,7 @@ from modelcheck.semantics.explanation import (
 )
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_env
-from modelcheck.semantics.ltl.grounding import ground
+from modelcheck.semantics.ltl.grounding import ground_claim
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -49,7 +49,7 @@ _MAX_PHRASES: Final = 3
 class Headline:
     """A sentence, which may be empty, and the fields that it mentions in backticks."""
 
-    said: str
+    text: str
     fields: frozenset[str]
 
 
@@ -59,7 +59,7 @@ def violation_headline(
     """Describe how the processes bound by a violated claim differ at the end, or their values."""
     missing = find_missing_element(module, claim_result.name, violated)
     if missing is not None:
-        return Headline(f"{missing.said}.", frozenset({missing.name}))
+        return Headline(f"{missing.text}.", frozenset({missing.name}))
     names = [*dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))]
     final = _final_values(module, violated)
     deciding = [
@@ -68,8 +68,8 @@ def violation_headline(
         )
     ]
     strategies: list[tuple[str, Callable[[Field, Value], Iterator[Phrase]]]] = [
-        (_lead(violated), lambda field, value: difference_phrases(field, value, names)),
-        (_lead(violated), lambda field, value: value_phrases(field, value, names)),
+        (_sentence_opening(violated), lambda field, value: difference_phrases(field, value, names)),
+        (_sentence_opening(violated), lambda field, value: value_phrases(field, value, names)),
     ]
     if claim_result.kind is ClaimKind.STEP_INVARIANT:
         old = dict(zip(final, violated.trace.steps[-2].state or (), strict=True))
@@ -83,13 +83,13 @@ def violation_headline(
         phrases = [(each, phrase) for each in deciding for phrase in describe(*final[each])][
             :_MAX_PHRASES
         ]
-        if any(phrase.who in {each.name for each in names} for _, phrase in phrases):
+        if any(phrase.subject in {each.name for each in names} for _, phrase in phrases):
             text = lead + join_phrases([phrase for _, phrase in phrases])
             return Headline(f"{text}.", frozenset(each for each, _ in phrases))
     return Headline("", frozenset())
 
 
-def _lead(violated: Violated) -> str:
+def _sentence_opening(violated: Violated) -> str:
     repeats = violated.loop is not None and violated.loop.start < violated.trace.depth
     return "Throughout the loop, " if repeats else "In the end, "
 
@@ -115,36 +115,38 @@ def _deciding_fields(
     with suppress(EvaluationError):
         for claim in module.temporal:
             if claim.name == claim_result.name and last is not None:
-                for predicate in ground(claim, binding).conditions:
+                for predicate in ground_claim(claim, binding).conditions:
                     env = claim_env(module, predicate.names, last, last)
-                    yield from _reasons(explain_expr(predicate.condition, env))
+                    yield from _fields_in_explanation(explain_expr(predicate.condition, env))
         for invariant in module.claims:
             if invariant.name == claim_result.name and last is not None:
                 old = before if invariant.over_steps else None
-                yield from _reasons(explain_claim(module, invariant, binding, last, old))
+                yield from _fields_in_explanation(
+                    explain_claim(module, invariant, binding, last, old)
+                )
 
 
-def _reasons(explanation: Explanation) -> Iterator[str]:
+def _fields_in_explanation(explanation: Explanation) -> Iterator[str]:
     """Yield the fields that the clauses of an explanation read."""
     match explanation:
         case Fact(expr):
-            yield from _read(expr)
+            yield from _fields_in_node(expr)
         case AllOperands(parts=parts):
             for part in parts:
-                yield from _reasons(part)
+                yield from _fields_in_explanation(part)
         case Witness(body=body):
-            yield from _reasons(body)
+            yield from _fields_in_explanation(body)
         case Elements(shown=shown):
             for element in shown:
-                yield from _reasons(element.why)
+                yield from _fields_in_explanation(element.why)
         case Branch(tests=tests, taken=taken):
             for reason in (*tests, taken):
-                yield from () if reason is None else _reasons(reason)
+                yield from () if reason is None else _fields_in_explanation(reason)
         case CallExplanation(call, body=body):
             for argument in call.arguments:
-                yield from _read(argument)
-            yield from _reasons(body)
+                yield from _fields_in_node(argument)
+            yield from _fields_in_explanation(body)
 
 
-def _read(node: Node) -> Iterator[str]:
+def _fields_in_node(node: Node) -> Iterator[str]:
     return (each.name for each in walk(node) if isinstance(each, FieldRead))

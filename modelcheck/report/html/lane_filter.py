@@ -6,13 +6,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from modelcheck.report.html.view_model import Run
+    from modelcheck.report.html.view_model import TraceView
 
 MAX_UNFILTERED_LANES: Final = 8
 """Up to this many lanes fit beside the step panel, and are all drawn."""
 
 
-def drop_idle_lanes(view: Run) -> Run:
+def drop_idle_lanes(view: TraceView) -> TraceView:
     """If there are many lanes, drop those without steps, messages, alias or fault label."""
     if len(view.lanes) <= MAX_UNFILTERED_LANES:
         return view

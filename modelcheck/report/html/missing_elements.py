@@ -14,7 +14,7 @@ from modelcheck.ir.values import format_value
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.semantics.interpreter.transition_system import claim_env
-from modelcheck.semantics.ltl.grounding import ground
+from modelcheck.semantics.ltl.grounding import ground_claim
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 class MissingElement:
     """A sentence about an element that the field `name` never contains."""
 
-    said: str
+    text: str
     name: str
 
 
@@ -38,7 +38,7 @@ def find_missing_element(
         predicate
         for claim in module.temporal
         if claim.name == claim_name
-        for predicate in ground(claim, violated.binding).conditions
+        for predicate in ground_claim(claim, violated.binding).conditions
     )
     for predicate in conditions:
         match predicate.condition:

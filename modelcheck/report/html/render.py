@@ -24,18 +24,18 @@ from modelcheck.source.quoting import escape_controls_multiline
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.report.html.view_model import Cell, Run, SpecView, StepView
+    from modelcheck.report.html.view_model import Cell, SpecView, StepView, TraceView
     from modelcheck.report.json_values import Json
     from modelcheck.report.markdown.summary_page import SpecSummary
     from modelcheck.report.results.sweep import Sweep
 
 
-_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
+_WORD_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 
-def section(spec: SpecView) -> str:
+def spec_section(spec: SpecView) -> str:
     """Return the HTML section of a spec."""
-    return _template("spec.html").render(
+    return _load_template("spec.html").render(
         spec=spec,
         layout_diagram=layout_diagram,
         step_y=step_y,
@@ -53,13 +53,13 @@ def sweep_section(sweep: Sweep, text: str) -> str:
     """Return the HTML section of a sweep; `text` is its text report."""
     # The grid spells out what the text report marks with symbols.
     lines = [each.removeprefix("* ") for each in legend_lines(sweep) if not each.startswith("-")]
-    template = _template("sweep.html")
+    template = _load_template("sweep.html")
     return template.render(spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text)
 
 
 def summary_document(specs: Sequence[SpecSummary]) -> str:
     """Return the HTML page that summarizes the verified specs of a folder."""
-    template = _template("verified.html")
+    template = _load_template("verified.html")
     return template.render(
         title=TITLE,
         about=INTRODUCTION,
@@ -71,29 +71,29 @@ def summary_document(specs: Sequence[SpecSummary]) -> str:
 
 def text_section(title: str, text: str) -> str:
     """Return a section with a title and preformatted text."""
-    return _template("text.html").render(title=title, text=text)
+    return _load_template("text.html").render(title=title, text=text)
 
 
-def document(title: str, sections: Sequence[str]) -> str:
+def html_document(title: str, sections: Sequence[str]) -> str:
     """Return the complete page, without a trailing newline.
 
     Requires: `sections` come from this module, since they are not escaped again.
     """
-    script = _text("page.js")
-    return _template("page.html").render(
+    script = _read_resource("page.js")
+    return _load_template("page.html").render(
         title=title,
         sections=[Markup(each) for each in sections],  # noqa: S704  # # already escaped
-        style=Markup(_text("page.css")),  # noqa: S704  # # trusted
+        style=Markup(_read_resource("page.css")),  # noqa: S704  # # trusted
         script=Markup(script),  # noqa: S704  # # trusted
         digest=b64encode(sha256(script.encode()).digest()).decode(),
     )
 
 
-def _template(name: str) -> Any:  # noqa: ANN401  # # untyped in Jinja
+def _load_template(name: str) -> Any:  # noqa: ANN401  # # untyped in Jinja
     environment = Environment(
         autoescape=True,
         finalize=_escape_invisible,
-        loader=FunctionLoader(_text),
+        loader=FunctionLoader(_read_resource),
         trim_blocks=True,
         lstrip_blocks=True,
         undefined=StrictUndefined,
@@ -103,10 +103,10 @@ def _template(name: str) -> Any:  # noqa: ANN401  # # untyped in Jinja
 
 def _split_at_word_breaks(name: str) -> list[str]:
     """Split an identifier at the points where a line may break."""
-    return _BREAK.split(name)
+    return _WORD_BREAK.split(name)
 
 
-def _text(name: str) -> str:
+def _read_resource(name: str) -> str:
     return files("modelcheck.report.html").joinpath(name).read_text(encoding="utf-8").rstrip("\n")
 
 
@@ -115,7 +115,7 @@ def _escape_invisible(value: object) -> object:
     return escape_controls_multiline(value) if type(value) is str else value
 
 
-def _trace_json(view: Run) -> Markup:
+def _trace_json(view: TraceView) -> Markup:
     """Return the trace data for `page.js`, as JSON that is safe inside a `<script>` element."""
     states = [each.cells for each in view.steps]
     steps: list[Json] = [
@@ -126,7 +126,7 @@ def _trace_json(view: Run) -> Markup:
             "says": each.description,
             "error": each.error,
             "ran": [[number, list(lines)] for number, lines in each.executed],
-            "set": _changed(before, each.cells),
+            "set": _changed_cells(before, each.cells),
         }
         for before, each in zip([(), *states], view.steps, strict=False)
     ]
@@ -143,18 +143,18 @@ def _trace_json(view: Run) -> Markup:
         "loop": view.loop,
         "broken": list(view.violating_steps),
     }
-    text = json.dumps(_visible(data), separators=(",", ":"), ensure_ascii=False)
+    text = json.dumps(_escape_json_strings(data), separators=(",", ":"), ensure_ascii=False)
     safe = text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e")
     return Markup(safe)  # noqa: S704  # # `&`, `<` and `>` are escaped
 
 
-def _actor_name(view: Run, step: StepView) -> str:
+def _actor_name(view: TraceView, step: StepView) -> str:
     """Return the name of the step's actor, or "" if it has none."""
     lane = None if step.lane is None else view.lanes[step.lane]
     return "" if lane is None or lane.sort is None else lane.name
 
 
-def _changed(before: tuple[Cell, ...], after: tuple[Cell, ...]) -> dict[str, Json]:
+def _changed_cells(before: tuple[Cell, ...], after: tuple[Cell, ...]) -> dict[str, Json]:
     """Return the cells that differ, by index; all of them if `before` is empty."""
     return {
         str(number): each if isinstance(each, str) else list(each)
@@ -163,13 +163,13 @@ def _changed(before: tuple[Cell, ...], after: tuple[Cell, ...]) -> dict[str, Jso
     }
 
 
-def _visible(json: Json) -> Json:
+def _escape_json_strings(json: Json) -> Json:
     match json:
         case str():
             return escape_controls_multiline(json)
         case list():
-            return [_visible(each) for each in json]
+            return [_escape_json_strings(each) for each in json]
         case dict():
-            return {key: _visible(each) for key, each in json.items()}
+            return {key: _escape_json_strings(each) for key, each in json.items()}
         case _:
             return json

@@ -16,20 +16,20 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from modelcheck.report.html.step_labels import Point, StepLabel
-    from modelcheck.report.html.view_model import Run
+    from modelcheck.report.html.view_model import TraceView
     from modelcheck.report.processes.lanes import Lane
     from modelcheck.report.processes.messages import Message
 
 ROW_HEIGHT: Final = 44
 """The height of a step in pixels; must equal `--row` in `page.css`."""
-_BELOW: Final = 20
+_BOTTOM_MARGIN: Final = 20
 """How far lifelines extend below the last step."""
-_NEAR, _ASIDE = 11, 15
+_MIN_CLEARANCE, _DETOUR_OFFSET = 11, 15
 """An arrow that passes a step's dot within the first distance detours by the second."""
-_LOST: Final = 0.7
+_LOST_FRACTION: Final = 0.7
 """The fraction of its last segment that a lost message's arrow covers."""
 
-_NAMED: Final = 2
+_MAX_LABELED_PER_NAME: Final = 2
 """Arrows are labeled by default only if at most this many share a name."""
 
 
@@ -91,29 +91,29 @@ class Diagram:
     @property
     def names(self) -> frozenset[str]:
         """The message names that are shown without selecting a step."""
-        return _named(self.arrows)
+        return _names_to_label(self.arrows)
 
 
-def _named(arrows: Sequence[Arrow]) -> frozenset[str]:
+def _names_to_label(arrows: Sequence[Arrow]) -> frozenset[str]:
     """Return the names of relevant arrows, except names so frequent that they would clutter."""
     counts = Counter(each.name for each in arrows if each.is_relevant)
-    return frozenset(name for name, count in counts.items() if count <= _NAMED)
+    return frozenset(name for name, count in counts.items() if count <= _MAX_LABELED_PER_NAME)
 
 
-def layout_diagram(view: Run) -> Diagram:
+def layout_diagram(view: TraceView) -> Diagram:
     """Lay out the lifelines, arrows and step labels of a trace."""
-    height = len(view.steps) * ROW_HEIGHT + _BELOW
-    arrows = tuple(_arrow(view, each, height) for each in view.messages)
-    names = _named(arrows)
+    height = len(view.steps) * ROW_HEIGHT + _BOTTOM_MARGIN
+    arrows = tuple(_layout_arrow(view, each, height) for each in view.messages)
+    names = _names_to_label(arrows)
     named = [
         (each.name, each.label, each.goes_right)
         for each in arrows
         if each.is_relevant and each.name in names
     ]
-    dots = [(_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.steps)]
+    dots = [(_lane_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.steps)]
     return Diagram(
         height,
-        tuple(_column(view, number, height) for number, _ in enumerate(view.lanes)),
+        tuple(_layout_lifeline(view, number, height) for number, _ in enumerate(view.lanes)),
         arrows,
         place_step_labels(view, dots, [each.points for each in arrows], named),
     )
@@ -124,26 +124,29 @@ def step_y(step: int) -> int:
     return step * ROW_HEIGHT + ROW_HEIGHT // 2
 
 
-def _x(view: Run, lane: int) -> float:
+def _lane_x(view: TraceView, lane: int) -> float:
     return round((lane + 0.5) / len(view.lanes) * 100, 2)
 
 
-def _column(view: Run, number: int, height: int) -> Lifeline:
+def _layout_lifeline(view: TraceView, number: int, height: int) -> Lifeline:
     lane = view.lanes[number]
     crash_step = next((step for word, step in lane.marks if word == "crashed"), None)
     end = height if crash_step is None else step_y(crash_step)
-    return Lifeline(lane, _x(view, number), end, crash_step is not None)
+    return Lifeline(lane, _lane_x(view, number), end, crash_step is not None)
 
 
-def _arrow(view: Run, message: Message, height: int) -> Arrow:
+def _layout_arrow(view: TraceView, message: Message, height: int) -> Arrow:
     is_instant = message.sent == message.taken  # # drawn from above, like the others
-    start = _x(view, message.source), step_y(message.sent) - is_instant * ROW_HEIGHT // 2
+    start = _lane_x(view, message.source), step_y(message.sent) - is_instant * ROW_HEIGHT // 2
     bottom = height - 6 if message.taken is None else step_y(message.taken)
-    end = _x(view, message.target), bottom
+    end = _lane_x(view, message.target), bottom
     points = [start, *_detour_points(view, start, end), end]
     if message.is_lost:  # # Stop short of the target's lane.
         (x, y), (to_x, to_y) = points[-2:]
-        points[-1] = round(x + (to_x - x) * _LOST, 2), round(y + (to_y - y) * _LOST)
+        points[-1] = (
+            round(x + (to_x - x) * _LOST_FRACTION, 2),
+            round(y + (to_y - y) * _LOST_FRACTION),
+        )
     fate = "open" if message.taken is None else "lost" if message.is_lost else "got"
     until = len(view.steps) if message.taken is None else message.taken
     is_relevant = fate == "got" and (
@@ -152,16 +155,16 @@ def _arrow(view: Run, message: Message, height: int) -> Arrow:
     return Arrow(message.what, fate, is_relevant, message.sent, until, tuple(points))
 
 
-def _detour_points(view: Run, start: Point, end: Point) -> list[Point]:
+def _detour_points(view: TraceView, start: Point, end: Point) -> list[Point]:
     """Return waypoints that keep an arrow clear of the dots of unrelated steps."""
     points: list[Point] = []
     for lane in range(len(view.lanes)):
-        x = _x(view, lane)
+        x = _lane_x(view, lane)
         if not min(start[0], end[0]) < x < max(start[0], end[0]):
             continue
         crossing = start[1] + (end[1] - start[1]) * (x - start[0]) / (end[0] - start[0])
         step = min(max(round(crossing / ROW_HEIGHT - 0.5), 0), len(view.steps) - 1)
         dot = step_y(step)
-        if view.steps[step].lane == lane and abs(dot - crossing) < _NEAR:
-            points.append((x, dot + (_ASIDE if crossing >= dot else -_ASIDE)))
+        if view.steps[step].lane == lane and abs(dot - crossing) < _MIN_CLEARANCE:
+            points.append((x, dot + (_DETOUR_OFFSET if crossing >= dot else -_DETOUR_OFFSET)))
     return points if start[0] < end[0] else points[::-1]

@@ -18,27 +18,27 @@ class SnippetTable:
 
     def __init__(self, sources: Mapping[str, SourceFile]) -> None:
         self._sources = sources
-        self._numbers: dict[tuple[str, int], int] = {}
-        self._found: list[Snippet] = []
+        self._indexes: dict[tuple[str, int], int] = {}
+        self._snippets: list[Snippet] = []
 
     @property
-    def found(self) -> tuple[Snippet, ...]:
+    def snippets(self) -> tuple[Snippet, ...]:
         """The snippets so far, by index."""
-        return tuple(self._found)
+        return tuple(self._snippets)
 
-    def number(self, function: Function) -> int:
+    def intern(self, function: Function) -> int:
         """Return the index of the function's snippet, adding it if necessary.
 
         Requires: the function's file is in `sources`.
         """
         key = function.span.path, function.span.line
-        if key not in self._numbers:
-            self._numbers[key] = len(self._found)
-            self._found.append(_extract(function, self._sources[function.span.path]))
-        return self._numbers[key]
+        if key not in self._indexes:
+            self._indexes[key] = len(self._snippets)
+            self._snippets.append(_extract_snippet(function, self._sources[function.span.path]))
+        return self._indexes[key]
 
 
-def _extract(function: Function, source: SourceFile) -> Snippet:
+def _extract_snippet(function: Function, source: SourceFile) -> Snippet:
     """Return the function's signature and statements, dedented and without the docstring."""
     start = function.span.line
     first = min((each.span.line for each in function.body if each.span.line), default=start)

@@ -11,26 +11,30 @@ from modelcheck.report.explanations.fairness import (
     lasso_length_text,
     missing_fairness_text,
 )
-from modelcheck.report.explanations.vacuity import cut_text, vacuity_line, vacuity_trace
+from modelcheck.report.explanations.vacuity import constraint_exit_text, vacuity_line, vacuity_trace
 from modelcheck.report.explanations.violations import explain_violation_unwrapped
 from modelcheck.report.html.blocked_processes import explain_blocked_processes
 from modelcheck.report.html.claim_timeline import claim_timelines
 from modelcheck.report.html.cti_view import cti_views
 from modelcheck.report.html.headline import violation_headline
-from modelcheck.report.html.trace_view import TraceContext, run
-from modelcheck.report.html.view_model import Finding, SpecView, VerdictView
+from modelcheck.report.html.trace_view import TraceContext, build_trace_view
+from modelcheck.report.html.view_model import SpecView, TraceResultView, VerdictView
 from modelcheck.report.phrases import (
     claim_location,
     debug_command_lines,
     inconclusive_reason_text,
-    length_text,
     model_text,
     steps_text,
+    trace_length_text,
     violation_title,
 )
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.text.check import add_statistics
-from modelcheck.report.text.prove import proved_model, required_assumption_text, values_text
+from modelcheck.report.text.prove import (
+    format_parameter_values,
+    model_scope_text,
+    required_assumption_text,
+)
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Violated
 
 if TYPE_CHECKING:
@@ -41,7 +45,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import CoverResult, PropertyResult
     from modelcheck.semantics.trace import Trace
 
-_WIDTH = 90
+_STATISTICS_WIDTH = 90
 """The width of the statistics block."""
 
 
@@ -60,7 +64,7 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
             outcome,
             each,
             verdict,
-            is_again=not result.proofs and (verdict.trace, verdict.loop) == last,
+            is_repeated_trace=not result.proofs and (verdict.trace, verdict.loop) == last,
         )
         for last, (each, verdict) in zip(traces, violated, strict=False)
     )
@@ -70,18 +74,18 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         if each.witness is not None
     ]
     is_proof = result.method in {Method.INDUCTION, Method.FOR_ALL}
-    statistics = LabeledRows(RenderOptions(_WIDTH))
+    statistics = LabeledRows(RenderOptions(_STATISTICS_WIDTH))
     add_statistics(statistics, outcome)
     return SpecView(
         spec=outcome.spec,
         name=outcome.module.name,
         description=first_paragraph(outcome.module.doc),
-        declared=_declared(outcome),
+        declared=_variant_status(outcome),
         verdict=outcome.verdict.value,
         reason=outcome.reason or "",
-        model=proved_model(outcome),
-        verdicts=(*_verdict_views(outcome), *_untested(outcome), *_lemmas(outcome)),
-        findings=(*(violations or reached), *_cuts(outcome)),
+        model=model_scope_text(outcome),
+        verdicts=(*_verdict_views(outcome), *_vacuity_views(outcome), *_lemma_views(outcome)),
+        findings=(*(violations or reached), *_constraint_exit_views(outcome)),
         figures=statistics.text(),
         text=text,
         is_proof=is_proof,
@@ -90,7 +94,7 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
     )
 
 
-def _declared(outcome: Outcome) -> str:
+def _variant_status(outcome: Outcome) -> str:
     if outcome.declared is None:
         return ""
     return "not as declared" if outcome.differs else "as declared"
@@ -104,7 +108,7 @@ def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
         match each.verdict:
             case Holds(method=Method.INDUCTION | Method.FOR_ALL, within=within):
                 word = f"proved within {' and '.join(within)}" if within else "proved"
-                yield _proved(outcome, each.name, description, word)
+                yield _proved_claim_view(outcome, each.name, description, word)
             case Holds(fair=fair, within=within):
                 names = ", ".join(name for name, _ in fair)
                 word = f"holds within {' and '.join(within)}" if within else "holds"
@@ -125,17 +129,17 @@ def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
             yield VerdictView(
                 "reached", cover.name, description, f"after {steps_text(cover.witness.depth)}"
             )
-        elif outcome.result.is_answered:
+        elif outcome.result.is_exhaustive_within_constraints:
             yield VerdictView("unreached", cover.name, description, "so the claims may be vacuous")
 
 
-def _untested(outcome: Outcome) -> Iterator[VerdictView]:
+def _vacuity_views(outcome: Outcome) -> Iterator[VerdictView]:
     for each in outcome.result.untested:
         line = vacuity_line(each, outcome.module, outcome.sources)
         yield VerdictView("untested", each.name, "", line.removeprefix(f"{each.name}: "))
 
 
-def _cuts(outcome: Outcome) -> Iterator[Finding]:
+def _constraint_exit_views(outcome: Outcome) -> Iterator[TraceResultView]:
     """Yield each distinct trace to the cut that makes a liveness claim vacuous."""
     module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
     for each in outcome.result.untested:
@@ -144,37 +148,42 @@ def _cuts(outcome: Outcome) -> Iterator[Finding]:
             continue
         shown.add(trace)
         context = TraceContext(
-            _functions(outcome, each.name), (), claim_timelines(module, sources, trace, None), ()
+            _claim_functions(outcome, each.name),
+            (),
+            claim_timelines(module, sources, trace, None),
+            (),
         )
         span = module.evaluated_claims()[each.name].span
-        yield Finding(
+        yield TraceResultView(
             is_violation=False,
             name=f"the cut ({each.name})",
             sentence=vacuity_line(each, module, sources),
             headline="",
             place=f"{span.path}:{span.line}",
-            length=cut_text(trace),
+            length=constraint_exit_text(trace),
             model=model_text(outcome),
             because=(),
             blocked=(),
             notes=(),
             debug_command=(),
-            trace=run(module, sources, trace, context),
+            trace=build_trace_view(module, sources, trace, context),
         )
 
 
-def _proved(outcome: Outcome, name: str, description: str, word: str) -> VerdictView:
+def _proved_claim_view(outcome: Outcome, name: str, description: str, word: str) -> VerdictView:
     """Return the row of a proved claim, with its induction depth and required assumptions."""
     proof = next((each for each in outcome.result.proofs if each.name == name), None)
     if proof is None:
         return VerdictView(word, name, description, "")
     steps = f"by induction over {steps_text(proof.k or 1)}"
-    needs = tuple(required_assumption_text(each) for each in proof.needs if each.is_needed)
-    invariant = tuple(f"the invariant {each}" for each in proof.found)
+    needs = tuple(
+        required_assumption_text(each) for each in proof.assumption_necessity if each.is_needed
+    )
+    invariant = tuple(f"the invariant {each}" for each in proof.inferred_invariant)
     return VerdictView(word, name, description, steps, (*needs, *invariant))
 
 
-def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
+def _lemma_views(outcome: Outcome) -> Iterator[VerdictView]:
     """Yield a row for each lemma that a proof uses."""
     claimed = {each.name for each in outcome.result.properties}
     used = {name for each in outcome.result.proofs for name in each.lemmas} - claimed
@@ -184,44 +193,48 @@ def _lemmas(outcome: Outcome) -> Iterator[VerdictView]:
 
 
 def _violation_view(
-    outcome: Outcome, claim_result: PropertyResult, violated: Violated, *, is_again: bool
-) -> Finding:
+    outcome: Outcome, claim_result: PropertyResult, violated: Violated, *, is_repeated_trace: bool
+) -> TraceResultView:
     trace, loop = violated.trace, violated.loop
     proof = next((each for each in outcome.result.proofs if each.name == claim_result.name), None)
-    module = outcome.module_of(claim_result.name)
+    module = outcome.module_for_claim(claim_result.name)
     timelines = claim_timelines(module, outcome.sources, trace, claim_result)
     values = next((each.held for each in timelines if each.name == claim_result.name), None)
     violating_steps = [number for number, held in enumerate(values or ()) if held is False]
     headline = violation_headline(module, claim_result, violated)
     context = TraceContext(
-        _functions(outcome, claim_result.name),
+        _claim_functions(outcome, claim_result.name),
         violated.binding,
         timelines,
         tuple(violating_steps)
         or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
         headline.fields,
         None if loop is None else loop.start,
-        violated.lost,
+        violated.point_of_no_return,
     )
     notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
-    if loop is not None and (loop.missing or loop.is_lost):
+    if loop is not None and (loop.missing or loop.is_unfixable_by_fairness):
         notes.append(missing_fairness_text(loop))
-    length = length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
-    return Finding(
+    length = (
+        trace_length_text(outcome, trace) if loop is None else lasso_length_text(trace, loop.start)
+    )
+    return TraceResultView(
         is_violation=True,
         name=violation_title(claim_result),
         sentence=claim_description(outcome, claim_result),
-        headline=headline.said,
+        headline=headline.text,
         place=claim_location(outcome, claim_result),
         length=length if proof is None else steps_text(trace.depth),
-        model=model_text(outcome) if proof is None else values_text(proof.values),
+        model=model_text(outcome) if proof is None else format_parameter_values(proof.values),
         because=tuple(explain_violation_unwrapped(module, outcome.sources, claim_result)),
         blocked=tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated)),
         notes=tuple(notes),
         debug_command=tuple(debug_command_lines(outcome, claim_result.name, trace.depth))
         if proof is None
         else (),
-        trace=None if is_again else run(module, outcome.sources, trace, context),
+        trace=None
+        if is_repeated_trace
+        else build_trace_view(module, outcome.sources, trace, context),
     )
 
 
@@ -230,32 +243,32 @@ def _loop_steps(start: int, trace: Trace) -> range:
     return range(min(start + 1, trace.depth), trace.depth + 1)
 
 
-def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> Finding:
+def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> TraceResultView:
     context = TraceContext(
-        _functions(outcome, cover.name),
+        _claim_functions(outcome, cover.name),
         cover.binding,
         claim_timelines(outcome.module, outcome.sources, trace, None),
         (),
     )
     binding_text = ", ".join(f"{name} = {format_value(value)}" for name, value in cover.binding)
     function = outcome.module.evaluated_claims()[cover.name]
-    return Finding(
+    return TraceResultView(
         is_violation=False,
         name=cover.name,
         sentence=docstring_summary(function) or cover.name,
         headline="",
         place=f"{function.span.path}:{function.span.line}",
-        length=length_text(outcome, trace),
+        length=trace_length_text(outcome, trace),
         model=model_text(outcome),
         because=(),
         blocked=(),
         notes=(f"with {binding_text}",) if binding_text else (),
         debug_command=tuple(debug_command_lines(outcome, cover.name, trace.depth)),
-        trace=run(outcome.module, outcome.sources, trace, context),
+        trace=build_trace_view(outcome.module, outcome.sources, trace, context),
     )
 
 
-def _functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
+def _claim_functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
     """Return the functions that define the claim `name`."""
     for each in outcome.module.temporal:
         if each.name == name:

@@ -15,22 +15,22 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Field
 
-_PLACES: Final = ("first", "second", "third")
+_ORDINALS: Final = ("first", "second", "third")
 
 
 @dataclass(frozen=True, slots=True)
 class Phrase:
     """A subject and a predicate."""
 
-    who: str
-    what: str
+    subject: str
+    predicate: str
 
 
 def join_phrases(phrases: Sequence[Phrase]) -> str:
     """Join phrases with "and", omitting a repeated subject."""
-    before = [None, *(each.who for each in phrases)]
+    before = [None, *(each.subject for each in phrases)]
     return ", and ".join(
-        each.what if each.who == last else f"{each.who} {each.what}"
+        each.predicate if each.subject == last else f"{each.subject} {each.predicate}"
         for last, each in zip(before, phrases, strict=False)
     )
 
@@ -43,20 +43,20 @@ def difference_phrases(field: Field, value: Value, processes: Sequence[Atom]) ->
     (one, first), (other, second) = entries[:2]
     match first, second:
         case tuple(), tuple():
-            yield from _in_order(field, (one, first), (other, second))
+            yield from _list_difference_phrases(field, (one, first), (other, second))
         case (frozenset(), frozenset()) | (MapValue(), MapValue()):
-            more = [each for each in _items(first) if each not in _items(second)]
-            less = [each for each in _items(second) if each not in _items(first)]
+            more = [each for each in _format_items(first) if each not in _format_items(second)]
+            less = [each for each in _format_items(second) if each not in _format_items(first)]
             if not more:
                 one, other, more, less = other, one, less, more
             yield Phrase(one, f"has {', '.join(more)} in `{field.name}`")
             yield Phrase(other, f"has {', '.join(less)}" if less else "does not")
         case bool(), bool() if isinstance(value, frozenset):
-            yield Phrase(one, _membership(field, is_in=first))
+            yield Phrase(one, _membership_predicate(field, is_in=first))
             yield Phrase(other, "is" if second else "is not")
         case _ if is_scalar(first) and is_scalar(second):
-            yield Phrase(one, f"has {_said(first)} in `{field.name}`")
-            yield Phrase(other, f"has {_said(second)}")
+            yield Phrase(one, f"has {_describe_value(first)} in `{field.name}`")
+            yield Phrase(other, f"has {_describe_value(second)}")
         case _:
             pass
 
@@ -67,11 +67,11 @@ def value_phrases(field: Field, value: Value, processes: Sequence[Atom]) -> Iter
     are_alike = len(entries) > 1 and len({each for _, each in entries}) == 1
     for name, entry in () if are_alike else entries:
         if isinstance(value, frozenset):
-            yield Phrase(name, _membership(field, is_in=entry is True))
+            yield Phrase(name, _membership_predicate(field, is_in=entry is True))
         else:
-            yield Phrase(name, f"has {_said(entry)} in `{field.name}`")
+            yield Phrase(name, f"has {_describe_value(entry)} in `{field.name}`")
     if is_scalar(value):
-        yield Phrase(f"`{field.name}`", f"is {_said(value)}")
+        yield Phrase(f"`{field.name}`", f"is {_describe_value(value)}")
 
 
 def change_phrases(
@@ -83,7 +83,10 @@ def change_phrases(
         before, values_by_process(field, value, processes), strict=True
     ):
         if was != now:
-            yield Phrase(name, f"goes from {_said(was)} to {_said(now)} in `{field.name}`")
+            yield Phrase(
+                name,
+                f"goes from {_describe_value(was)} to {_describe_value(now)} in `{field.name}`",
+            )
 
 
 def values_by_process(
@@ -100,32 +103,32 @@ def values_by_process(
     yield from ((each.name, entry) for each, entry in entries if each.type_name == sort)
 
 
-def _in_order(
+def _list_difference_phrases(
     field: Field, one: tuple[str, tuple[Value, ...]], other: tuple[str, tuple[Value, ...]]
 ) -> Iterator[Phrase]:
     """Describe the first position where two lists differ, starting with a list that has it."""
     pairs = enumerate(zip_longest(one[1], other[1]))
     number, (first, second) = next(each for each in pairs if each[1][0] != each[1][1])
-    position = _PLACES[number] if number < len(_PLACES) else f"at position {number + 1}"
+    position = _ORDINALS[number] if number < len(_ORDINALS) else f"at position {number + 1}"
     who, what, lesser, left = one[0], first, other[0], second
     if first is None:
         who, what, lesser, left = lesser, left, who, what
-    yield Phrase(who, f"has {_said(what)} {position} in `{field.name}`")
-    yield Phrase(lesser, f"has {_said(left)}")
+    yield Phrase(who, f"has {_describe_value(what)} {position} in `{field.name}`")
+    yield Phrase(lesser, f"has {_describe_value(left)}")
 
 
-def _membership(field: Field, *, is_in: bool) -> str:
+def _membership_predicate(field: Field, *, is_in: bool) -> str:
     return f"is {'' if is_in else 'not '}in `{field.name}`"
 
 
-def _said(value: Value) -> str:
+def _describe_value(value: Value) -> str:
     """Format a scalar, or the items of a collection."""
     if value is None or not is_scalar(value):
-        return ", ".join(_items(value)) or "nothing"
+        return ", ".join(_format_items(value)) or "nothing"
     return format_value(value)
 
 
-def _items(value: Value) -> list[str]:
+def _format_items(value: Value) -> list[str]:
     match value:
         case tuple():
             return [format_value(each) for each in value]

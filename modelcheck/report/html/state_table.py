@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
 from modelcheck.ir.values import BagValue, MapValue, Value, format_value, sorted_canonically
-from modelcheck.report.html.view_model import Cell, Place
+from modelcheck.report.html.view_model import Cell, CellPosition
 from modelcheck.report.processes.state_items import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
@@ -30,10 +30,10 @@ class CellPath:
     A channel field is one cell for all messages in flight, since most channels are empty.
     """
 
-    place: Place
+    place: CellPosition
     field: int
     path: _Path
-    is_link: bool
+    is_channel: bool
 
 
 def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[CellPath, ...]:
@@ -44,13 +44,13 @@ def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[Cel
     paths: list[CellPath] = []
     for number, (each, value) in enumerate(zip(module.fields, first, strict=True)):
         if is_channel_type(each.type):
-            place = Place(each.name, each.name, "", "", "{}", each.name in read)
-            paths.append(CellPath(place, number, (), is_link=True))
+            place = CellPosition(each.name, each.name, "", "", "{}", each.name in read)
+            paths.append(CellPath(place, number, (), is_channel=True))
             continue
         for row, column, sort, inner, path in _expand_map(each.name, each.type, value, ()):
             empty = "[]" if isinstance(inner, ListType) else "{}"
-            place = Place(each.name, row, column, sort, empty, each.name in read)
-            paths.append(CellPath(place, number, path, is_link=False))
+            place = CellPosition(each.name, row, column, sort, empty, each.name in read)
+            paths.append(CellPath(place, number, path, is_channel=False))
     return tuple(paths)
 
 
@@ -62,7 +62,7 @@ def _expand_map(
         case MapType(SortType() | EnumType() as sort, inner), MapValue():
             for key in enumerate_type(sort):
                 entry = value.get(key, None)
-                if _is_total(inner, entry):
+                if _is_total_map(inner, entry):
                     yield from _expand_map(
                         f"{row}[{format_value(key)}]", inner, entry, (*path, key)
                     )
@@ -72,7 +72,7 @@ def _expand_map(
             yield row, "", "", type_, path
 
 
-def _is_total(type_: Type, value: Value) -> bool:
+def _is_total_map(type_: Type, value: Value) -> bool:
     """Return whether `value` is a map with an entry for every element of its key sort."""
     match type_, value:
         case MapType(SortType(size=size)), MapValue():
@@ -83,12 +83,12 @@ def _is_total(type_: Type, value: Value) -> bool:
 
 def cell_values(paths: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
     """Return the content of each cell; empty for a failed step, which has no state."""
-    return () if state is None else tuple(_cell(state[each.field], each) for each in paths)
+    return () if state is None else tuple(_cell_content(state[each.field], each) for each in paths)
 
 
-def _cell(value: Value, cell_path: CellPath) -> Cell:
+def _cell_content(value: Value, cell_path: CellPath) -> Cell:
     """Return the content of a cell, or "" if a map lacks the key."""
-    if cell_path.is_link:
+    if cell_path.is_channel:
         return tuple(
             f"{' to '.join(map(format_value, keys))}: "
             f"{format_value(each)}{f' x{n}' if n > 1 else ''}"

@@ -15,9 +15,9 @@ from modelcheck.report.html.truncation import truncate_label
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from modelcheck.report.html.view_model import Run
+    from modelcheck.report.html.view_model import TraceView
 
-_LETTER, _LETTERS = 7.23, 28
+_CHAR_WIDTH, _MAX_LABEL_LENGTH = 7.23, 28
 """The width of a character in pixels, and the maximum length of a label."""
 _WIDTH: Final = 345
 """The assumed width of the diagram in pixels."""
@@ -27,7 +27,7 @@ _BESIDE, _BELOW, _ABOVE = 8, 4, -21
 
 Point: TypeAlias = tuple[float, float]
 """x as a percentage of the width, and y in pixels from the top."""
-Name: TypeAlias = tuple[str, Point, bool]
+ArrowLabel: TypeAlias = tuple[str, Point, bool]
 """An arrow's label, its anchor, and whether it is to the right of the anchor."""
 _Box: TypeAlias = tuple[float, float, float, float]
 """Left, top, right and bottom, in pixels."""
@@ -44,26 +44,26 @@ class StepLabel:
 
 
 def place_step_labels(
-    view: Run,
+    view: TraceView,
     dots: Sequence[Point],
     lines: Iterable[Sequence[Point]],
-    names: Iterable[Name],
+    names: Iterable[ArrowLabel],
 ) -> dict[int, StepLabel]:
     """Greedily place a label for each step that has key changes.
 
     `dots` has the position of each step, `lines` the arrows, and `names` the arrows' labels.
     """
     texts = [each.key_changes[0] for each in view.steps if each.key_changes]
-    segments = [(_pixels(a), _pixels(b)) for line in lines for a, b in pairwise(line)]
+    segments = [(_to_pixels(a), _to_pixels(b)) for line in lines for a, b in pairwise(line)]
     placed: dict[int, StepLabel] = {}
-    occupied = [_bounding_box(*_pixels(dot)) for dot in dots]
-    occupied += [_around_name(*each) for each in names]
+    occupied = [_dot_box(*_to_pixels(dot)) for dot in dots]
+    occupied += [_arrow_label_box(*each) for each in names]
     for number, step in enumerate(view.steps):
         if not step.key_changes:
             continue
-        text = truncate_label(step.key_changes[0], texts, _LETTERS)
-        width = round(len(text) * _LETTER) + 10
-        x, y = _pixels(dots[number])
+        text = truncate_label(step.key_changes[0], texts, _MAX_LABEL_LENGTH)
+        width = round(len(text) * _CHAR_WIDTH) + 10
+        x, y = _to_pixels(dots[number])
         # Ties go to the first candidate: below, on the side with more space.
         sides = (_BESIDE, -_BESIDE - width)
         sides = sides if step.lane != len(view.lanes) - 1 else sides[::-1]
@@ -78,16 +78,16 @@ def place_step_labels(
     return placed
 
 
-def _pixels(point: Point) -> Point:
+def _to_pixels(point: Point) -> Point:
     return point[0] * _WIDTH / 100, point[1]
 
 
-def _bounding_box(x: float, y: float) -> _Box:
+def _dot_box(x: float, y: float) -> _Box:
     return x - 6, y - 6, x + 6, y + 6
 
 
-def _around_name(name: str, where: Point, is_right: bool) -> _Box:
-    (x, y), width = _pixels(where), len(name) * _LETTER
+def _arrow_label_box(name: str, where: Point, is_right: bool) -> _Box:
+    (x, y), width = _to_pixels(where), len(name) * _CHAR_WIDTH
     left = x + 7 if is_right else x - 7 - width
     return left, y - 14, left + width, y
 
@@ -99,11 +99,11 @@ def _overlap_cost(
     left, top, right, bottom = box
     over = sum(a < right and left < c and b < bottom and top < d for a, b, c, d in occupied)
     beyond = (left < 0) + (right > _WIDTH + 40) + (top < 0)
-    crossed = sum(_crosses(box, *ends) for ends in segments)
+    crossed = sum(_segment_intersects_box(box, *ends) for ends in segments)
     return 4 * (over + beyond) + crossed
 
 
-def _crosses(box: _Box, start: Point, end: Point) -> bool:
+def _segment_intersects_box(box: _Box, start: Point, end: Point) -> bool:
     """Return whether the segment from `start` to `end` intersects `box`."""
     left, top, right, bottom = box
     (x, y), (to_x, to_y) = sorted((start, end), key=lambda point: point[1])

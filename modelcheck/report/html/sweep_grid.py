@@ -40,7 +40,7 @@ def sweep_grids(sweep: Sweep) -> tuple[Grid, ...]:
     ordered = sorted(sweep.cells, key=lambda cell: cell.point[2:])
     grids: list[Grid] = []
     for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
-        cells = {cell.point[:2]: _square(cell) for cell in group}
+        cells = {cell.point[:2]: _grid_cell(cell) for cell in group}
         rows: list[tuple[str, tuple[GridCell, ...]]] = []
         for down in [()] if below is None else [((below.name, each),) for each in below.values]:
             squares = tuple(cells[((across.name, each), *down)] for each in across.values)
@@ -50,7 +50,7 @@ def sweep_grids(sweep: Sweep) -> tuple[Grid, ...]:
     return tuple(grids)
 
 
-def _square(cell: Cell) -> GridCell:
+def _grid_cell(cell: Cell) -> GridCell:
     lines = [f"not reached: {', '.join(cell.unreached)}"] if cell.unreached else []
     match cell.kind:
         case CellVerdict.HOLDS | CellVerdict.WITHIN:

@@ -13,9 +13,9 @@ from modelcheck.report.html.diagram_footer import format_cell
 from modelcheck.report.html.lane_filter import drop_idle_lanes
 from modelcheck.report.html.snippets import SnippetTable
 from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
-from modelcheck.report.html.view_model import Cell, ClaimTimeline, Run, StepView
+from modelcheck.report.html.view_model import Cell, ClaimTimeline, StepView, TraceView
 from modelcheck.report.processes.actors import infer_actors
-from modelcheck.report.processes.lanes import fault_fields, lanes, processes
+from modelcheck.report.processes.lanes import build_lanes, fault_fields, trace_participants
 from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.traces.choices import ChoiceLabeler, choice_lines
@@ -46,9 +46,9 @@ class TraceContext:
     lost: int | None = None
 
 
-def run(
+def build_trace_view(
     module: Typed, sources: Mapping[str, SourceFile], trace: Trace, context: TraceContext
-) -> Run:
+) -> TraceView:
     """Return the view model of `trace`, which must be a trace of `module`.
 
     Cost: re-executes every step in the interpreter.
@@ -57,7 +57,7 @@ def run(
     read = frozenset(_fields_read(context.functions))
     paths = () if first is None else cell_paths(module, first, read)
     snippets, actors = SnippetTable(sources), infer_actors(module, trace)
-    participants = processes(module, trace, actors)
+    participants = trace_participants(module, trace, actors)
     messages = infer_messages(module, trace, actors, participants)
     shown = tuple(each.place for each in paths)
     key_fields = context.fields - {
@@ -72,8 +72,8 @@ def run(
         state = step.state
         new_cells = cell_values(paths, state)
         lane = participants.index(actor) if actor is not None else len(participants)
-        changes = list(_changes(paths, old_cells, new_cells, actor))
-        chosen = () if before is None else labeler.choices(before, step)
+        changes = list(_describe_cell_changes(paths, old_cells, new_cells, actor))
+        chosen = () if before is None else labeler.label_choices(before, step)
         step_views.append(
             StepView(
                 lane=None if step.action is None else lane,
@@ -91,7 +91,7 @@ def run(
                 ),
                 cells=new_cells,
                 executed=tuple(
-                    (snippets.number(each.function), each.lines)
+                    (snippets.intern(each.function), each.lines)
                     for each in executed_lines(module, before, step)
                     if each.function.span.path in sources
                 ),
@@ -100,12 +100,12 @@ def run(
             )
         )
         before, old_cells = state, new_cells
-    view = Run(
-        lanes=lanes(module, trace, actors, participants, context.binding),
+    view = TraceView(
+        lanes=build_lanes(module, trace, actors, participants, context.binding),
         steps=tuple(step_views),
         messages=messages,
         places=shown,
-        snippets=snippets.found,
+        snippets=snippets.snippets,
         timelines=context.timelines,
         violating_steps=context.violating_steps,
         loop=context.loop,
@@ -114,7 +114,7 @@ def run(
     return drop_idle_lanes(view)
 
 
-def _changes(
+def _describe_cell_changes(
     paths: Sequence[CellPath],
     old_cells: tuple[Cell, ...],
     new_cells: tuple[Cell, ...],
@@ -128,7 +128,7 @@ def _changes(
         paths, old_cells, new_cells, strict=bool(old_cells and new_cells)
     ):
         place = cell_path.place
-        if not place.is_read or before == after or cell_path.is_link:
+        if not place.is_read or before == after or cell_path.is_channel:
             continue
         is_own = actor is not None and place.column == actor.name and place.row == place.field
         name = place.row if is_own or not place.column else f"{place.row}[{place.column}]"

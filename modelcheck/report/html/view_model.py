@@ -15,7 +15,7 @@ Cell: TypeAlias = str | tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class CellPosition:
     """A cell's position: a `row` and `column` in the table of the elements of `sort`.
 
     `empty` is the text of an empty collection; `is_read` says that the claim reads the field.
@@ -71,7 +71,7 @@ class ClaimTimeline:
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class TraceView:
     """A trace. The steps after number `loop` repeat forever; if that is the last, it stutters.
 
     `violating_steps` are those at which the claim is false. `idle` names the processes without a
@@ -81,7 +81,7 @@ class Run:
     lanes: tuple[Lane, ...]
     steps: tuple[StepView, ...]
     messages: tuple[Message, ...]
-    places: tuple[Place, ...]
+    places: tuple[CellPosition, ...]
     snippets: tuple[Snippet, ...]
     timelines: tuple[ClaimTimeline, ...]
     violating_steps: tuple[int, ...]
@@ -91,7 +91,7 @@ class Run:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class TraceResultView:
     """A violated claim or a reached cover, with its trace and explanation.
 
     `headline` is a sentence with field names in backticks, or empty. `blocked` explains why the
@@ -110,7 +110,7 @@ class Finding:
     blocked: tuple[Line, ...]
     notes: tuple[str, ...]
     debug_command: tuple[str, ...]
-    trace: Run | None
+    trace: TraceView | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +125,7 @@ class VerdictView:
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class ValueChange:
     """A field or dict entry before and after a step."""
 
     place: str
@@ -143,7 +143,7 @@ class CtiView:
     because: str
     model: str
     step: str
-    parts: tuple[Part, ...]
+    parts: tuple[ValueChange, ...]
     error: str
 
 
@@ -163,7 +163,7 @@ class SpecView:
     reason: str
     model: str
     verdicts: tuple[VerdictView, ...]
-    findings: tuple[Finding, ...]
+    findings: tuple[TraceResultView, ...]
     figures: str
     text: str
     is_proof: bool

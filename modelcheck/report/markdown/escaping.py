@@ -45,7 +45,7 @@ def escape(text: str) -> str:
     return _escape_lines(escape_controls(text))
 
 
-def paragraphs(text: str) -> Iterator[str]:
+def escaped_paragraphs(text: str) -> Iterator[str]:
     """Yield the paragraphs of a docstring, escaped; indented and fenced ones as code blocks."""
     for block in _BLOCK.finditer(escape_controls_multiline(text)):
         lines = block[0].split("\n")
@@ -105,7 +105,7 @@ def _longest_backtick_run(text: str) -> int:
     return max(map(len, re.findall("`+", text)), default=0)
 
 
-def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+def markdown_table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     """Return a table with aligned columns; each cell is one line of Markdown."""
     cells = [[_escape_pipes(each) for each in row] for row in rows]
     return tabulate([header, *cells], headers="firstrow", tablefmt="github", disable_numparse=True)

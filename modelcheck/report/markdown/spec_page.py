@@ -25,7 +25,13 @@ from modelcheck.ir.temporal import FairKind, Temporal
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import EnumType, RecordType, SortType, TypeDeclaration, show_type
 from modelcheck.ir.values import format_value
-from modelcheck.report.markdown.escaping import code_block, code_span, escape, paragraphs, table
+from modelcheck.report.markdown.escaping import (
+    code_block,
+    code_span,
+    escape,
+    escaped_paragraphs,
+    markdown_table,
+)
 
 
 @dataclass(frozen=True)
@@ -53,7 +59,7 @@ class SpecDoc:
     spec: str
     doc: str
     normal: NormalModule
-    texts: Mapping[str, str]
+    attribute_docs: Mapping[str, str]
     twins: tuple[VariantDoc, ...]
 
 
@@ -67,29 +73,39 @@ def spec_page(spec: SpecDoc) -> str:
     """Return the Markdown page of a spec. The output is deterministic."""
     module = spec.normal.module
     title, _, rest = (spec.doc or module.name).partition("\n\n")
-    blocks = [f"# {_line(title.strip().removesuffix('.'))}"]
+    blocks = [f"# {_escape_one_line(title.strip().removesuffix('.'))}"]
     blocks += [
         each if each.startswith("```") else _LABEL.sub(r"**\1**: ", each, count=1)
-        for each in paragraphs(rest)
+        for each in escaped_paragraphs(rest)
     ]
     blocks.append(f"This page is {GENERATED_MARKER} from {code_span(spec.spec)}.")
-    blocks += _section("Parameters", _table(("name", "value", "description"), _parameters(spec)))
-    blocks += _section("Types", _table(("name", "values", "description"), _types(spec)))
-    blocks += _section("State", _table(("field", "type", "description"), _fields(spec)))
-    blocks += _section("Actions", [*_step(spec, spec.normal.init, is_init=True)])
+    blocks += _section_blocks(
+        "Parameters", _table_blocks(("name", "value", "description"), _parameter_rows(spec))
+    )
+    blocks += _section_blocks(
+        "Types", _table_blocks(("name", "values", "description"), _type_rows(spec))
+    )
+    blocks += _section_blocks(
+        "State", _table_blocks(("field", "type", "description"), _field_rows(spec))
+    )
+    blocks += _section_blocks("Actions", [*_action_blocks(spec, spec.normal.init, is_init=True)])
     for step in spec.normal.actions:
-        blocks += _step(spec, step)
+        blocks += _action_blocks(spec, step)
     for kind in ClaimKind:
         claims = [each for each in spec.normal.claims if each.kind is kind and not each.lemma]
-        blocks += _section(kind.title or "", [line for x in claims for line in _claim(spec, x)])
-    blocks += _section(
-        "Temporal properties", [x for each in module.temporal for x in _temporal_claim(each)]
+        blocks += _section_blocks(
+            kind.title or "", [line for x in claims for line in _claim_blocks(spec, x)]
+        )
+    blocks += _section_blocks(
+        "Temporal properties", [x for each in module.temporal for x in _temporal_claim_blocks(each)]
     )
-    blocks += _section("Fairness", [*_fairness(module)] if module.temporal else [])
+    blocks += _section_blocks("Fairness", [*_fairness_blocks(module)] if module.temporal else [])
     lemmas = [each for each in spec.normal.claims if each.lemma]
-    blocks += _section("Lemmas", [x for each in lemmas for x in _claim(spec, each)])
-    blocks += _section("Refinements", [*_mappings(spec)])
-    blocks += _section("Variants", [line for variant in spec.twins for line in _variant(variant)])
+    blocks += _section_blocks("Lemmas", [x for each in lemmas for x in _claim_blocks(spec, each)])
+    blocks += _section_blocks("Refinements", [*_refinement_blocks(spec)])
+    blocks += _section_blocks(
+        "Variants", [line for variant in spec.twins for line in _variant_blocks(variant)]
+    )
     return "\n\n".join(blocks) + "\n"
 
 
@@ -99,37 +115,37 @@ def error_page(spec: str, diagnostics: str) -> str:
     return f"# {code_span(spec)} is invalid\n\n{notice}\n\n{code_block(diagnostics)}\n"
 
 
-def _section(title: str, blocks: list[str]) -> list[str]:
+def _section_blocks(title: str, blocks: list[str]) -> list[str]:
     return [f"## {title}", *blocks] if blocks else []
 
 
-def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> list[str]:
+def _table_blocks(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> list[str]:
     """Return a table without its empty columns, or no blocks if there are no rows."""
     all_rows = list(rows)
     used = [number for number, _ in enumerate(header) if any(row[number] for row in all_rows)]
     if not all_rows:
         return []
     cells = [[row[number] for number in used] for row in all_rows]
-    return [table([header[number] for number in used], cells)]
+    return [markdown_table([header[number] for number in used], cells)]
 
 
-def _parameters(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
+def _parameter_rows(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     module = spec.normal.module
     docs = {each.type.name: each.doc for each in module.named}
     for name, value in module.parameters:
         yield (
             f"`{name}`",
             code_span(format_value(value)),
-            _line(spec.texts.get(name) or docs.get(name, "")),
+            _escape_one_line(spec.attribute_docs.get(name) or docs.get(name, "")),
         )
 
 
-def _types(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
+def _type_rows(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     for named in spec.normal.module.named:
-        yield f"`{named.type.name}`", _values(named), _line(named.doc)
+        yield f"`{named.type.name}`", _describe_type_values(named), _escape_one_line(named.doc)
 
 
-def _values(named: TypeDeclaration) -> str:
+def _describe_type_values(named: TypeDeclaration) -> str:
     match named.type:
         case SortType(_, size, symmetric):
             kind = "symmetric" if symmetric else "ordered"
@@ -140,21 +156,23 @@ def _values(named: TypeDeclaration) -> str:
             return ", ".join(f"`{name}: {show_type(type_)}`" for name, type_ in fields)
 
 
-def _fields(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
+def _field_rows(spec: SpecDoc) -> Iterator[tuple[str, str, str]]:
     for each in spec.normal.module.fields:
         ghost = "ghost field (read only by claims)" if each.ghost else ""
-        text = "; ".join(filter(None, (_line(spec.texts.get(each.name, "")), ghost)))
+        text = "; ".join(
+            filter(None, (_escape_one_line(spec.attribute_docs.get(each.name, "")), ghost))
+        )
         yield f"`{each.name}`", f"`{show_type(each.type)}`", text
 
 
-def _step(spec: SpecDoc, step: GuardedCommand, *, is_init: bool = False) -> Iterator[str]:
+def _action_blocks(spec: SpecDoc, step: GuardedCommand, *, is_init: bool = False) -> Iterator[str]:
     module = spec.normal.module
     function = module.init if is_init else module.action(step.name).function
     yield f"### `{show_signature(step.name, step.parameters)}`"
-    yield from paragraphs(function.doc)
+    yield from escaped_paragraphs(function.doc)
     if "." in step.name:  # # A component's action: the handlers that it calls document its effect.
         for each in _called_procedures(function):
-            yield from paragraphs(f"`{each.name}`: {each.doc.strip()}")
+            yield from escaped_paragraphs(f"`{each.name}`: {each.doc.strip()}")
     yield code_block(show_step(step))
 
 
@@ -166,44 +184,44 @@ def _called_procedures(function: Function) -> Iterator[Function]:
                 yield node.call.function
 
 
-def _claim(spec: SpecDoc, claim: NormalClaim) -> Iterator[str]:
+def _claim_blocks(spec: SpecDoc, claim: NormalClaim) -> Iterator[str]:
     functions = {each.name: each.function for each in spec.normal.module.claims}
     yield f"### `{show_signature(claim.name, claim.parameters)}`"
-    yield from paragraphs(functions[claim.name].doc)
+    yield from escaped_paragraphs(functions[claim.name].doc)
     yield code_block(show_normal_claim(claim))
 
 
-def _temporal_claim(claim: Temporal) -> Iterator[str]:
+def _temporal_claim_blocks(claim: Temporal) -> Iterator[str]:
     yield f"### `{show_signature(claim.name, claim.parameters)}`"
-    yield from paragraphs(claim.doc)
+    yield from escaped_paragraphs(claim.doc)
     yield code_block(show_temporal(claim))
 
 
-def _fairness(module: Module) -> Iterator[str]:
+def _fairness_blocks(module: Module) -> Iterator[str]:
     """Yield a table of the fair actions, and a section per fairness method."""
     actions = [
         (show_signature(each.name, each.function.parameters), each.fair) for each in module.actions
     ]
     rows = [(f"`{head}`", kind) for head, kind in actions if kind is not None]
-    yield from _table(("action", "fairness"), rows)
+    yield from _table_blocks(("action", "fairness"), rows)
     for each in module.fair:
         yield f"### `{show_signature(each.name, each.function.parameters)}`"
-        yield from paragraphs(each.function.doc)
+        yield from escaped_paragraphs(each.function.doc)
         yield code_block(show_fairness(each))
 
 
-def _mappings(spec: SpecDoc) -> Iterator[str]:
+def _refinement_blocks(spec: SpecDoc) -> Iterator[str]:
     for each in spec.normal.module.refinements:
         yield f"### `{each.name}()`"
-        yield from paragraphs(each.function.doc)
+        yield from escaped_paragraphs(each.function.doc)
         abstract = f"`{each.abstract.name}` in {code_span(each.abstract.path)}"
         yield f"Under this mapping, every step is a step of {abstract}, or stutters."
         yield code_block(show_mapping(each))
 
 
-def _variant(variant: VariantDoc) -> Iterator[str]:
+def _variant_blocks(variant: VariantDoc) -> Iterator[str]:
     yield f"### `{variant.name}`"
-    yield from paragraphs(variant.doc)
+    yield from escaped_paragraphs(variant.doc)
     violated = ", ".join(f"`{name}`" for name in variant.breaks)
     own = escape(", ".join(f"{name}={text}" for name, text in variant.parameters))
     yield f"Violates {violated}{f' with {own}' if own else ''}."
@@ -213,5 +231,5 @@ def _variant(variant: VariantDoc) -> Iterator[str]:
         yield f"`{name}` is {'not' if kind is None else f'{kind}ly'} fair."
 
 
-def _line(text: str) -> str:
+def _escape_one_line(text: str) -> str:
     return escape(" ".join(text.split()))

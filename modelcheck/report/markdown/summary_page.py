@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.report.markdown.escaping import code_span, escape, table
+from modelcheck.report.markdown.escaping import code_span, escape, markdown_table
 
 
 @dataclass(frozen=True)
@@ -77,7 +77,7 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
             (f"`{item.name}`", escape(item.says), escape(holds_in_text(item)), escape(item.proof))
             for item in each.claims
         ]
-        blocks += _table(("holds", "what it says", "where", "proved"), claims)
+        blocks += _table_if_nonempty(("holds", "what it says", "where", "proved"), claims)
         models = [
             (
                 code_span(item.name),
@@ -86,12 +86,12 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
             )
             for item in each.models
         ]
-        blocks += _table(("model", "parameters", "states"), models)
+        blocks += _table_if_nonempty(("model", "parameters", "states"), models)
         variants = [
             (f"`{item.name}`", escape(item.says), ", ".join(f"`{name}`" for name in item.breaks))
             for item in each.twins
         ]
-        blocks += _table(("twin", "what it does", "breaks"), variants)
+        blocks += _table_if_nonempty(("twin", "what it does", "breaks"), variants)
     return "\n\n".join(blocks) + "\n"
 
 
@@ -108,7 +108,7 @@ def holds_in_text(claim: ClaimSummary) -> str:
     return f"not in {', '.join(claim.except_in)}" if claim.except_in else "everywhere"
 
 
-def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[str]:
+def _table_if_nonempty(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[str]:
     rows = list(rows)
     if rows:
-        yield table(header, rows)
+        yield markdown_table(header, rows)

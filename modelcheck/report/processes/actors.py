@@ -31,33 +31,39 @@ def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     for step in trace.steps:
         items = collection_items(module, step.state)
         added = items - previous_items
-        actor = _named(module, step)
+        actor = _declared_actor(module, step)
         if actor is not None and actor.type_name != NO_SORT and before is not None:
             actor = (
                 None if _is_implicit_receiver_step(module, before, step, actor, senders) else actor
             )
         elif actor is None:
-            actor = _receiver(module, step, {each: senders[each] for each in previous_items})
+            actor = _message_receiver(
+                module, step, {each: senders[each] for each in previous_items}
+            )
         actors.append(actor)
         senders |= dict.fromkeys(added, actor)
         before, previous_items = step.state, items
     return tuple(actors)
 
 
-def _named(module: Module, step: Step) -> Atom | None:
+def _declared_actor(module: Module, step: Step) -> Atom | None:
     if step.action is None:
         return None
     action = module.action(step.action)
     if action.actor is not None:
         return Atom(NO_SORT, action.actor, 0)
     if action.by is None:
-        named = {each for statement in action.function.body for each in _constants(statement)}
+        named = {
+            each for statement in action.function.body for each in _mentioned_elements(statement)
+        }
         return named.pop() if len(named) == 1 else None
     actor = action.acting_value(step.arguments)
     return actor if isinstance(actor, Atom) else None
 
 
-def _receiver(module: Module, step: Step, senders: Mapping[StateItem, Atom | None]) -> Atom | None:
+def _message_receiver(
+    module: Module, step: Step, senders: Mapping[StateItem, Atom | None]
+) -> Atom | None:
     """Return the only process, other than its sender, that a message among the arguments names.
 
     `senders` has who sent each item of the state before. A fault step receives nothing.
@@ -81,7 +87,7 @@ def _receiver(module: Module, step: Step, senders: Mapping[StateItem, Atom | Non
     return named.pop() if len(named) == 1 else None
 
 
-def _constants(node: Node) -> Iterator[Atom]:
+def _mentioned_elements(node: Node) -> Iterator[Atom]:
     """Yield the sort elements that `node` mentions, except in exclusions like `p != SENDER`."""
     match node:
         case Compare(Relation.NE) | SetLiteral():
@@ -90,7 +96,7 @@ def _constants(node: Node) -> Iterator[Atom]:
             yield value
         case _:
             for each in children(node):
-                yield from _constants(each)
+                yield from _mentioned_elements(each)
 
 
 def _is_implicit_receiver_step(

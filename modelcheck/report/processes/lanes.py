@@ -36,7 +36,9 @@ class Lane:
     marks: tuple[tuple[str, int], ...]
 
 
-def processes(module: Module, trace: Trace, actors: Sequence[Atom | None]) -> tuple[Atom, ...]:
+def trace_participants(
+    module: Module, trace: Trace, actors: Sequence[Atom | None]
+) -> tuple[Atom, ...]:
     """Return all elements of the sorts that act or can be faulty, then the sortless processes."""
     names = {each.type_name for each in actors if each is not None}
     names |= {sort.name for _, _, sort in fault_fields(module)}
@@ -54,7 +56,7 @@ def external_sender(module: Module, step: Step) -> Atom | None:
     return None if hears is None else Atom(NO_SORT, hears, 0)
 
 
-def lanes(
+def build_lanes(
     module: Module,
     trace: Trace,
     actors: Sequence[Atom | None],

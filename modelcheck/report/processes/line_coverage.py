@@ -49,10 +49,12 @@ def executed_lines(module: Module, before: State | None, step: Step) -> tuple[Ex
     """
     instrumenter = _Instrumenter()
     function = module.init if step.action is None else module.action(step.action).function
-    instrumented = instrumenter.function(function)
+    instrumented = instrumenter.instrument_function(function)
     fields = {} if before is None else named_fields(module, before)
     seen: set[int] = set()
-    start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices), marks=seen)
+    start = Env(
+        fields, dict(step.arguments), choices=RecordedChoices(step.choices), hit_probes=seen
+    )
     with suppress(ActionDisabled, EvaluationError):
         execute(instrumented.body, start)
     lines: dict[int, set[int]] = {}
@@ -61,11 +63,11 @@ def executed_lines(module: Module, before: State | None, step: Step) -> tuple[Ex
         owner, statement = instrumenter.statements[number]
         if owner.span.line:
             functions[id(owner)] = owner
-            lines.setdefault(id(owner), set()).update(_lines_of(statement))
+            lines.setdefault(id(owner), set()).update(_statement_lines(statement))
     return tuple(ExecutedLines(functions[each], tuple(sorted(lines[each]))) for each in functions)
 
 
-def _lines_of(statement: Stmt) -> range:
+def _statement_lines(statement: Stmt) -> range:
     """Return the lines of a statement; for a compound statement, those of its header."""
     span = statement.span
     body = statement.then if isinstance(statement, If) else ()
@@ -79,11 +81,11 @@ class RecordedChoices(ChoiceSequence):
 
     def __init__(self, taken: Sequence[Value]) -> None:
         super().__init__()
-        self._left = iter(taken)
+        self._remaining = iter(taken)
 
     def choose(self, options: Sequence[Value]) -> Value:
         """Return the recorded choice, or the first option if the step failed before it."""
-        return next(self._left, options[0])
+        return next(self._remaining, options[0])
 
 
 class _Instrumenter:
@@ -92,45 +94,49 @@ class _Instrumenter:
     def __init__(self) -> None:
         self.statements: list[tuple[Function, Stmt]] = []
         """The function and statement of each probe, by probe number."""
-        self._known: dict[int, Function] = {}
+        self._instrumented: dict[int, Function] = {}
 
-    def function(self, function: Function) -> Function:
+    def instrument_function(self, function: Function) -> Function:
         """Return a copy of `function` with a probe before each statement."""
-        result = self._known.get(id(function))
+        result = self._instrumented.get(id(function))
         if result is None:
-            result = replace(function, body=self._body(function, function.body))
-            self._known[id(function)] = result
+            result = replace(function, body=self._instrument_body(function, function.body))
+            self._instrumented[id(function)] = result
         return result
 
-    def _body(self, owner: Function, body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
+    def _instrument_body(self, owner: Function, body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
         instrumented: list[Stmt] = []
         for each in body:
             number = len(self.statements)
             self.statements.append((owner, each))
             instrumented += [
                 Require(CoverageProbe(Literal(True, BOOL), number)),
-                self._statement(owner, each),
+                self._instrument_statement(owner, each),
             ]
         return tuple(instrumented)
 
-    def _statement(self, owner: Function, statement: Stmt) -> Stmt:
+    def _instrument_statement(self, owner: Function, statement: Stmt) -> Stmt:
         match statement:
             case If(test, then, otherwise):
                 return replace(
                     statement,
-                    test=self._node(test),
-                    then=self._body(owner, then),
-                    otherwise=self._body(owner, otherwise),
+                    test=self._instrument_calls(test),
+                    then=self._instrument_body(owner, then),
+                    otherwise=self._instrument_body(owner, otherwise),
                 )
             case For(iterable=iterable, body=body):
                 return replace(
-                    statement, iterable=self._node(iterable), body=self._body(owner, body)
+                    statement,
+                    iterable=self._instrument_calls(iterable),
+                    body=self._instrument_body(owner, body),
                 )
             case _:
-                return cast("Stmt", replace_children(statement, self._node))  # # same class
+                return cast(
+                    "Stmt", replace_children(statement, self._instrument_calls)
+                )  # # same class
 
-    def _node(self, node: _N) -> _N:
-        inner = replace_children(node, self._node)
+    def _instrument_calls(self, node: _N) -> _N:
+        inner = replace_children(node, self._instrument_calls)
         if isinstance(inner, Call):
-            return replace(inner, function=self.function(inner.function))
+            return replace(inner, function=self.instrument_function(inner.function))
         return inner

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Step, Trace
 
-_LINK: Final = 2
+_CHANNEL_KEY_COUNT: Final = 2
 """The number of process keys that address a channel: sender and receiver."""
 
 
@@ -47,7 +47,7 @@ class Message:
 
 
 @dataclass(frozen=True, slots=True)
-class _Sent:
+class _SentItem:
     """An item, and the process and step that added it."""
 
     item: StateItem
@@ -64,10 +64,12 @@ class _ItemHistory:
     lane that has read it.
     """
 
-    taken: list[tuple[StateItem, Message]] = field(default_factory=list[tuple[StateItem, Message]])
-    left: dict[StateItem, _Sent] = field(default_factory=dict[StateItem, _Sent])
+    consumed: list[tuple[StateItem, Message]] = field(
+        default_factory=list[tuple[StateItem, Message]]
+    )
+    pending: dict[StateItem, _SentItem] = field(default_factory=dict[StateItem, _SentItem])
     emptied: set[str] = field(default_factory=set[str])
-    known: set[tuple[_Sent, int]] = field(default_factory=set[tuple[_Sent, int]])
+    readers: set[tuple[_SentItem, int]] = field(default_factory=set[tuple[_SentItem, int]])
 
 
 def infer_messages(
@@ -81,22 +83,22 @@ def infer_messages(
     lanes[None] = len(participants)
     history = _track_items(module, trace, actors, lanes)
     channel_fields = {each.name for each in module.fields if is_channel_type(each.type)}
-    channels = {item.field for item, each in history.taken if not each.is_lost} | channel_fields
+    channels = {item.field for item, each in history.consumed if not each.is_lost} | channel_fields
     channels |= {
         item.field
-        for item, each in history.taken
+        for item, each in history.consumed
         if each.taken is not None and _is_fault(module, trace.steps[each.taken])
     }
-    already_read = {sent for sent, _ in history.known}
+    already_read = {sent for sent, _ in history.readers}
     in_flight = [
-        (sent.item, Message(_text(sent.item), lanes[sent.source], target, sent.step, None))
-        for sent in history.left.values()
+        (sent.item, Message(_message_label(sent.item), lanes[sent.source], target, sent.step, None))
+        for sent in history.pending.values()
         # In other fields, sent items stay forever and are not in flight.
         if sent.item.field in history.emptied | channel_fields and sent not in already_read
-        if (target := _recipient(sent, lanes)) is not None
+        if (target := _recipient_lane(sent, lanes)) is not None
     ]
     # Distinct items may produce identical messages.
-    candidates = [*history.taken, *in_flight]
+    candidates = [*history.consumed, *in_flight]
     shown = dict.fromkeys(each for item, each in candidates if item.field in channels)
     shown |= dict.fromkeys(_external_messages(module, trace, actors, lanes))
     end = len(trace.steps)
@@ -131,7 +133,7 @@ def _track_items(
     lanes: Mapping[Atom | None, int],
 ) -> _ItemHistory:
     history = _ItemHistory()
-    writers: dict[StateItem, _Sent] = {}
+    writers: dict[StateItem, _SentItem] = {}
     items, entries = (
         collection_items(module, trace.steps[0].state),
         scalar_entries(module, trace.steps[0].state),
@@ -142,37 +144,39 @@ def _track_items(
             break
         actor, old_items, old_entries = actors[number], items, entries
         items, entries = collection_items(module, step.state), scalar_entries(module, step.state)
-        removed = _ordered(old_items - items)
+        removed = _sort_items(old_items - items)
         history.emptied.update(each.field for each in removed)
         changed = [*(items - old_items), *(entries - old_entries)]
-        updated = _processes([(*each.path, each.value)[0] for each in changed], lanes)
+        updated = _filter_processes([(*each.path, each.value)[0] for each in changed], lanes)
         is_fault = _is_fault(module, step)
         for item in removed:
-            sent = history.left.pop(item, None)
+            sent = history.pending.pop(item, None)
             if sent is None:
                 continue
             message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
             if message is not None:
-                history.taken.append((item, message))
+                history.consumed.append((item, message))
         for item in step_read_set(module, before, step):
-            sent = writers.get(item) or history.left.get(item)
+            sent = writers.get(item) or history.pending.get(item)
             is_itself = item.value == actor and not item.path  # # Set membership is not a message.
             if sent is None or sent.source == actor or is_itself:
                 continue
-            if (sent, lanes[actor]) not in history.known:
-                history.known.add((sent, lanes[actor]))
-                message = Message(_text(item), lanes[sent.source], lanes[actor], sent.step, number)
-                history.taken.append((item, message))
-        history.left.update(
-            (each, _Sent(each, actor, number)) for each in _ordered(items - old_items)
+            if (sent, lanes[actor]) not in history.readers:
+                history.readers.add((sent, lanes[actor]))
+                message = Message(
+                    _message_label(item), lanes[sent.source], lanes[actor], sent.step, number
+                )
+                history.consumed.append((item, message))
+        history.pending.update(
+            (each, _SentItem(each, actor, number)) for each in _sort_items(items - old_items)
         )
         writers = {each: sent for each, sent in writers.items() if each in entries}
-        writers |= {each: _Sent(each, actor, number) for each in entries - old_entries}
+        writers |= {each: _SentItem(each, actor, number) for each in entries - old_entries}
     return history
 
 
 def _consumed_message(
-    sent: _Sent,
+    sent: _SentItem,
     actor: Atom | None,
     number: int,
     updated: Sequence[Atom],
@@ -186,8 +190,8 @@ def _consumed_message(
     channel. A message is lost only if a fault step removes it and it was for another process.
     `updated` has the processes whose state the step changes.
     """
-    target, taker = _recipient(sent, lanes), lanes[actor]
-    message = Message(_text(sent.item), lanes[sent.source], taker, sent.step, number)
+    target, taker = _recipient_lane(sent, lanes), lanes[actor]
+    message = Message(_message_label(sent.item), lanes[sent.source], taker, sent.step, number)
     if target is None:
         is_message = actor != sent.source or isinstance(sent.item.value, Record)
         return message if is_message else None
@@ -195,7 +199,7 @@ def _consumed_message(
         return replace(message, target=target, is_lost=target != taker)
     if target == taker:
         return message
-    if len(_processes(sent.item.path, lanes)) == _LINK:
+    if len(_filter_processes(sent.item.path, lanes)) == _CHANNEL_KEY_COUNT:
         # `deliver(source, target)` is in the lane of its first parameter. A process that empties
         # its own `buffer[me][source]` looks the same, but changes nothing of the other.
         is_delivered = target in (lanes[each] for each in updated)
@@ -203,23 +207,23 @@ def _consumed_message(
     return None if actor == sent.source else message  # Its sender has withdrawn it.
 
 
-def _recipient(sent: _Sent, lanes: Mapping[Atom | None, int]) -> int | None:
+def _recipient_lane(sent: _SentItem, lanes: Mapping[Atom | None, int]) -> int | None:
     """Return the recipient's lane: from the item's keys, or else from the processes it names."""
-    path = _processes(sent.item.path, lanes)
-    if len(path) == _LINK or (path and path[-1] != sent.source):
+    path = _filter_processes(sent.item.path, lanes)
+    if len(path) == _CHANNEL_KEY_COUNT or (path and path[-1] != sent.source):
         return lanes[path[-1]]
     value = sent.item.value
-    named = _processes(value.values, lanes) if isinstance(value, Record) else []
+    named = _filter_processes(value.values, lanes) if isinstance(value, Record) else []
     return next((lanes[each] for each in named if each != sent.source), None)
 
 
-def _processes(values: Sequence[Value], lanes: Mapping[Atom | None, int]) -> list[Atom]:
+def _filter_processes(values: Sequence[Value], lanes: Mapping[Atom | None, int]) -> list[Atom]:
     return [each for each in values if isinstance(each, Atom) and each in lanes]
 
 
-def _text(item: StateItem) -> str:
+def _message_label(item: StateItem) -> str:
     """Return a message's label; a bare value is prefixed with its field."""
-    is_on_link = len(item.path) == _LINK and isinstance(item.value, Atom)
+    is_on_link = len(item.path) == _CHANNEL_KEY_COUNT and isinstance(item.value, Atom)
     is_self_describing = isinstance(item.value, Record) or is_on_link
     return (
         format_value(item.value)
@@ -228,7 +232,7 @@ def _text(item: StateItem) -> str:
     )
 
 
-def _ordered(items: Collection[StateItem]) -> list[StateItem]:
+def _sort_items(items: Collection[StateItem]) -> list[StateItem]:
     return sorted(
         items, key=lambda each: (each.field, *map(format_value, (*each.path, each.value)))
     )

@@ -66,36 +66,36 @@ def step_read_set(module: Module, before: State, step: Step) -> tuple[StateItem,
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices))
     items: dict[StateItem, None] = {}
     with suppress(EvaluationError, ActionDisabled):
-        for item in _in_body(module.action(step.action).function.body, start):
+        for item in _body_reads(module.action(step.action).function.body, start):
             items[item] = None
     return tuple(items)
 
 
-def _in_body(
+def _body_reads(
     body: tuple[Stmt, ...], env: Env
 ) -> collections.abc.Generator[StateItem, None, tuple[Env, Completion]]:
     """Yield the items that `body` reads; return the resulting environment and completion."""
     for statement in body:
         if isinstance(statement, For):
-            env, completion = yield from _in_loop(statement, env)
+            env, completion = yield from _loop_reads(statement, env)
         else:
             with suppress(EvaluationError, ActionDisabled):
                 # Choices are consumed only once, by the execution below.
-                yield from _in_statement(statement, replace(env, choices=None))
+                yield from _statement_reads(statement, replace(env, choices=None))
             env, completion = execute((statement,), env)
         if completion is not Jump.NONE:
             return env, completion
     return env, Jump.NONE
 
 
-def _in_loop(
+def _loop_reads(
     loop: For, env: Env
 ) -> collections.abc.Generator[StateItem, None, tuple[Env, Completion]]:
     """Yield the items that a loop reads, including each element whose iteration has an effect."""
     place = None if loop.unpack else _access_path(loop.iterable, env)
     for element in iterate(loop.iterable, env):
-        bound = env.bound(loop.targets, element, unpack=loop.unpack)
-        env, completion = yield from _in_body(loop.body, bound)
+        bound = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
+        env, completion = yield from _body_reads(loop.body, bound)
         if place is not None and (env.fields, env.locals) != (bound.fields, bound.locals):
             yield StateItem(*place, element)
         if completion is Jump.BREAK:
@@ -105,47 +105,47 @@ def _in_loop(
     return env, Jump.NONE
 
 
-def _in_statement(statement: Stmt, env: Env) -> Iterator[StateItem]:
+def _statement_reads(statement: Stmt, env: Env) -> Iterator[StateItem]:
     match statement:
         case Require(test):
-            yield from _in_condition(test, env)
+            yield from _true_condition_reads(test, env)
         case If(test, then, otherwise):
             is_true = evaluate_bool(test, env)
             if is_true:
-                yield from _in_condition(test, env)
-            yield from _in_body(then if is_true else otherwise, env)
+                yield from _true_condition_reads(test, env)
+            yield from _body_reads(then if is_true else otherwise, env)
         case Assign(value=value):
-            yield from _in_value(value, env)
+            yield from _expression_reads(value, env)
         case Return(value) if value is not None:
-            yield from _in_value(value, env)
+            yield from _expression_reads(value, env)
         case CallStmt(call):
-            yield from _in_call(call, env)
+            yield from _call_reads(call, env)
         case _:
             pass
 
 
-def _in_call(call: Call, env: Env) -> Iterator[StateItem]:
+def _call_reads(call: Call, env: Env) -> Iterator[StateItem]:
     arguments = tuple(evaluate(each, env) for each in call.arguments)
-    yield from _in_body(call.function.body, callee_env(call, arguments, env))
+    yield from _body_reads(call.function.body, callee_env(call, arguments, env))
 
 
-def _in_condition(test: Expr, env: Env) -> Iterator[StateItem]:
+def _true_condition_reads(test: Expr, env: Env) -> Iterator[StateItem]:
     """Yield the items that make the true condition `test` true."""
     match test:
         case And(operands):
             for each in operands:
-                yield from _in_condition(each, env)
+                yield from _true_condition_reads(each, env)
         case Or(operands):
             for each in operands:
                 if evaluate_bool(each, env):
-                    yield from _in_condition(each, env)
+                    yield from _true_condition_reads(each, env)
         case Not() | Compare(Relation.NE):
             pass
         case Membership(element, container):
             place = _access_path(container, env)
-            yield from _in_value(element, env)
+            yield from _expression_reads(element, env)
             if place is None:
-                yield from _in_value(container, env)
+                yield from _expression_reads(container, env)
             else:
                 yield StateItem(*place, evaluate(element, env))
         case Quantified(body=Not() | Compare(Relation.NE)):
@@ -153,31 +153,31 @@ def _in_condition(test: Expr, env: Env) -> Iterator[StateItem]:
         case Quantified(_, body, generators):
             for inner in comprehension_envs(generators, env):
                 if evaluate_bool(body, inner):
-                    yield from _in_comprehension(generators, inner)
-                    yield from _in_condition(body, inner)
+                    yield from _comprehension_reads(generators, inner)
+                    yield from _true_condition_reads(body, inner)
         case _:
-            yield from _in_value(test, env)
+            yield from _expression_reads(test, env)
 
 
-def _in_value(expr: Expr, env: Env) -> Iterator[StateItem]:
+def _expression_reads(expr: Expr, env: Env) -> Iterator[StateItem]:
     """Yield the items that the value of `expr` depends on."""
     match expr:
         case And() | Or() | Not() | Membership() | Quantified():
             if evaluate_bool(expr, env):
-                yield from _in_condition(expr, env)
+                yield from _true_condition_reads(expr, env)
         case Conditional(test, then, otherwise):
             is_true = evaluate_bool(test, env)
             if is_true:
-                yield from _in_condition(test, env)
-            yield from _in_value(then if is_true else otherwise, env)
+                yield from _true_condition_reads(test, env)
+            yield from _expression_reads(then if is_true else otherwise, env)
         case ListComprehension(element, generators) | SetComprehension(element, generators):
             for inner in comprehension_envs(generators, env):
-                yield from _in_comprehension(generators, inner)
-                yield from _in_value(element, inner)
+                yield from _comprehension_reads(generators, inner)
+                yield from _expression_reads(element, inner)
         case MapComprehension(_, value, generators):
             for inner in comprehension_envs(generators, env):
-                yield from _in_comprehension(generators, inner)
-                yield from _in_value(value, inner)
+                yield from _comprehension_reads(generators, inner)
+                yield from _expression_reads(value, inner)
         case Lookup() | GetOr():
             place, value = _access_path(expr, env), evaluate(expr, env)
             if place is not None and is_scalar(value):
@@ -188,21 +188,21 @@ def _in_value(expr: Expr, env: Env) -> Iterator[StateItem]:
                     StateItem(field, (*path, *keys), each) for keys, each, _ in nested_items(value)
                 )
         case Call():
-            yield from _in_call(expr, env)
+            yield from _call_reads(expr, env)
         case _:
             for each in children(expr):
                 if is_expr(each):
-                    yield from _in_value(each, env)
+                    yield from _expression_reads(each, env)
 
 
-def _in_comprehension(generators: tuple[Generator, ...], env: Env) -> Iterator[StateItem]:
+def _comprehension_reads(generators: tuple[Generator, ...], env: Env) -> Iterator[StateItem]:
     """Yield the current element of a comprehension, and the items that its filters read."""
     for each in generators:
         place = _access_path(each.iterable, env)
         if place is not None and not each.unpack:
             yield StateItem(*place, env.locals[each.targets[0]])
         for condition in each.conditions:
-            yield from _in_condition(condition, env)
+            yield from _true_condition_reads(condition, env)
 
 
 def _access_path(expr: Expr, env: Env) -> tuple[str, tuple[Value, ...]] | None:

@@ -59,17 +59,17 @@ def scalar_entries(module: Module, state: State | None) -> frozenset[StateItem]:
         StateItem(each.name, path, value)
         for each, top in zip(module.fields, state or (), strict=bool(state))
         if not each.ghost
-        for path, value in _leaves(top)
+        for path, value in _scalar_leaves(top)
         if path
     )
 
 
-def _leaves(
+def _scalar_leaves(
     value: Value, path: tuple[Value, ...] = ()
 ) -> Iterator[tuple[tuple[Value, ...], Value]]:
     if isinstance(value, MapValue):
         for key, inner in value.items:
-            yield from _leaves(inner, (*path, key))
+            yield from _scalar_leaves(inner, (*path, key))
     elif is_scalar(value):
         yield path, value
 

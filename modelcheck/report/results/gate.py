@@ -33,7 +33,7 @@ class GateRow:
     stopped: Reason | None = None
     notes: tuple[str, ...] = ()
     found: dict[str, TomlValue] | None = None
-    is_remembered: bool = False
+    is_cached: bool = False
     says: tuple[tuple[str, str], ...] = ()
     lemmas: tuple[str, ...] = ()
 
@@ -76,11 +76,11 @@ class GateResult:
     notes: tuple[str, ...] = ()
 
     @property
-    def remembered(self) -> int:
+    def cached_count(self) -> int:
         """The number of cached rows."""
-        return sum(row.is_remembered for row in self.rows)
+        return sum(row.is_cached for row in self.rows)
 
     @property
-    def red(self) -> tuple[GateRow, ...]:
+    def failed_rows(self) -> tuple[GateRow, ...]:
         """The rows that have diagnostics."""
         return tuple(row for row in self.rows if row.findings)

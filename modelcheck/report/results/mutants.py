@@ -58,9 +58,9 @@ class Mutant:
 
     change: Mutation
     fate: MutantStatus
-    by: tuple[str, ...] = ()
-    run: Trace | None = None
-    lacks: bool = False
+    killed_by: tuple[str, ...] = ()
+    trace: Trace | None = None
+    lacks_trace: bool = False
 
 
 @dataclass(frozen=True)
@@ -79,32 +79,36 @@ class MutationResult:
     floor: int | None = None
     cutoff: Reason | None = None
 
-    def having(self, *statuses: MutantStatus) -> tuple[Mutant, ...]:
+    def with_status(self, *statuses: MutantStatus) -> tuple[Mutant, ...]:
         """Return the mutants that have one of `statuses`."""
         return tuple(each for each in self.mutants if each.fate in statuses)
 
     @property
-    def counted(self) -> int:
+    def scored_count(self) -> int:
         """The number of mutants that are neither equivalent nor invalid."""
         return len(
-            self.having(MutantStatus.NOTICED, MutantStatus.UNNOTICED, MutantStatus.UNDECIDED)
+            self.with_status(MutantStatus.NOTICED, MutantStatus.UNNOTICED, MutantStatus.UNDECIDED)
         )
 
     @property
     def score(self) -> int:
         """The percentage of killed mutants, rounded down; 100 if no mutant counts."""
-        return self._percent(MutantStatus.NOTICED)
+        return self._percent_with_status(MutantStatus.NOTICED)
 
     @property
     def exit_code(self) -> ExitCode:
         """Success if the score reaches the floor; inconclusive if undecided mutants matter."""
         floor = self.floor or 0
-        if self.cutoff is not None or (not floor and self.having(MutantStatus.UNDECIDED)):
+        if self.cutoff is not None or (not floor and self.with_status(MutantStatus.UNDECIDED)):
             return ExitCode.INCONCLUSIVE
         if self.score >= floor:
             return ExitCode.HOLDS
-        could_be = self._percent(MutantStatus.NOTICED, MutantStatus.UNDECIDED) >= floor
+        could_be = self._percent_with_status(MutantStatus.NOTICED, MutantStatus.UNDECIDED) >= floor
         return ExitCode.INCONCLUSIVE if could_be else ExitCode.UNREACHED
 
-    def _percent(self, *statuses: MutantStatus) -> int:
-        return 100 * len(self.having(*statuses)) // self.counted if self.counted else 100
+    def _percent_with_status(self, *statuses: MutantStatus) -> int:
+        return (
+            100 * len(self.with_status(*statuses)) // self.scored_count
+            if self.scored_count
+            else 100
+        )

@@ -90,7 +90,7 @@ class Outcome:
         """
         if self.declared is None or self.declared.as_declared:
             return False
-        return bool(self.declared.undeclared) or self.result.is_answered
+        return bool(self.declared.undeclared) or self.result.is_exhaustive_within_constraints
 
     @property
     def not_proved(self) -> tuple[str, ...]:
@@ -98,7 +98,7 @@ class Outcome:
         left = (*self.module.temporal, *self.module.refinements)
         return tuple(each.name for each in left) if self.result.method.is_proof else ()
 
-    def module_of(self, name: str) -> Typed:
+    def module_for_claim(self, name: str) -> Typed:
         """Return the module that the counterexample to `name` belongs to.
 
         A parameterized proof instantiates the spec with the parameter values that refute the claim.

@@ -64,7 +64,7 @@ class Cell:
         for such parameters, and may for example exceed its bounds.
         """
         if self.kind is CellVerdict.VIOLATED and self.outside:
-            return not self.raises
+            return not self.has_only_evaluation_error
         return self.holds or self.kind is CellVerdict.VIOLATED
 
     @property
@@ -73,7 +73,7 @@ class Cell:
         return self.kind in {CellVerdict.HOLDS, CellVerdict.WITHIN}
 
     @property
-    def raises(self) -> bool:
+    def has_only_evaluation_error(self) -> bool:
         """Whether an evaluation error is the only violation."""
         return [name for name, _ in self.violated] == [ClaimKind.EVALUATION.value]
 
@@ -90,12 +90,12 @@ class Sweep:
     exit_code: int
 
     @property
-    def has_bound(self) -> bool:
+    def crosses_assumption(self) -> bool:
         """Whether the decided cells lie on both sides of the assumptions."""
         return len({bool(cell.outside) for cell in self.cells if cell.is_decided}) > 1
 
     @property
-    def astray(self) -> tuple[Cell, ...]:
+    def unexpected_cells(self) -> tuple[Cell, ...]:
         """The decided cells that are violated inside the assumptions, or hold outside them."""
         return tuple(
             cell for cell in self.cells if cell.is_decided and cell.holds == bool(cell.outside)

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.values import Atom
 from modelcheck.report.json_values import DecodeError, decode, describe_json
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
-from modelcheck.report.saved_traces.reader import _choices, _function, _is_list, _is_object
+from modelcheck.report.saved_traces.reader import _action_function, _is_list, _is_object
+from modelcheck.report.saved_traces.reader import _decode_choices as _choices
 from modelcheck.semantics.trace import ProjectedStep
 from modelcheck.source.diagnostic import ConfigError
 
@@ -26,7 +27,7 @@ def adapt_steps(saved: SavedTrace, module: Module) -> tuple[ProjectedStep, ...]:
 
     Raises: `ConfigError` (MC334) if an argument has the wrong type.
     """
-    return tuple(_attempts(saved, module))
+    return tuple(_project_steps(saved, module))
 
 
 def is_compatible(saved: SavedTrace, module: Module) -> bool:
@@ -39,25 +40,25 @@ def is_compatible(saved: SavedTrace, module: Module) -> bool:
     return any(fields & each for each in states) if states else bool(taken & actions)
 
 
-def _attempts(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
+def _project_steps(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
     for number, raw in enumerate(saved.steps):
         action = raw.get("action")
         name = None if action is None else str(action)
         is_defined = name is None or any(each.name == name for each in module.actions)
         try:
             if is_defined:
-                function = _function(name, module)
-                arguments = _arguments(raw.get("arguments"), function)
-                choices = _decode_choices(raw.get("choices"), function)
+                function = _action_function(name, module)
+                arguments = _decode_known_arguments(raw.get("arguments"), function)
+                choices = _try_decode_choices(raw.get("choices"), function)
             else:
                 arguments, choices = (), ()
         except DecodeError as misfit:
             raise ConfigError(InvalidTraceValue(saved.path, number, str(misfit))) from misfit
-        fields = tuple(_fields(raw.get("state"), module))
+        fields = tuple(_decode_shared_fields(raw.get("state"), module))
         yield ProjectedStep(name, arguments, choices, fields, raw.get("error") is not None)
 
 
-def _arguments(raw: object, function: Function) -> Binding:
+def _decode_known_arguments(raw: object, function: Function) -> Binding:
     """Decode the arguments; one that `function` does not take is kept for display only."""
     types = {each.name: each.type for each in function.parameters}
     given: Mapping[str, object] = raw if _is_object(raw) else {}
@@ -72,7 +73,7 @@ def _untyped_value(raw: object) -> Value:
     return Atom("", raw if isinstance(raw, str) else describe_json(raw), 0)
 
 
-def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
+def _try_decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     """Decode the choices, or return none if they do not fit the function's `oneof`s."""
     try:
         return _choices(raw if _is_list(raw) else [], function)
@@ -80,7 +81,7 @@ def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
         return ()
 
 
-def _fields(raw: object, module: Module) -> Iterator[tuple[str, Value]]:
+def _decode_shared_fields(raw: object, module: Module) -> Iterator[tuple[str, Value]]:
     """Yield the fields of a saved state that `module` also has, with the same type."""
     state: Mapping[str, object] = raw if _is_object(raw) else {}
     for field in module.fields:

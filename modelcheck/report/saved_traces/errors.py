@@ -11,8 +11,8 @@ class InvalidJson(Diagnostic):
     """A saved report is not valid JSON, or is truncated."""
 
     code: ClassVar[str] = "MC330"
-    says: ClassVar[str] = "`{path}` is not valid JSON, or is truncated: {why}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "`{path}` is not valid JSON, or is truncated: {why}"
+    help_template: ClassVar[str] = (
         "pass a complete file written by `mc check SPEC --report json -o FILE`; "
         "`mc replay` also reads TLC and ITF traces"
     )
@@ -25,8 +25,8 @@ class NotAReport(Diagnostic):
     """A JSON file is not a report."""
 
     code: ClassVar[str] = "MC331"
-    says: ClassVar[str] = "`{path}` is not a report of `mc check`: {why}"
-    advises: ClassVar[str] = "pass a file written by `mc check SPEC --report json -o FILE`"
+    message_template: ClassVar[str] = "`{path}` is not a report of `mc check`: {why}"
+    help_template: ClassVar[str] = "pass a file written by `mc check SPEC --report json -o FILE`"
 
     path: str
     why: str
@@ -36,8 +36,10 @@ class SchemaMismatch(Diagnostic):
     """A report has an unsupported schema version."""
 
     code: ClassVar[str] = "MC332"
-    says: ClassVar[str] = "`{path}` has schema {found!r}, but this version reads {known!r}"
-    advises: ClassVar[str] = "save a new report with this version, to another file"
+    message_template: ClassVar[str] = (
+        "`{path}` has schema {found!r}, but this version reads {known!r}"
+    )
+    help_template: ClassVar[str] = "save a new report with this version, to another file"
 
     path: str
     found: str
@@ -48,8 +50,8 @@ class ReportSpecMismatch(Diagnostic):
     """A report belongs to a different spec."""
 
     code: ClassVar[str] = "MC333"
-    says: ClassVar[str] = "`{path}` is a report for {found}, not for {wanted}"
-    advises: ClassVar[str] = "pass the spec that it was saved for, e.g. `path.py::{found}`"
+    message_template: ClassVar[str] = "`{path}` is a report for {found}, not for {wanted}"
+    help_template: ClassVar[str] = "pass the spec that it was saved for, e.g. `path.py::{found}`"
 
     path: str
     found: str
@@ -60,8 +62,8 @@ class InvalidTraceValue(Diagnostic):
     """A saved step has a value or name that the spec does not define."""
 
     code: ClassVar[str] = "MC334"
-    says: ClassVar[str] = "step {step} in `{path}` does not fit the spec: {problem}"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "step {step} in `{path}` does not fit the spec: {problem}"
+    help_template: ClassVar[str] = (
         "pass the spec and parameters (`-p NAME=VALUE`) that produced the trace"
     )
 
@@ -74,8 +76,10 @@ class NoTrace(Diagnostic):
     """A report contains no trace."""
 
     code: ClassVar[str] = "MC335"
-    says: ClassVar[str] = "`{path}` has no trace for {spec}: no violation and no reached cover"
-    advises: ClassVar[str] = "save a report that contains a trace, e.g. for a variant"
+    message_template: ClassVar[str] = (
+        "`{path}` has no trace for {spec}: no violation and no reached cover"
+    )
+    help_template: ClassVar[str] = "save a report that contains a trace, e.g. for a variant"
 
     path: str
     spec: str
@@ -85,8 +89,8 @@ class NoSuchTrace(Diagnostic):
     """A report contains no trace for the requested property."""
 
     code: ClassVar[str] = "MC336"
-    says: ClassVar[str] = "`{path}` has no trace for `{name}`"
-    advises: ClassVar[str] = "it has traces for {known}"
+    message_template: ClassVar[str] = "`{path}` has no trace for `{name}`"
+    help_template: ClassVar[str] = "it has traces for {known}"
 
     path: str
     name: str
@@ -97,8 +101,8 @@ class NoResult(Diagnostic):
     """A check has no result: it is still running, or ended early."""
 
     code: ClassVar[str] = "MC374"
-    says: ClassVar[str] = "there is no result: {why}"
-    advises: ClassVar[str] = "{advice}"
+    message_template: ClassVar[str] = "there is no result: {why}"
+    help_template: ClassVar[str] = "{advice}"
 
     why: str
     advice: str
@@ -115,8 +119,8 @@ class DeadStore(Diagnostic):
 
     code: ClassVar[str] = "MC296"
     severity: ClassVar[str] = "warning"
-    says: ClassVar[str] = "the value assigned to `{name}` is never read"
-    advises: ClassVar[str] = (
+    message_template: ClassVar[str] = "the value assigned to `{name}` is never read"
+    help_template: ClassVar[str] = (
         "assigning a local does not change the state: store the value in a field, as in "
         "`self.table[key] = {name}`; if it is not needed, remove the assignment or assign to `_`"
     )

@@ -65,7 +65,7 @@ class SavedTrace:
 
 
 def read_saved_trace(
-    text: str, path: str, spec: str, name: str | None, *, of_others: bool = False
+    text: str, path: str, spec: str, name: str | None, *, allow_other_specs: bool = False
 ) -> SavedTrace:
     """Return a trace of the class `spec` from `text`, the content of the file `path`.
 
@@ -73,11 +73,11 @@ def read_saved_trace(
     for `spec`, `allow_other_specs` falls back to the first other class that has such a trace.
     Raises: `ConfigError` (MC330 to MC336, MC374) if there is no such trace.
     """
-    reports = [_checked(each, path) for each in _objects(text, path)]
+    reports = [_validate_report(each, path) for each in _parse_reports(text, path)]
     with_verdict = [each for each in reports if each.get("verdict", "") is not None]
     named = {str(each["spec"]).rpartition("::")[2]: each for each in reversed(with_verdict)}
-    if spec not in named and of_others and named:
-        spec = _with_run(named, name)
+    if spec not in named and allow_other_specs and named:
+        spec = _first_spec_with_trace(named, name)
     if spec not in named:
         for each in reports:
             if each not in with_verdict:
@@ -86,7 +86,7 @@ def read_saved_trace(
         saved_specs = ", ".join(sorted(named))
         raise ConfigError(ReportSpecMismatch(path, saved_specs, spec))
     report = named[spec]
-    entries = _runs(report)
+    entries = _entries_with_traces(report)
     if not entries:
         raise ConfigError(NoTrace(path, spec))
     chosen = next(iter(entries)) if name is None else name
@@ -105,27 +105,27 @@ def read_saved_trace(
         str(report["spec"]),
         chosen,
         spec_hash if isinstance(spec_hash, str) else None,
-        _values(report, "parameters"),
-        _values(report, "constants"),
+        _parameter_texts(report, "parameters"),
+        _parameter_texts(report, "constants"),
         tuple(each for each in steps if _is_object(each)),
         binding if _is_object(binding) else {},
         raiser if isinstance(raiser, str) else None,
-        _loop(entry.get("loop"), path, steps),
+        _validate_loop_index(entry.get("loop"), path, steps),
     )
 
 
-def _with_run(reports: Mapping[str, Mapping[str, object]], name: str | None) -> str:
+def _first_spec_with_trace(reports: Mapping[str, Mapping[str, object]], name: str | None) -> str:
     """Return the first class with a trace for `name`, preferably a violated one; else any."""
     candidates = [
         each
         for each, report in reports.items()
-        if (name is None and _runs(report)) or name in _runs(report)
+        if (name is None and _entries_with_traces(report)) or name in _entries_with_traces(report)
     ]
     violated = [each for each in candidates if reports[each].get("verdict") == "violated"]
     return next(iter(violated or candidates or reports))
 
 
-def _loop(loop: object, path: str, steps: list[object]) -> int | None:
+def _validate_loop_index(loop: object, path: str, steps: list[object]) -> int | None:
     """Validate the index of the step that a lasso loops back to.
 
     Raises: `ConfigError` (MC331) if the trace has no such step.
@@ -142,7 +142,7 @@ def _loop(loop: object, path: str, steps: list[object]) -> int | None:
 def changed_constants(saved: SavedTrace, module: Module) -> tuple[str, str] | None:
     """Return the old and new values of the fixed constants that have changed, if any."""
     fixed = {name: encode(value) for name, value in module.fixed}
-    now = dict(_values({"constants": fixed}, "constants"))
+    now = dict(_parameter_texts({"constants": fixed}, "constants"))
     changed = [(name, text) for name, text in saved.constants if now.get(name, text) != text]
     if not changed:
         return None
@@ -158,7 +158,7 @@ def decode_trace(saved: SavedTrace, module: Module) -> Trace:
     steps: list[Step] = []
     for number, raw in enumerate(saved.steps):
         try:
-            steps.append(_step(raw, module))
+            steps.append(_decode_step(raw, module))
         except DecodeError as misfit:
             raise ConfigError(InvalidTraceValue(saved.path, number, str(misfit))) from misfit
     return Trace(tuple(steps))
@@ -180,7 +180,7 @@ def trace_subject(saved: SavedTrace, module: Module) -> TraceSubject:
     if function is None:
         return TraceSubject((), None)
     try:
-        binding = _arguments(saved.binding, function)
+        binding = _decode_arguments(saved.binding, function)
     except DecodeError:
         return TraceSubject((), None)
     return (
@@ -190,7 +190,7 @@ def trace_subject(saved: SavedTrace, module: Module) -> TraceSubject:
     )
 
 
-def _objects(text: str, path: str) -> list[object]:
+def _parse_reports(text: str, path: str) -> list[object]:
     """Parse `text` as one JSON document, or else as JSON Lines."""
     try:
         return [json.loads(text)]
@@ -209,7 +209,7 @@ def _objects(text: str, path: str) -> list[object]:
         raise ConfigError(NotAReport(path, "it is nested too deeply")) from error
 
 
-def _checked(report: object, path: str) -> Mapping[str, object]:
+def _validate_report(report: object, path: str) -> Mapping[str, object]:
     if not _is_object(report):
         raise ConfigError(NotAReport(path, "it is not an object"))
     schema = report.get("schema")
@@ -219,12 +219,12 @@ def _checked(report: object, path: str) -> Mapping[str, object]:
         raise ConfigError(SchemaMismatch(path, schema, SCHEMA))
     if not isinstance(report.get("spec"), str):
         raise ConfigError(NotAReport(path, 'it has no "spec"'))
-    if _nesting(report) > _MAX_NESTING:
+    if _nesting_depth(report) > _MAX_NESTING:
         raise ConfigError(NotAReport(path, "it is nested too deeply"))
     return report
 
 
-def _nesting(document: object) -> int:
+def _nesting_depth(document: object) -> int:
     """Return the depth of a JSON document, without recursion."""
     depth, level = 0, [document]
     while level:
@@ -234,7 +234,7 @@ def _nesting(document: object) -> int:
     return depth
 
 
-def _runs(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:
+def _entries_with_traces(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:
     """Return the entries that have a trace, by name: properties first, then covers."""
     by_name: dict[str, Mapping[str, object]] = {}
     for part in ("properties", "covers"):
@@ -248,46 +248,48 @@ def _runs(report: Mapping[str, object]) -> dict[str, Mapping[str, object]]:
     return by_name
 
 
-def _values(report: Mapping[str, object], key: str) -> tuple[tuple[str, str], ...]:
+def _parameter_texts(report: Mapping[str, object], key: str) -> tuple[tuple[str, str], ...]:
     values = report.get(key)
     if not _is_object(values):
         return ()
-    return tuple((name, _typed(value)) for name, value in values.items())
+    return tuple((name, _format_parameter(value)) for name, value in values.items())
 
 
-def _typed(value: object) -> str:
+def _format_parameter(value: object) -> str:
     """Format a JSON value as it is typed after `-p NAME=`."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if _is_object(value):
         # # the record's class
-        return _typed([each for name, each in value.items() if name != "is"])
+        return _format_parameter([each for name, each in value.items() if name != "is"])
     if _is_list(value):
         parts = (
-            f"({_typed(each)})" if _is_object(each) or _is_list(each) else _typed(each)
+            f"({_format_parameter(each)})"
+            if _is_object(each) or _is_list(each)
+            else _format_parameter(each)
             for each in value
         )
         return ",".join(parts) + ("," if len(value) == 1 else "")
     return str(value)
 
 
-def _step(raw: Mapping[str, object], module: Module) -> Step:
+def _decode_step(raw: Mapping[str, object], module: Module) -> Step:
     action, error = raw.get("action"), raw.get("error")
     if action is not None and not isinstance(action, str):
         message = "the action is not a name"
         raise DecodeError(message)
-    function = _function(action, module)
+    function = _action_function(action, module)
     arguments = raw.get("arguments", {})
     return Step(
         action,
-        _arguments(arguments if _is_object(arguments) else {}, function),
-        _choices(raw.get("choices"), function),
-        _state(raw.get("state"), module),
+        _decode_arguments(arguments if _is_object(arguments) else {}, function),
+        _decode_choices(raw.get("choices"), function),
+        _decode_state(raw.get("state"), module),
         error if isinstance(error, str) else None,
     )
 
 
-def _function(action: str | None, module: Module) -> Function:
+def _action_function(action: str | None, module: Module) -> Function:
     if action is None:
         return module.init
     for each in module.actions:
@@ -298,7 +300,7 @@ def _function(action: str | None, module: Module) -> Function:
     raise DecodeError(message)
 
 
-def _arguments(raw: Mapping[str, object], function: Function) -> Binding:
+def _decode_arguments(raw: Mapping[str, object], function: Function) -> Binding:
     types = {each.name: each.type for each in function.parameters}
     for name in raw:
         if name not in types:
@@ -307,7 +309,7 @@ def _arguments(raw: Mapping[str, object], function: Function) -> Binding:
     return tuple((name, decode(raw[name], types[name], name)) for name in types if name in raw)
 
 
-def _state(raw: object, module: Module) -> State | None:
+def _decode_state(raw: object, module: Module) -> State | None:
     """Decode a state; an absent or empty one is `None`, which matches any state."""
     if raw is None or raw == {}:
         return None
@@ -323,7 +325,7 @@ def _state(raw: object, module: Module) -> State | None:
     return tuple(decode(raw[field.name], field.type, field.name) for field in module.fields)
 
 
-def _choices(raw: object, function: Function) -> tuple[Value, ...]:
+def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     """Decode the choices, or return none if their types are ambiguous.
 
     That loses nothing: a step without choices may make any that lead to its state.

@@ -12,32 +12,32 @@ class ProgressLine:
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
-        self._drawn = 0
+        self._drawn_width = 0
         self._enabled = stream.isatty()
 
-    def draw(
+    def show_statistics(
         self, *, distinct: int, generated: int, frontier: int, depth: int, seconds: float
     ) -> None:
         """Show the search statistics, once the search has run for a second."""
         if not self._enabled or seconds < _DELAY_S:
             return
-        self.tell(
+        self.show_text(
             f"{distinct:,} states, {frontier:,} in the frontier, "
             f"{generated / seconds:,.0f} generated/s, depth {depth}, {seconds:.0f} s"
         )
 
-    def tell(self, line: str) -> None:
+    def show_text(self, line: str) -> None:
         """Replace the current line with `line`."""
         if not self._enabled:
             return
-        self._write(f"\r{line.ljust(self._drawn)}")
-        self._drawn = len(line)
+        self._write(f"\r{line.ljust(self._drawn_width)}")
+        self._drawn_width = len(line)
 
     def clear(self) -> None:
         """Erase the line."""
-        if self._drawn:
-            self._write(f"\r{' ' * self._drawn}\r")
-            self._drawn = 0
+        if self._drawn_width:
+            self._write(f"\r{' ' * self._drawn_width}\r")
+            self._drawn_width = 0
 
     def _write(self, text: str) -> None:
         try:

@@ -21,21 +21,22 @@ def table_lines(rows: Iterable[Sequence[str]], alignments: Sequence[str]) -> lis
     """
     cells = [[each.split("\n") for each in row] for row in rows]
     widths = [
-        max(_width(line) for cell in column for line in cell) for column in zip(*cells, strict=True)
+        max(_display_width(line) for cell in column for line in cell)
+        for column in zip(*cells, strict=True)
     ]
     return [
-        "  ".join(map(_padded, line, widths, alignments)).rstrip()
+        "  ".join(map(_pad_cell, line, widths, alignments)).rstrip()
         for row in cells
         for line in zip_longest(*row, fillvalue="")
     ]
 
 
-def _padded(text: str, width: int, alignment: str) -> str:
-    space = " " * (width - _width(text))
+def _pad_cell(text: str, width: int, alignment: str) -> str:
+    space = " " * (width - _display_width(text))
     return f"{space}{text}" if alignment == "right" else f"{text}{space}"
 
 
-def _width(text: str) -> int:
+def _display_width(text: str) -> int:
     """Return the number of terminal columns that `text` occupies, ignoring ANSI escapes."""
     visible = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
     if visible.isascii():

@@ -52,7 +52,7 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     if (
         violated
         or result.untested
-        or options.asked.intersection(each.name for each in result.covers)
+        or options.selected.intersection(each.name for each in result.covers)
     ):
         parts = trace_sections(outcome, options)
         untested = [
@@ -63,18 +63,18 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     footer = LabeledRows(options)
     _add_verdicts(footer, outcome, options)
     if not violated:
-        footer.wrapped("model", model_text(outcome))
+        footer.add_wrapped("model", model_text(outcome))
     _add_coverage_warnings(footer, outcome)
     for line in untested:
-        footer.wrapped("untested", line, Style.OPEN)
+        footer.add_wrapped("untested", line, Style.OPEN)
     add_statistics(footer, outcome)
     for name, depth in violated:
-        footer.block("look", debug_command_lines(outcome, name, depth))
-    _look_at_covers(footer, outcome, options)
+        footer.add_lines("look", debug_command_lines(outcome, name, depth))
+    _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*parts, footer.text()])
 
 
-def _look_at_covers(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
+def _add_cover_commands(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
     """Add `mc debug` commands for the selected covers, and a hint on how to see the others."""
     if outcome.result.stopped is Reason.STOPPED:
         return
@@ -82,14 +82,14 @@ def _look_at_covers(rows: LabeledRows, outcome: Outcome, options: RenderOptions)
         each.name: each.witness.depth for each in outcome.result.covers if each.witness is not None
     }
     for name, depth in reached.items():
-        if name in options.asked:
-            rows.block("look", debug_command_lines(outcome, name, depth))
-    others = [name for name in reached if name not in options.asked]
+        if name in options.selected:
+            rows.add_lines("look", debug_command_lines(outcome, name, depth))
+    others = [name for name in reached if name not in options.selected]
     if others:
-        rows.block("look", cover_command_lines(outcome, others))
+        rows.add_lines("look", cover_command_lines(outcome, others))
 
 
-def summary(outcome: Outcome, options: RenderOptions) -> str:
+def verdict_line(outcome: Outcome, options: RenderOptions) -> str:
     """Return the one-line verdict that `--quiet` prints."""
     if outcome.declared is not None and outcome.exit_code == 0:
         word = options.paint("as declared", Style.GOOD)
@@ -103,11 +103,11 @@ def summary(outcome: Outcome, options: RenderOptions) -> str:
     untested = ", ".join(dict.fromkeys(each.name for each in outcome.result.untested))
     rest = outcome.reason or violated or (f"untested: {untested}" if untested else "")
     word = " ".join([outcome.verdict.value, *outcome.result.within])
-    word = options.paint(word, _TONES[outcome.verdict])
+    word = options.paint(word, _VERDICT_STYLES[outcome.verdict])
     return f"{escape_controls(outcome.spec)}: {word}{f' ({rest})' if rest else ''}"
 
 
-_TONES = {
+_VERDICT_STYLES = {
     OverallVerdict.HOLDS: Style.GOOD,
     OverallVerdict.WITHIN: Style.GOOD,
     OverallVerdict.VIOLATED: Style.BAD,
@@ -117,7 +117,7 @@ _TONES = {
 
 def unused_parameters_text(outcome: Outcome) -> str | None:
     """Return a warning about `-p` parameters that the spec does not depend on, if there are any."""
-    unused = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.idle]
+    unused = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.unused_parameters]
     name = outcome.module.name
     return f"nothing in {name} depends on {' or '.join(unused)}" if unused else None
 
@@ -134,7 +134,7 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
         match each.verdict:
             case Holds(fair=fair, within=within):
                 word = "holds within" if within else "holds"
-                entries.append((word, each.name, _as_fair(fair), Style.GOOD))
+                entries.append((word, each.name, _fairness_note(fair), Style.GOOD))
             case Inconclusive(reason):
                 undecided.setdefault(reason, []).append(each.name)
             case Violated():
@@ -142,64 +142,66 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
             case _:
                 assert_never(each.verdict)
     if outcome.result.stopped is not Reason.STOPPED:
-        entries += _covers(outcome, options)
+        entries += _cover_rows(outcome, options)
     name_width = max((len(name) for _, name, _, _ in entries), default=0)
     location_width = max((len(locations[name]) for _, name, _, _ in entries), default=0)
     for label, name, detail, style in entries:
         head = f"{name:<{name_width}}  {locations[name]:<{location_width}}  "
         # # A cover's binding is also shown with its trace, so it may be dropped here.
         short = detail.partition(":")[0] if label == "reached" else detail
-        fitting = next((each for each in (detail, short) if len(head + each) <= rows.room), None)
+        fitting = next(
+            (each for each in (detail, short) if len(head + each) <= rows.text_width), None
+        )
         rows.add(label, head.rstrip() if fitting is None else head + fitting, style)
         if fitting is None:
-            rows.wrapped("", f"  {short}")
+            rows.add_wrapped("", f"  {short}")
         if label == "unreached":
             description = claim_docstring(outcome.module, name)
-            rows.wrapped("", f"  {description}" if description else "")
-    _needs(rows, outcome)
+            rows.add_wrapped("", f"  {description}" if description else "")
+    _add_required_fairness(rows, outcome)
     assumed = undecided.pop(Reason.ASSUMPTION, None)
     if assumed is not None:
-        _assumed(rows, outcome)
+        _add_false_assumptions(rows, outcome)
     for reason, claims in undecided.items():
         stopped = "search stopped at the first violation (use --keep-going to continue)"
         why = stopped if reason is Reason.STOPPED else inconclusive_reason_text(reason)
-        if reason is Reason.EVALUATION and _is_without_states(outcome):
+        if reason is Reason.EVALUATION and _has_no_states(outcome):
             why = "no states to check (see `evaluation`)"
         text = f"{', '.join(claims)}: {why}"
-        rows.wrapped("inconclusive", text, Style.OPEN)
+        rows.add_wrapped("inconclusive", text, Style.OPEN)
 
 
-def _needs(rows: LabeledRows, outcome: Outcome) -> None:
+def _add_required_fairness(rows: LabeledRows, outcome: Outcome) -> None:
     """Add the results of `--needs-fairness`."""
     for each in outcome.result.properties:
         if not isinstance(each.verdict, Violated) and each.verdict.needs:
             for line in required_fairness_lines(each.name, each.verdict):
-                rows.wrapped("needs", line)
+                rows.add_wrapped("needs", line)
 
 
-def _as_fair(fair: Iterable[tuple[str, str]]) -> str:
+def _fairness_note(fair: Iterable[tuple[str, str]]) -> str:
     names = ", ".join(name for name, _ in fair)
     return f"under fairness: {names}" if names else ""
 
 
-def _is_without_states(outcome: Outcome) -> bool:
+def _has_no_states(outcome: Outcome) -> bool:
     result = outcome.result
     if result.method.counts_states:
-        return not result.figures.distinct
-    return result.complete and not result.figures.depth
+        return not result.statistics.distinct
+    return result.complete and not result.statistics.depth
 
 
-def _covers(outcome: Outcome, options: RenderOptions) -> Iterator[tuple[str, str, str, Style]]:
+def _cover_rows(outcome: Outcome, options: RenderOptions) -> Iterator[tuple[str, str, str, Style]]:
     """Yield the label, name, detail and style of each cover whose trace is not shown."""
     for each in outcome.result.covers:
         if each.witness is not None:
-            if each.name in options.asked:
+            if each.name in options.selected:
                 continue
             depth = each.witness.depth
             with_ = ", ".join(f"{name} = {format_value(value)}" for name, value in each.binding)
             detail = f"after {steps_text(depth)}{f': {with_}' if with_ else ''}"
             yield "reached", each.name, detail, Style.GOOD
-        elif outcome.result.is_answered:
+        elif outcome.result.is_exhaustive_within_constraints:
             yield "unreached", each.name, "so the claims may be vacuous", Style.BAD
 
 
@@ -207,17 +209,17 @@ def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
         return
-    for each in result.matched:
-        if result.is_answered and each.missed:
+    for each in result.refinement_coverage:
+        if result.is_exhaustive_within_constraints and each.missed:
             text = f"{', '.join(each.missed)} of {each.abstract}: {each.name} may be vacuous"
-            rows.wrapped("not matched", text, Style.BAD)
+            rows.add_wrapped("not matched", text, Style.BAD)
     claims = [each for each in outcome.module.claims if each.kind.is_selectable]
     if not (claims or outcome.module.temporal or outcome.module.refinements):
         rows.add("no claims", "checked only for deadlocks and evaluation errors")
     raises = any(each.kind is ClaimKind.EVALUATION for each in result.properties)
     never = [each.name for each in result.actions if not each.taken]
-    if result.is_answered and never and not raises:
-        rows.wrapped("never taken", ", ".join(never))
+    if result.is_exhaustive_within_constraints and never and not raises:
+        rows.add_wrapped("never taken", ", ".join(never))
 
 
 def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
@@ -225,9 +227,9 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
     result = outcome.result
     if result.stopped is Reason.ASSUMPTION:
         return
-    figures = result.figures
+    figures = result.statistics
     if result.method is Method.BOUNDED:
-        rows.wrapped("runs", _bmc_depth_text(outcome))
+        rows.add_wrapped("runs", _bmc_depth_text(outcome))
         rows.add("time", f"{outcome.seconds.total:.2f} s")
         return
     counted = f"{figures.distinct:,} distinct, {figures.generated:,} generated"
@@ -237,45 +239,49 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
         if symmetry.group_order > 1:
             sorts = " and ".join(symmetry.sorts)
             orbits = f"symmetry reduction over {sorts} ({symmetry.group_order:,} permutations)"
-            rows.wrapped("", orbits)
+            rows.add_wrapped("", orbits)
         if result.liveness_cutoff is not None:
-            rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
-        elif result.states_for_runs is not None:
-            rows.wrapped("", f"liveness checked on all {result.states_for_runs:,} states")
+            rows.add_wrapped(
+                "", _incomplete_liveness_text(result.liveness_states, result.liveness_cutoff)
+            )
+        elif result.liveness_states is not None:
+            rows.add_wrapped("", f"liveness checked on all {result.liveness_states:,} states")
         if figures.distinct:
             seen = "exhaustive search (full states stored, no fingerprint collisions)"
-            rows.wrapped("", seen)
+            rows.add_wrapped("", seen)
     elif result.within:
         rows.add("states", f"{counted}, depth {figures.depth}")
-        rows.wrapped("", _constraint_text(result))
+        rows.add_wrapped("", _constraint_text(result))
         if result.liveness_cutoff is not None:
-            rows.wrapped("", _incomplete_liveness(result.states_for_runs, result.liveness_cutoff))
+            rows.add_wrapped(
+                "", _incomplete_liveness_text(result.liveness_states, result.liveness_cutoff)
+            )
     elif result.stopped is not None:
-        rows.wrapped(
+        rows.add_wrapped(
             "states",
             f"{counted}, depth {figures.depth}; {inconclusive_reason_text(result.stopped)}",
         )
     if result.lengths:
         rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by length:")
-        rows.block("", list(_lengths(result.lengths)))
+        rows.add_lines("", list(_length_histogram(result.lengths)))
     rows.add("time", f"{outcome.seconds.total:.2f} s")
 
 
-def _incomplete_liveness(states: int | None, cutoff: Reason) -> str:
+def _incomplete_liveness_text(states: int | None, cutoff: Reason) -> str:
     after = "" if states is None else f" after {states:,} states"
     return f"liveness check incomplete{after}: {inconclusive_reason_text(cutoff)}"
 
 
 def _constraint_text(result: Result) -> str:
     names = " and ".join(result.within)
-    count = f"{result.outside:,} state{'' if result.outside == 1 else 's'}"
+    count = f"{result.excluded_states:,} state{'' if result.excluded_states == 1 else 's'}"
     return f"within {names}: {count} outside the constraint (not expanded)"
 
 
 def _bmc_depth_text(outcome: Outcome) -> str:
     """Describe the depth that bounded model checking reached, and why it stopped."""
     result = outcome.result
-    checked = f"all traces of up to {steps_text(result.figures.depth)}"
+    checked = f"all traces of up to {steps_text(result.statistics.depth)}"
     if result.within:
         return f"{checked}: no trace is longer within {' and '.join(result.within)}"
     match result.stopped:
@@ -283,22 +289,22 @@ def _bmc_depth_text(outcome: Outcome) -> str:
             return f"{checked}: no trace is longer"
         case Reason.DEPTH | Reason.CONSTRAINT:
             return f"{checked}; {inconclusive_reason_text(result.stopped)}"
-        case _ if result.figures.depth:
+        case _ if result.statistics.depth:
             return f"{checked}; {inconclusive_reason_text(result.stopped)}"
         case _:
             return f"no depth was fully checked; {inconclusive_reason_text(result.stopped)}"
 
 
-def _assumed(rows: LabeledRows, outcome: Outcome) -> None:
+def _add_false_assumptions(rows: LabeledRows, outcome: Outcome) -> None:
     rows.add("inconclusive", "search skipped: an assumption is false", Style.OPEN)
     for each in outcome.result.assumptions:
         if not each.holds:
-            lines = assumption_lines(outcome.module, outcome.sources, each.name, rows.room)
-            rows.block("because", lines)
+            lines = assumption_lines(outcome.module, outcome.sources, each.name, rows.text_width)
+            rows.add_lines("because", lines)
     rows.add("look", "use `mc check --regardless` to search anyway")
 
 
-def _lengths(lengths: Iterable[tuple[int, int]]) -> Iterator[str]:
+def _length_histogram(lengths: Iterable[tuple[int, int]]) -> Iterator[str]:
     """Yield a bar chart from pairs of a trace length and a number of simulations."""
     counted = list(lengths)
     max_count = max((count for _, count in counted), default=1)

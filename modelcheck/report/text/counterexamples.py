@@ -12,9 +12,9 @@ from modelcheck.report.explanations.fairness import (
     lasso_length_text,
     missing_fairness_text,
 )
-from modelcheck.report.explanations.vacuity import cut_text, vacuity_line, vacuity_trace
+from modelcheck.report.explanations.vacuity import constraint_exit_text, vacuity_line, vacuity_trace
 from modelcheck.report.explanations.violations import explain_violation
-from modelcheck.report.phrases import claim_location, length_text, model_text, violation_title
+from modelcheck.report.phrases import claim_location, model_text, trace_length_text, violation_title
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.traces.step_table import step_table
@@ -38,23 +38,23 @@ class _TraceSection:
     loop: LassoLoop | None = None
     ends_at_cut: bool = False
 
-    def is_as(self, other: _TraceSection) -> bool:
+    def has_same_trace(self, other: _TraceSection) -> bool:
         """Return whether both have the same steps and the same loop."""
-        return self.trace == other.trace and self._start == other._start
+        return self.trace == other.trace and self._loop_start == other._loop_start
 
     @property
-    def _start(self) -> int | None:
+    def _loop_start(self) -> int | None:
         return None if self.loop is None else self.loop.start
 
     def length(self, outcome: Outcome) -> str:
         if self.ends_at_cut:
-            return cut_text(self.trace)
-        if self._start is None:
-            return length_text(outcome, self.trace)
-        return lasso_length_text(self.trace, self._start)
+            return constraint_exit_text(self.trace)
+        if self._loop_start is None:
+            return trace_length_text(outcome, self.trace)
+        return lasso_length_text(self.trace, self._loop_start)
 
-    def table(self, outcome: Outcome, options: RenderOptions) -> str:
-        return step_table(outcome.module, self.trace, options, loop=self._start)
+    def render_steps(self, outcome: Outcome, options: RenderOptions) -> str:
+        return step_table(outcome.module, self.trace, options, loop=self._loop_start)
 
 
 def trace_sections(outcome: Outcome, options: RenderOptions) -> list[str]:
@@ -63,24 +63,26 @@ def trace_sections(outcome: Outcome, options: RenderOptions) -> list[str]:
     A trace that several of them share is printed once.
     """
     sections = [
-        *_counterexamples(outcome, options),
-        *_cover_witnesses(outcome, options),
-        *_vacuity_traces(outcome, options),
+        *_counterexample_sections(outcome, options),
+        *_cover_sections(outcome, options),
+        *_vacuity_sections(outcome, options),
     ]
     parts: list[str] = []
     for number, section in enumerate(sections):
-        same = next((each.name for each in sections[:number] if section.is_as(each)), None)
+        same = next((each.name for each in sections[:number] if section.has_same_trace(each)), None)
         length = section.length(outcome)
-        section.head.wrapped("run", length if same is None else f"{length}; same trace as {same}")
+        section.head.add_wrapped(
+            "run", length if same is None else f"{length}; same trace as {same}"
+        )
         parts.append(section.head.text())
         if same is None:
-            parts.append(section.table(outcome, options))
+            parts.append(section.render_steps(outcome, options))
         if section.loop is not None:
-            parts.append(_fairness(outcome, section.loop, section.trace, options))
+            parts.append(_fairness_block(outcome, section.loop, section.trace, options))
     return parts
 
 
-def _counterexamples(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+def _counterexample_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
     """Yield a section per violated claim; only the first names the model."""
     is_first = True
     for each in outcome.result.properties:
@@ -88,45 +90,47 @@ def _counterexamples(outcome: Outcome, options: RenderOptions) -> Iterator[_Trac
             continue
         head = LabeledRows(options)
         head.headline("violated", violation_title(each), claim_location(outcome, each), Style.BAD)
-        head.wrapped("", claim_docstring(outcome.module, each.name))
-        head.block("because", explain_violation(outcome.module, outcome.sources, each, head.room))
+        head.add_wrapped("", claim_docstring(outcome.module, each.name))
+        head.add_lines(
+            "because", explain_violation(outcome.module, outcome.sources, each, head.text_width)
+        )
         if is_first:
-            head.wrapped("model", model_text(outcome))
+            head.add_wrapped("model", model_text(outcome))
             is_first = False
         yield _TraceSection(each.name, head, each.verdict.trace, each.verdict.loop)
 
 
-def _cover_witnesses(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+def _cover_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
     """Yield a section per reached cover that `--property` selects."""
     for each in outcome.result.covers:
-        if each.witness is None or each.name not in options.asked:
+        if each.witness is None or each.name not in options.selected:
             continue
         span = outcome.module.evaluated_claims()[each.name].span
         head = LabeledRows(options)
         head.headline("reached", each.name, f"{escape_controls(span.path)}:{span.line}", Style.GOOD)
-        head.wrapped("", claim_docstring(outcome.module, each.name))
-        head.wrapped(
+        head.add_wrapped("", claim_docstring(outcome.module, each.name))
+        head.add_wrapped(
             "with", ", ".join(f"{name} = {format_value(value)}" for name, value in each.binding)
         )
         yield _TraceSection(each.name, head, each.witness)
 
 
-def _vacuity_traces(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
+def _vacuity_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
     """Yield a section per vacuity warning that has a trace."""
     for each in outcome.result.untested:
         trace = vacuity_trace(each)
         if trace is not None:
             head = LabeledRows(options)
             line = vacuity_line(each, outcome.module, outcome.sources)
-            head.wrapped("untested", line, Style.OPEN)
+            head.add_wrapped("untested", line, Style.OPEN)
             yield _TraceSection(each.name, head, trace, ends_at_cut=each.is_vacuous_liveness)
 
 
-def _fairness(outcome: Outcome, loop: LassoLoop, trace: Trace, options: RenderOptions) -> str:
+def _fairness_block(outcome: Outcome, loop: LassoLoop, trace: Trace, options: RenderOptions) -> str:
     """Explain why the lasso is fair, and which additional fairness would rule it out."""
     rows = LabeledRows(options)
     for line in fairness_lines(outcome.module, loop, trace):
-        rows.wrapped("fair", line)
-    if loop.missing or loop.is_lost:
-        rows.wrapped("missing", missing_fairness_text(loop))
+        rows.add_wrapped("fair", line)
+    if loop.missing or loop.is_unfixable_by_fairness:
+        rows.add_wrapped("missing", missing_fairness_text(loop))
     return rows.text()

@@ -26,35 +26,38 @@ class CrossReplaySummary:
     the differing fields. `claim_status` describes the trace's claim in the other class.
     """
 
-    of: str
-    taken: Trace
-    refused: tuple[str, list[str]] | None
-    apart: tuple[int, Differences] | None
-    standing: str | None
+    source_class: str
+    allowed: Trace
+    rejected: tuple[str, list[str]] | None
+    divergence: tuple[int, Differences] | None
+    claim_status: str | None
 
 
 def cross_replay_text(module: Typed, summary: CrossReplaySummary, options: RenderOptions) -> str:
     """Return the report on replaying another class's trace against `module`."""
     rows = LabeledRows(options)
-    steps = summary.taken.steps
-    if summary.refused is None:
+    steps = summary.allowed.steps
+    if summary.rejected is None:
         text = (
-            f"{format_step_count(summary.taken.depth)} of {module.name}, replayed from {summary.of}"
+            f"{format_step_count(summary.allowed.depth)} of "
+            f"{module.name}, replayed from {summary.source_class}"
         )
         rows.add("allowed", text, Style.GOOD)
     else:
-        step, why = summary.refused
-        rows.wrapped("not allowed", f"step {len(steps)}, {step}", Style.BAD)
-        rows.block("because", why)
-    if summary.apart is not None:
-        number, fields = summary.apart
+        step, why = summary.rejected
+        rows.add_wrapped("not allowed", f"step {len(steps)}, {step}", Style.BAD)
+        rows.add_lines("because", why)
+    if summary.divergence is not None:
+        number, fields = summary.divergence
         names, saved, actual = zip(*fields, strict=True)
-        rows.add("differs", f"first at step {number} ({summary.of} -> {module.name}):")
+        rows.add("differs", f"first at step {number} ({summary.source_class} -> {module.name}):")
         for each in diff_states(names, saved, actual):
-            rows.block("", [f"  {line}" for line in change_text(each, rows.room - 2).split("\n")])
-    if summary.standing is not None:
-        rows.add("claim", summary.standing)
+            rows.add_lines(
+                "", [f"  {line}" for line in change_text(each, rows.text_width - 2).split("\n")]
+            )
+    if summary.claim_status is not None:
+        rows.add("claim", summary.claim_status)
     if not steps:
         return rows.text()
-    table = step_table(module, summary.taken, options)
+    table = step_table(module, summary.allowed, options)
     return f"{rows.text()}\n\n{table}"

@@ -10,7 +10,7 @@ from modelcheck.report.markdown.escaping import (
     code_span,
     escape,
     fitting_prefix,
-    table,
+    markdown_table,
     table_row,
     truncate,
 )
@@ -24,50 +24,52 @@ if TYPE_CHECKING:
 
 _HEADER = ("spec", "model", "result", "states", "orbits", "time", "")
 _CELL_LIMIT = 2_000
-_NOTE_ROOM = 100
+_NOTE_RESERVE = 100
 """The characters reserved for the line that counts omitted runs."""
-_ALIGNED = ("left", "left", "left", "right", "right", "right", "left")
+_ALIGNMENTS = ("left", "left", "left", "right", "right", "right", "left")
 
 
 def gate_text(gate: GateResult, options: RenderOptions) -> str:
     """Return the table of jobs, grouped by file, followed by the totals."""
-    cells = [_cells(row, options) for row in gate.rows]
-    head, *lines = [f"  {line}".rstrip() for line in table_lines([_HEADER, *cells], _ALIGNED)]
+    cells = [_text_cells(row, options) for row in gate.rows]
+    head, *lines = [f"  {line}".rstrip() for line in table_lines([_HEADER, *cells], _ALIGNMENTS)]
     shown = [head]
-    for file, pairs in groupby(zip(gate.rows, lines, strict=True), lambda pair: _file(pair[0])):
+    for file, pairs in groupby(
+        zip(gate.rows, lines, strict=True), lambda pair: _spec_file(pair[0])
+    ):
         shown.append(escape_controls(file))
         shown += [line for _, line in pairs]
-    last = [f"{_verdict(gate, options)}, in {gate.seconds:.1f} s", *_cached_line(gate)]
-    return "\n".join([*shown, "", *last, *skipped_line(gate)])
+    last = [f"{_totals_line(gate, options)}, in {gate.seconds:.1f} s", *_cached_results_note(gate)]
+    return "\n".join([*shown, "", *last, *skipped_models_note(gate)])
 
 
 def gate_summary(gate: GateResult, options: RenderOptions) -> str:
     """Return the `--quiet` output: the overall verdict and the number of skipped models."""
-    return "\n".join([_verdict(gate, options), *skipped_line(gate)])
+    return "\n".join([_totals_line(gate, options), *skipped_models_note(gate)])
 
 
-def _verdict(gate: GateResult, options: RenderOptions) -> str:
-    files = {_file(row) for row in gate.rows}
+def _totals_line(gate: GateResult, options: RenderOptions) -> str:
+    files = {_spec_file(row) for row in gate.rows}
     specs = sum(not each.endswith(".toml") for each in files)
     runs = sum(row.model is not None for row in gate.rows)
     what = f"{_pluralize(runs, 'run')} of {_pluralize(specs, 'spec')}"
-    if gate.red:
-        word = options.paint(f"{len(gate.red)} not as declared", Style.BAD)
+    if gate.failed_rows:
+        word = options.paint(f"{len(gate.failed_rows)} not as declared", Style.BAD)
     else:
         word = options.paint("all as declared", Style.GOOD)
     return f"{what}: {word}"
 
 
-def _cached_line(gate: GateResult) -> list[str]:
+def _cached_results_note(gate: GateResult) -> list[str]:
     """Return a line that counts the cached results, or no lines if there are none."""
-    count = gate.remembered
+    count = gate.cached_count
     command = f"mc gate {shell_quote(gate.path)} --fresh"
     pronoun = "it" if count == 1 else "them"
     text = f"{_pluralize(count, 'result')} cached (use `{command}` to rerun {pronoun})"
     return [text] if count else []
 
 
-def skipped_line(gate: GateResult) -> list[str]:
+def skipped_models_note(gate: GateResult) -> list[str]:
     """Return a line that counts the skipped slow models, or no lines if there are none."""
     count = len(gate.not_run)
     verb = "was" if count == 1 else "were"
@@ -82,9 +84,12 @@ def gate_markdown(gate: GateResult, limit: int = COMMENT_LIMIT) -> str:
     """
     header = ("run", "result", "states", "orbits", "not as declared")
     runs = _pluralize(len(gate.rows), "run")
-    last = [f"{runs}, {len(gate.red)} not as declared", *map(escape, skipped_line(gate))]
-    budget = limit - sum(map(len, last)) - _NOTE_ROOM
-    text = table(header, map(_markdown_cells, gate.rows))
+    last = [
+        f"{runs}, {len(gate.failed_rows)} not as declared",
+        *map(escape, skipped_models_note(gate)),
+    ]
+    budget = limit - sum(map(len, last)) - _NOTE_RESERVE
+    text = markdown_table(header, map(_markdown_cells, gate.rows))
     if len(text) > budget:
         rows = map(_markdown_cells, sorted(gate.rows, key=lambda row: not row.findings))
         head = [header, ["---"] * len(header)]
@@ -98,14 +103,14 @@ def gate_markdown(gate: GateResult, limit: int = COMMENT_LIMIT) -> str:
 
 def _markdown_cells(row: GateRow) -> tuple[str, ...]:
     messages = truncate("; ".join(each.message for each in row.findings), _CELL_LIMIT)
-    return code_span(row.title), row.result or "", *_figures(row), escape(messages)
+    return code_span(row.title), row.result or "", *_state_count_cells(row), escape(messages)
 
 
-def _file(row: GateRow) -> str:
+def _spec_file(row: GateRow) -> str:
     return row.spec.partition("::")[0]
 
 
-def _cells(row: GateRow, options: RenderOptions) -> tuple[str, ...]:
+def _text_cells(row: GateRow, options: RenderOptions) -> tuple[str, ...]:
     red = options.paint("red", Style.BAD) if row.findings else ""
     name = row.spec.partition("::")[2] or "nothing to run"
     result = row.result or "refused"
@@ -116,13 +121,13 @@ def _cells(row: GateRow, options: RenderOptions) -> tuple[str, ...]:
         escape_controls(name),
         escape_controls(row.model or ""),
         result,
-        *_figures(row),
+        *_state_count_cells(row),
         time,
         red,
     )
 
 
-def _figures(row: GateRow) -> tuple[str, str]:
+def _state_count_cells(row: GateRow) -> tuple[str, str]:
     states = "" if row.figures is None else f"{row.figures.distinct:,}"
     return states, "" if row.orbits is None else f"{row.orbits:,}"
 

@@ -35,10 +35,10 @@ _QUIET_LABELS = {
 
 def mutants_text(result: MutationResult, options: RenderOptions) -> str:
     """Return each surviving or undecided mutant with a distinguishing trace, then the score."""
-    parts = [part for each in result.mutants for part in _survivor(result, each, options)]
+    parts = [part for each in result.mutants for part in _survivor_blocks(result, each, options)]
     rows = LabeledRows(options)
-    rows.wrapped("mutants", _counts(result))
-    rows.add("score", _score(result), Style.GOOD if result.exit_code == 0 else Style.BAD)
+    rows.add_wrapped("mutants", _status_counts_text(result))
+    rows.add("score", _score_text(result), Style.GOOD if result.exit_code == 0 else Style.BAD)
     rows.add("time", f"{result.seconds:.1f} s of CPU time")
     return "\n\n".join([escape_controls(result.spec), *parts, rows.text()])
 
@@ -51,36 +51,38 @@ def mutation_summary(result: MutationResult) -> str:
     return f"{escape_controls(result.spec)}: {score}; {counts}"
 
 
-def _survivor(result: MutationResult, mutant: Mutant, options: RenderOptions) -> Iterator[str]:
+def _survivor_blocks(
+    result: MutationResult, mutant: Mutant, options: RenderOptions
+) -> Iterator[str]:
     if mutant.fate not in {MutantStatus.UNNOTICED, MutantStatus.UNDECIDED}:
         return
     change, rows = mutant.change, LabeledRows(options)
     location = f"{escape_controls(change.span.path)}:{change.span.line}"
     rows.headline(mutant.fate.value, change.kind.value, location, Style.BAD)
     before, after = diff_lines(result.source, change.span, change.text)
-    rows.block("", [f"-{escape_controls(each)}" for each in before])
-    rows.block("", [f"+{escape_controls(each)}" for each in after])
-    if mutant.run is None:
+    rows.add_lines("", [f"-{escape_controls(each)}" for each in before])
+    rows.add_lines("", [f"+{escape_controls(each)}" for each in after])
+    if mutant.trace is None:
         yield rows.text()
         return
-    whose = "original" if mutant.lacks else "mutant"
-    steps = mutant.run.depth
-    rows.wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
+    whose = "original" if mutant.lacks_trace else "mutant"
+    steps = mutant.trace.depth
+    rows.add_wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
     yield rows.text()
-    yield step_table(result.module, mutant.run, options)
+    yield step_table(result.module, mutant.trace, options)
 
 
-def _score(result: MutationResult) -> str:
+def _score_text(result: MutationResult) -> str:
     floor = f" (required: {result.floor}%)" if result.floor is not None else ""
     return f"{result.score}% of mutants killed{floor}"
 
 
-def _counts(result: MutationResult) -> str:
+def _status_counts_text(result: MutationResult) -> str:
     counted = _count_by_status(result, _COUNTED_LABELS)
     uncounted = _count_by_status(result, _UNCOUNTED_LABELS)
     return "; ".join(filter(None, [counted, uncounted and f"not counted: {uncounted}"])) or "none"
 
 
 def _count_by_status(result: MutationResult, labels: Mapping[MutantStatus, str]) -> str:
-    counts = [(len(result.having(status)), label) for status, label in labels.items()]
+    counts = [(len(result.with_status(status)), label) for status, label in labels.items()]
     return ", ".join(f"{count} {label}" for count, label in counts if count)

@@ -50,24 +50,24 @@ def proof_report(outcome: Outcome, options: RenderOptions) -> str:
     parts = [
         text
         for each in outcome.result.properties
-        for text in _counterexample(outcome, each, options)
+        for text in _counterexample_blocks(outcome, each, options)
     ]
-    parts += _inferred_lemmas(outcome, options)
+    parts += _inferred_lemma_blocks(outcome, options)
     footer = LabeledRows(options)
     proofs = {each.name: each for each in outcome.result.proofs}
     lemmas = {each.name for each in outcome.module.claims if each.lemma}
     held = [each for each in outcome.result.properties if isinstance(each.verdict, Holds)]
     for each in held:
         if each.name not in lemmas:
-            _proved(footer, outcome, each, proofs.get(each.name))
+            _add_proved_claim(footer, outcome, each, proofs.get(each.name))
     _add_inconclusive(footer, outcome, proofs)
-    _lemmas(footer, outcome, [each.name for each in held if each.name in lemmas])
-    others = _unsupported_claims(outcome.module)
+    _add_lemmas(footer, outcome, [each.name for each in held if each.name in lemmas])
+    others = _unsupported_claim_lines(outcome.module)
     for each in others:
-        footer.wrapped("unproved", each)
+        footer.add_wrapped("unproved", each)
     if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
         footer.add("no claims", "only the absence of evaluation errors was checked")
-    footer.wrapped("model", proved_model(outcome))
+    footer.add_wrapped("model", model_scope_text(outcome))
     ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
         outcome.result.stopped is Reason.INTERRUPTED
     )
@@ -75,7 +75,7 @@ def proof_report(outcome: Outcome, options: RenderOptions) -> str:
     return "\n\n".join([*parts, footer.text()])
 
 
-def _unsupported_claims(module: Module) -> list[str]:
+def _unsupported_claim_lines(module: Module) -> list[str]:
     """Return a line for each kind of claim that only `mc check` supports."""
     lines = [
         f"{each.name}: use `mc check` to check the refinement of {each.abstract.name}"
@@ -88,7 +88,7 @@ def _unsupported_claims(module: Module) -> list[str]:
     return lines
 
 
-def proved_model(outcome: Outcome) -> str:
+def model_scope_text(outcome: Outcome) -> str:
     """Describe the parameter values for which the result is valid."""
     if outcome.result.method is not Method.FOR_ALL:
         return model_text(outcome)
@@ -103,18 +103,18 @@ def proved_model(outcome: Outcome) -> str:
     return f"{text}, subject to the assumptions"
 
 
-def _inferred_lemmas(outcome: Outcome, options: RenderOptions) -> list[str]:
+def _inferred_lemma_blocks(outcome: Outcome, options: RenderOptions) -> list[str]:
     """Return a heading and the source of the inferred lemmas, ready to paste into the spec."""
     lemmas = outcome.result.lemmas
     if not lemmas:
         return []
     rows = LabeledRows(options)
     them = "1 lemma; paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas; paste them"
-    rows.wrapped("found", f"{them} into `{outcome.module.name}`")
+    rows.add_wrapped("found", f"{them} into `{outcome.module.name}`")
     return [rows.text(), *(indent(each.method, "    ") for each in lemmas)]
 
 
-def _counterexample(
+def _counterexample_blocks(
     outcome: Outcome, claim_result: PropertyResult, options: RenderOptions
 ) -> list[str]:
     """Return the text blocks of a claim's counterexample or CTI, if it has one."""
@@ -129,28 +129,30 @@ def _counterexample(
             claim_location(outcome, claim_result),
             Style.BAD,
         )
-        rows.wrapped("", claim_docstring(module, claim_result.name))
-        rows.block("because", explain_violation(module, outcome.sources, claim_result, rows.room))
+        rows.add_wrapped("", claim_docstring(module, claim_result.name))
+        rows.add_lines(
+            "because", explain_violation(module, outcome.sources, claim_result, rows.text_width)
+        )
         if proof is not None and proof.values:
-            rows.wrapped("model", values_text(proof.values))
+            rows.add_wrapped("model", format_parameter_values(proof.values))
         rows.add("run", steps_text(trace.depth) if trace.depth else "an initial state")
         return [rows.text(), step_table(module, trace, options)]
-    if proof is None or proof.obstacle is None:
+    if proof is None or proof.counterexample_to_induction is None:
         return []
-    cti = proof.obstacle
+    cti = proof.counterexample_to_induction
     rows.headline(
         "not inductive", claim_result.name, claim_location(outcome, claim_result), Style.OPEN
     )
-    rows.wrapped("because", cti_text(outcome, claim_result, cti))
+    rows.add_wrapped("because", cti_text(outcome, claim_result, cti))
     if proof.k is not None and proof.k > 1:
         raises = cti.trace.steps[-1].error is not None
         position = "followed by the step shown" if raises else "ending with the step shown"
         rows.add("induction", f"over {proof.k} steps, {position}")
     if cti.values:
-        rows.wrapped("model", values_text(cti.values))
+        rows.add_wrapped("model", format_parameter_values(cti.values))
     fields = zip(outcome.module.fields, cti.trace.steps[0].state or (), strict=False)
     for index, (each, value) in enumerate(fields):
-        rows.wrapped("" if index else "from", f"{each.name} = {format_value(value)}")
+        rows.add_wrapped("" if index else "from", f"{each.name} = {format_value(value)}")
     table = step_table(outcome.module, cti.trace, options, first=1)
     return [rows.text(), table]
 
@@ -181,12 +183,12 @@ def cti_text(outcome: Outcome, claim_result: PropertyResult, cti: Counterexample
             return f"{text}; it is unknown whether the pre-state is reachable"
 
 
-def values_text(values: Binding) -> str:
+def format_parameter_values(values: Binding) -> str:
     """Format parameter values as `N = 3, F = 1`."""
     return ", ".join(f"{name} = {format_value(value)}" for name, value in values)
 
 
-def _proved(
+def _add_proved_claim(
     rows: LabeledRows, outcome: Outcome, claim_result: PropertyResult, proof: ClaimProof | None
 ) -> None:
     is_evaluation = claim_result.kind is ClaimKind.EVALUATION
@@ -201,26 +203,30 @@ def _proved(
     if proof.k is not None and proof.k > 1:
         rows.add("", f"by induction over {proof.k} steps")
     methods = {each.condition: each.name for each in outcome.result.lemmas}
-    rows.wrapped("  lemmas", ", ".join(methods[each] for each in proof.found if each in methods))
-    for index, conjunct in enumerate(each for each in proof.found if each not in methods):
+    rows.add_wrapped(
+        "  lemmas", ", ".join(methods[each] for each in proof.inferred_invariant if each in methods)
+    )
+    for index, conjunct in enumerate(
+        each for each in proof.inferred_invariant if each not in methods
+    ):
         rows.add("" if index else "  invariant", conjunct)
-    for each in proof.needs:
+    for each in proof.assumption_necessity:
         if each.is_needed:
-            rows.wrapped("  needs", required_assumption_text(each))
+            rows.add_wrapped("  needs", required_assumption_text(each))
     for label, is_needed in (("  unused", False), ("  unknown", None)):
-        texts = [each.text for each in proof.needs if each.is_needed is is_needed]
-        rows.wrapped(label, ", ".join(texts))
+        texts = [each.text for each in proof.assumption_necessity if each.is_needed is is_needed]
+        rows.add_wrapped(label, ", ".join(texts))
 
 
 def required_assumption_text(need: AssumptionNecessity) -> str:
     """Describe an assumption that a proof needs, and the counterexample without it."""
-    counterexample = need.shown_by
+    counterexample = need.counterexample
     if counterexample is None:
         return f"{need.text} (needed by this proof; no counterexample found without it)"
     instead = "without it" if counterexample.instead is None else f"with {counterexample.instead}"
     steps = steps_text(counterexample.trace.depth)
     return (
-        f"{need.text}: {instead}, {values_text(counterexample.values)} "
+        f"{need.text}: {instead}, {format_parameter_values(counterexample.values)} "
         f"has a counterexample of {steps}"
     )
 
@@ -232,20 +238,22 @@ def _add_inconclusive(
     reasons: dict[str, list[str]] = {}
     for each in outcome.result.properties:
         if isinstance(each.verdict, Inconclusive):
-            description = proofs[each.name].says if each.name in proofs else ""
-            why = _why(each.verdict.reason) + (f" ({description})" if description else "")
+            description = proofs[each.name].solver_message if each.name in proofs else ""
+            why = _proof_reason_text(each.verdict.reason) + (
+                f" ({description})" if description else ""
+            )
             reasons.setdefault(why, []).append(each.name)
     for why, names in reasons.items():
-        rows.wrapped("inconclusive", f"{', '.join(names)}: {why}", Style.OPEN)
+        rows.add_wrapped("inconclusive", f"{', '.join(names)}: {why}", Style.OPEN)
 
 
-def _why(reason: Reason) -> str:
+def _proof_reason_text(reason: Reason) -> str:
     if reason is Reason.EVALUATION:
         return "it raises an exception, or there are no states to check (see `evaluation`)"
     return inconclusive_reason_text(reason)
 
 
-def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
+def _add_lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
     """Add the lemmas that were proved or used, including the built-in ones."""
     used = {name for each in outcome.result.proofs for name in each.lemmas}
     claimed = {each.name for each in outcome.result.properties} - {*proved}
@@ -255,4 +263,4 @@ def _lemmas(rows: LabeledRows, outcome: Outcome, proved: list[str]) -> None:
         texts.append("integer bounds (built-in)")
     if any(name.startswith(TOTALITY_LEMMA_PREFIX) for name in used):
         texts.append("dict totality (built-in)")
-    rows.wrapped("lemmas", "; ".join(filter(None, texts)))
+    rows.add_wrapped("lemmas", "; ".join(filter(None, texts)))

@@ -20,18 +20,21 @@ def recheck_report(result: RecheckResult, options: RenderOptions, *, brief: bool
     for name in () if brief else result.claims:
         how = f"by induction over {steps_text(steps[name])}"
         rows.headline("rechecked", name, how, Style.GOOD)
-    if result.open is not None:
-        what = ", ".join(result.open.claims) or "everything"
-        text = f"{what}: {inconclusive_reason_text(result.open.reason)} ({result.open.says})"
-        rows.wrapped("inconclusive", text, Style.OPEN)
+    if result.undecided is not None:
+        what = ", ".join(result.undecided.claims) or "everything"
+        text = (
+            f"{what}: {inconclusive_reason_text(result.undecided.reason)} "
+            f"({result.undecided.solver_message})"
+        )
+        rows.add_wrapped("inconclusive", text, Style.OPEN)
     if certificate.not_proved:
-        rows.wrapped("not in it", ", ".join(certificate.not_proved))
-    rows.wrapped("model", f"{certificate.spec}, {_model(certificate)}")
-    rows.wrapped("sum", _summary_line(result))
+        rows.add_wrapped("not in it", ", ".join(certificate.not_proved))
+    rows.add_wrapped("model", f"{certificate.spec}, {_certificate_scope_text(certificate)}")
+    rows.add_wrapped("sum", _summary_line(result))
     return rows.text()
 
 
-def _model(certificate: Certificate) -> str:
+def _certificate_scope_text(certificate: Certificate) -> str:
     parameters = " ".join(f"{name}={text}" for name, text in certificate.parameters)
     under = f"with {parameters}" if parameters else "as it stands"
     if not certificate.unknowns:
@@ -45,6 +48,6 @@ def _summary_line(result: RecheckResult) -> str:
     claims = f"{len(result.claims)} {'claim' if len(result.claims) == 1 else 'claims'}"
     total = sum(len(each.obligations) for each in result.certificate.inductions)
     total += len(result.certificate.sizes)
-    if result.open is None:
+    if result.undecided is None:
         return f"{claims}; each of {total} obligations is as the proof needs it"
     return f"{claims}; {result.answered} of {total} obligations are as the proof needs them"

@@ -30,7 +30,7 @@ Differences: TypeAlias = "Sequence[tuple[str, Value, Value]]"
 _INDENT = 15
 
 
-def accepted_text(
+def accepted_trace_text(
     module: Typed, trace: Trace, options: RenderOptions, loop: int | None = None
 ) -> str:
     """Return the report on a trace that the spec allows; a lasso loops back to step `loop`."""
@@ -62,14 +62,14 @@ def rejected_step_text(
     ]
     if not isinstance(why, str):
         names, saved, actual = zip(*why, strict=True)
-        lines += _indented(diff_states(names, saved, actual), options.width)
+        lines += _indented_change_lines(diff_states(names, saved, actual), options.width)
     if before.steps:
         table = step_table(module, before, options)
         lines += ["", f"The preceding steps are allowed:\n\n{table}"]
     return "\n".join(lines)
 
 
-def diverged_text(
+def unreachable_state_text(
     module: Typed,
     before: Trace,
     step_label: str | None,
@@ -91,7 +91,7 @@ def diverged_text(
     if nearest is not None and differences:
         lines.append(f"nearest      {format_step(module, nearest)}, which differs in:")
         names, saved, actual = zip(*differences, strict=True)
-        lines += _indented(diff_states(names, saved, actual), options.width)
+        lines += _indented_change_lines(diff_states(names, saved, actual), options.width)
     elif nearest is not None:
         lines.append(f"nearest      {format_step(module, nearest)}, which fails: {nearest.error}")
     if before.steps:
@@ -99,7 +99,7 @@ def diverged_text(
     return "\n".join(lines)
 
 
-def undecided_text(rounds: int) -> str:
+def undecided_lasso_text(rounds: int) -> str:
     """Return the report on a lasso whose omitted fields did not repeat in `rounds` iterations."""
     return (
         f"inconclusive  {rounds} iterations of the loop are allowed, but no state has repeated\n"
@@ -107,7 +107,7 @@ def undecided_text(rounds: int) -> str:
     )
 
 
-def _indented(changes: Iterable[StateChange], width: int) -> list[str]:
+def _indented_change_lines(changes: Iterable[StateChange], width: int) -> list[str]:
     available = width - _INDENT
     return [
         f"{' ' * _INDENT}{line}"
@@ -124,7 +124,7 @@ def debug_step_banner(module: Typed, trace: Trace, number: int, name: str) -> st
     """Return the text shown before the debugger enters step `number`."""
     head = f"step {number} of {trace.depth} for {name}: {format_step(module, trace.steps[number])}"
     before = trace.steps[number - 1].state if number else None
-    chosen = choice_lines(ChoiceLabeler(module).choices(before, trace.steps[number]))
+    chosen = choice_lines(ChoiceLabeler(module).label_choices(before, trace.steps[number]))
     return "\n".join([head, *chosen, *_state_lines(module, "state before the step:", before)])
 
 
@@ -163,11 +163,11 @@ def debug_step_result(
     ]
     claim = next((each for each in module.claims if each.name == name), None)
     if claim is not None and (before is not None or not claim.over_steps):
-        lines.append(_said(module, claim, binding, before, after))
+        lines.append(_claim_value_text(module, claim, binding, before, after))
     return "\n".join(lines)
 
 
-def _said(
+def _claim_value_text(
     module: Module, claim: Claim, binding: Binding, before: State | None, after: State
 ) -> str:
     binding_text = f", with {format_binding(binding)}," if binding else ""

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 
 def sweep_text(sweep: Sweep, options: RenderOptions) -> str:
     """Return the verdict grids, their legend, and a table of statistics per cell."""
-    blocks = _grids(sweep, options)
-    legend = [line for text in legend_lines(sweep) for line in _wrapped(text, options)]
-    rows = [_row(cell, options) for cell in sweep.cells]
+    blocks = _render_grids(sweep, options)
+    legend = [line for text in legend_lines(sweep) for line in _wrap_legend(text, options)]
+    rows = [_statistics_row(cell, options) for cell in sweep.cells]
     names = [axis.name for axis in sweep.axes]
-    table = _aligned(
+    table = _render_table(
         [[*names, "verdict", "states", "depth", "time", ""], *rows],
         [*("right" for _ in names), "left", "right", "right", "right", "left"],
     )
@@ -40,21 +40,22 @@ def legend_lines(sweep: Sweep) -> list[str]:
     if refused:
         points = ", ".join(point_text(cell.point) for cell in refused)
         lines.append(f"refused, so that nothing was checked: {points}")
-    raising = [cell for cell in sweep.undecided if cell.raises]
+    raising = [cell for cell in sweep.undecided if cell.has_only_evaluation_error]
     if raising:
         points = ", ".join(point_text(cell.point) for cell in raising)
         lines.append(f"evaluation: a run ends in an error, which is not a verdict there: {points}")
     if len(sweep.undecided) > len(refused) + len(raising):
-        lines.append(f".. not decided: {_reasons(sweep)}")
-    if sweep.has_bound:
-        lines.append(_assumption_tightness(sweep))
+        lines.append(f".. not decided: {_inconclusive_reasons_text(sweep)}")
+    if sweep.crosses_assumption:
+        lines.append(_tightness_text(sweep))
     return lines
 
 
-def _assumption_tightness(sweep: Sweep) -> str:
-    if sweep.astray:
+def _tightness_text(sweep: Sweep) -> str:
+    if sweep.unexpected_cells:
         exceptions = "; ".join(
-            f"{point_text(cell.point)} {_describe_exception(cell)}" for cell in sweep.astray
+            f"{point_text(cell.point)} {_describe_unexpected_cell(cell)}"
+            for cell in sweep.unexpected_cells
         )
         return f"The claims do not fail exactly there: {exceptions}."
     if sweep.undecided:
@@ -62,9 +63,13 @@ def _assumption_tightness(sweep: Sweep) -> str:
     return "Tight: the claims fail exactly there."
 
 
-def _describe_exception(cell: Cell) -> str:
+def _describe_unexpected_cell(cell: Cell) -> str:
     if not cell.outside:
-        return "ends in an error inside of it" if cell.raises else "is violated inside of it"
+        return (
+            "ends in an error inside of it"
+            if cell.has_only_evaluation_error
+            else "is violated inside of it"
+        )
     return f"{cell.kind.value}, perhaps vacuously" if cell.unreached else cell.kind.value
 
 
@@ -73,30 +78,30 @@ def point_text(point: Point) -> str:
     return " ".join(f"{name}={value}" for name, value in point)
 
 
-def _grids(sweep: Sweep, options: RenderOptions) -> list[str]:
+def _render_grids(sweep: Sweep, options: RenderOptions) -> list[str]:
     """Return a grid over the first two axes for each combination of the other axes."""
     across, *others = sweep.axes
     below = others[0] if others else None
     ordered = sorted(sweep.cells, key=lambda cell: cell.point[2:])
     grids: list[str] = []
     for rest, group in groupby(ordered, lambda cell: cell.point[2:]):
-        cells = {cell.point[:2]: _verdict(cell, options) for cell in group}
+        cells = {cell.point[:2]: _cell_verdict_text(cell, options) for cell in group}
         corner = across.name if below is None else f"{below.name} \\ {across.name}"
         rows = [[corner, *map(str, across.values)]]
         for value in [None] if below is None else below.values:
             down = () if below is None or value is None else ((below.name, value),)
             points = [((across.name, each), *down) for each in across.values]
             rows.append(["" if value is None else str(value), *(cells[point] for point in points)])
-        table = _aligned(rows, ["right", *("left" for _ in across.values)])
+        table = _render_table(rows, ["right", *("left" for _ in across.values)])
         grids.append(f"{point_text(rest)}\n{table}" if rest else table)
     return grids
 
 
-def _aligned(rows: list[list[str]], alignments: list[str]) -> str:
+def _render_table(rows: list[list[str]], alignments: list[str]) -> str:
     return "\n".join(f" {line}".rstrip() for line in table_lines(rows, alignments))
 
 
-def _verdict(cell: Cell, options: RenderOptions) -> str:
+def _cell_verdict_text(cell: Cell, options: RenderOptions) -> str:
     marks = f"{' *' if cell.outside else ''}{' -' if cell.unreached else ''}"
     match cell.kind:
         case CellVerdict.HOLDS | CellVerdict.WITHIN:
@@ -114,21 +119,21 @@ def _verdict(cell: Cell, options: RenderOptions) -> str:
             assert_never(cell.kind)
 
 
-def _row(cell: Cell, options: RenderOptions) -> list[str]:
+def _statistics_row(cell: Cell, options: RenderOptions) -> list[str]:
     statistics = cell.figures
     counts = ("", "") if statistics is None else (f"{statistics.distinct:,}", f"{statistics.depth}")
     time = f"{cell.seconds:.2f} s" if cell.seconds else ""
     values = [str(value) for _, value in cell.point]
-    return [*values, _verdict(cell, options), *counts, time, _note(cell)]
+    return [*values, _cell_verdict_text(cell, options), *counts, time, _cell_note(cell)]
 
 
-def _note(cell: Cell) -> str:
+def _cell_note(cell: Cell) -> str:
     if cell.kind is CellVerdict.INCONCLUSIVE:
         return cell.reason or ""
     return f"unreached: {', '.join(cell.unreached)}" if cell.unreached else ""
 
 
-def _reasons(sweep: Sweep) -> str:
+def _inconclusive_reasons_text(sweep: Sweep) -> str:
     by_reason: dict[str, list[str]] = {}
     for cell in sweep.undecided:
         if cell.kind is not CellVerdict.INCONCLUSIVE:
@@ -137,7 +142,7 @@ def _reasons(sweep: Sweep) -> str:
     return "; ".join(f"{reason} in {', '.join(points)}" for reason, points in by_reason.items())
 
 
-def _wrapped(text: str, options: RenderOptions) -> list[str]:
+def _wrap_legend(text: str, options: RenderOptions) -> list[str]:
     return textwrap.wrap(
         text,
         min(options.width, 80),

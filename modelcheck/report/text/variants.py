@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal.layout import RenderOptions
 
-_HEAD = ("spec", "should violate", "found", "states", "")
+_HEADER = ("spec", "should violate", "found", "states", "")
 _ALIGNMENTS = ("left", "left", "left", "right", "left")
-_STATES = _HEAD.index("states")
+_STATES_COLUMN = _HEADER.index("states")
 
 
 def variant_table(
@@ -33,7 +33,7 @@ def variant_table(
     """
     files = [each.spec.partition("::")[0] for each in outcomes]
     paths = {each.partition("::")[0] for each in rejected}
-    lines = _table(outcomes, options, files if len({*files, *paths}) > 1 else None)
+    lines = _grouped_table_lines(outcomes, options, files if len({*files, *paths}) > 1 else None)
     differing = [f"{each.module.name} {each.reason}" for each in outcomes if each.differs]
     differing += [f"{each} was rejected, see above" for each in rejected]
     for text in differing:
@@ -44,17 +44,26 @@ def variant_table(
             break_long_words=False,
             break_on_hyphens=False,
         )
-    return "\n".join([*lines, *_summary_line(outcomes, options, rejected)])
+    return "\n".join([*lines, *_totals_lines(outcomes, options, rejected)])
 
 
-def _table(
+def _grouped_table_lines(
     outcomes: Sequence[Outcome], options: RenderOptions, files: list[str] | None
 ) -> list[str]:
     """Return the table's lines, grouped under `files` (one per outcome) if that is given."""
-    rows = [(number, row) for number, each in enumerate(outcomes) for row in _rows(each, options)]
-    wide = _aligned([row for _, row in rows], range(len(_HEAD)))
-    if max(map(len, _aligned([row for _, row in rows], range(_STATES + 1)))) > options.width - 13:
-        wide = _aligned([row for _, row in rows], [n for n in range(len(_HEAD)) if n != _STATES])
+    rows = [
+        (number, row)
+        for number, each in enumerate(outcomes)
+        for row in _violation_rows(each, options)
+    ]
+    wide = _align_columns([row for _, row in rows], range(len(_HEADER)))
+    if (
+        max(map(len, _align_columns([row for _, row in rows], range(_STATES_COLUMN + 1))))
+        > options.width - 13
+    ):
+        wide = _align_columns(
+            [row for _, row in rows], [n for n in range(len(_HEADER)) if n != _STATES_COLUMN]
+        )
     head, *lines = wide
     if files is None:
         return [head, *lines]
@@ -65,20 +74,20 @@ def _table(
     return shown
 
 
-def _aligned(rows: list[tuple[str, ...]], columns: Sequence[int]) -> list[str]:
-    cells = [[row[column] for column in columns] for row in (_HEAD, *rows)]
+def _align_columns(rows: list[tuple[str, ...]], columns: Sequence[int]) -> list[str]:
+    cells = [[row[column] for column in columns] for row in (_HEADER, *rows)]
     return table_lines(cells, [_ALIGNMENTS[column] for column in columns])
 
 
-def _rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str, ...]]:
+def _violation_rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str, ...]]:
     """Return a row per expected or actual violation; only the first names the spec."""
     expected = outcome.declared.breaks if outcome.declared is not None else ()
     actual = {
-        each.name: _found(each.verdict)
+        each.name: _violation_depth_text(each.verdict)
         for each in outcome.result.properties
         if isinstance(each.verdict, Violated)
     }
-    missed = "not violated" if outcome.result.is_answered else "not found"
+    missed = "not violated" if outcome.result.is_exhaustive_within_constraints else "not found"
     pairs = [(name, actual.get(name, missed)) for name in expected]
     kinds = {each.name: "lemma " for each in outcome.module.claims if each.lemma}
     kinds |= {each.name: "mapping " for each in outcome.module.refinements}
@@ -89,16 +98,16 @@ def _rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str, ...]]:
     ]
     (claim, steps), *others = pairs or [("nothing", "nothing")]
     result = outcome.result
-    states = f"{result.figures.distinct:,}" if result.method.counts_states else ""
-    first = (outcome.module.name, claim, steps, states, _status(outcome, options))
+    states = f"{result.statistics.distinct:,}" if result.method.counts_states else ""
+    first = (outcome.module.name, claim, steps, states, _status_cell(outcome, options))
     return [first, *(("", *pair, "", "") for pair in others)]
 
 
-def _found(violated: Violated) -> str:
+def _violation_depth_text(violated: Violated) -> str:
     return f"after {violated.trace.depth}" if violated.loop is None else "forever"
 
 
-def _status(outcome: Outcome, options: RenderOptions) -> str:
+def _status_cell(outcome: Outcome, options: RenderOptions) -> str:
     if outcome.exit_code == 0:
         return options.paint("as declared", Style.GOOD)
     if outcome.verdict is OverallVerdict.INCONCLUSIVE:
@@ -108,7 +117,7 @@ def _status(outcome: Outcome, options: RenderOptions) -> str:
     return options.paint("not as declared", Style.BAD)
 
 
-def _summary_line(
+def _totals_lines(
     outcomes: Sequence[Outcome], options: RenderOptions, rejected: Mapping[str, bool]
 ) -> list[str]:
     """Return the totals, unless there is only one spec."""

@@ -34,9 +34,9 @@ if TYPE_CHECKING:
 
 _STATE_LIMIT_NOTE: Final = "state limit reached (see `--max-states`)"
 
-_CHOICES: Final = 60
+_MAX_CHOICES_WIDTH: Final = 60
 
-_MOST: Final = 4
+_MAX_STARVED_ACTIONS: Final = 4
 
 
 def why_text(
@@ -46,40 +46,44 @@ def why_text(
     options: RenderOptions,
 ) -> str:
     """Return the report on a minimized counterexample or cover trace."""
-    claim_result = analysis.found
+    claim_result = analysis.minimised
     head = LabeledRows(options)
     is_cover = claim_result.kind is ClaimKind.COVER
     word, style = ("reached", Style.GOOD) if is_cover else ("violated", Style.BAD)
-    head.headline(word, violation_title(claim_result), _place(module, claim_result.name), style)
-    head.wrapped(
+    head.headline(
+        word, violation_title(claim_result), _claim_location(module, claim_result.name), style
+    )
+    head.add_wrapped(
         "", escape_controls(docstring_summary(module.evaluated_claims().get(claim_result.name)))
     )
-    head.block("because", explain_violation(module, sources, claim_result, head.room))
-    for line in _differences(module, sources, analysis):
-        head.wrapped("apart", line)
-    head.wrapped("needed", _needed(analysis))
+    head.add_lines("because", explain_violation(module, sources, claim_result, head.text_width))
+    for line in _operand_diff_lines(module, sources, analysis):
+        head.add_wrapped("apart", line)
+    head.add_wrapped("needed", _required_steps_text(analysis))
     footer = LabeledRows(options)
-    _add_starved_actions(footer, module, analysis.idle)
+    _add_starved_actions(footer, module, analysis.starved)
     is_fairness = claim_result.kind is ClaimKind.REFINEMENT and _is_lasso(claim_result)
     if claim_result.kind is ClaimKind.TEMPORAL and not _is_lasso(claim_result):  # a bad prefix
-        footer.wrapped("lost", "the violation is unavoidable after the last step, if not earlier")
+        footer.add_wrapped(
+            "lost", "the violation is unavoidable after the last step, if not earlier"
+        )
     # # Alternatives are not searched for covers, or for an abstract spec's fairness.
     elif not (is_cover or is_fairness):
         _add_point_of_no_return(footer, module, analysis)
-    parts = [head.text(), _table(module, analysis, options)]
+    parts = [head.text(), _required_steps_table(module, analysis, options)]
     return "\n\n".join(part for part in [*parts, footer.text()] if part)
 
 
-def _place(module: Typed, name: str) -> str:
+def _claim_location(module: Typed, name: str) -> str:
     function = module.evaluated_claims().get(name)
     return "" if function is None else f"{escape_controls(function.span.path)}:{function.span.line}"
 
 
-def _differences(
+def _operand_diff_lines(
     module: Typed, sources: Mapping[str, SourceFile], analysis: TraceAnalysis
 ) -> Iterator[str]:
-    verdict = analysis.found.verdict
-    claim = next((each for each in module.claims if each.name == analysis.found.name), None)
+    verdict = analysis.minimised.verdict
+    claim = next((each for each in module.claims if each.name == analysis.minimised.name), None)
     if claim is None or not isinstance(verdict, Violated) or claim.kind is ClaimKind.COVER:
         return
     *before, last = (each.state for each in verdict.trace.steps)
@@ -93,22 +97,22 @@ def _differences(
             yield f"{truncate(source_text(fact.expr, sources))}: {line}"
 
 
-def _needed(analysis: TraceAnalysis) -> str:
-    kept = [each.number for each in analysis.kept]
-    total = analysis.whole
+def _required_steps_text(analysis: TraceAnalysis) -> str:
+    kept = [each.number for each in analysis.necessary_steps]
+    total = analysis.original_length
     if total == 0:
         return "no steps: the initial state suffices"
     if len(kept) == total:
-        return f"all {format_step_count(total)}" if analysis.is_smallest else _NOT_MINIMAL_NOTE
+        return f"all {format_step_count(total)}" if analysis.is_minimal else _NOT_MINIMAL_NOTE
     removed = [each for each in range(1, total + 1) if each not in kept]
-    text = f"{len(kept)} of {format_step_count(total)} (removed: {_numbers(removed)})"
-    return text if analysis.is_smallest else f"{text}; {_NOT_MINIMAL_NOTE}"
+    text = f"{len(kept)} of {format_step_count(total)} (removed: {_format_ranges(removed)})"
+    return text if analysis.is_minimal else f"{text}; {_NOT_MINIMAL_NOTE}"
 
 
 _NOT_MINIMAL_NOTE: Final = "time limit reached, so the trace may not be minimal"
 
 
-def _numbers(numbers: Sequence[int]) -> str:
+def _format_ranges(numbers: Sequence[int]) -> str:
     """Format sorted numbers as ranges: `2, 5 to 7`."""
     parts: list[list[int]] = []
     for each in numbers:
@@ -121,16 +125,18 @@ def _numbers(numbers: Sequence[int]) -> str:
     )
 
 
-def _table(module: Typed, analysis: TraceAnalysis, options: RenderOptions) -> str:
+def _required_steps_table(module: Typed, analysis: TraceAnalysis, options: RenderOptions) -> str:
     """Return a table of the required steps, each with the effect of removing it."""
-    if not analysis.kept or not isinstance(analysis.found.verdict, Violated):
+    if not analysis.necessary_steps or not isinstance(analysis.minimised.verdict, Violated):
         return ""
-    is_cover = analysis.found.kind is ClaimKind.COVER
+    is_cover = analysis.minimised.kind is ClaimKind.COVER
     otherwise = "not reached" if is_cover else "no violation"
     rows = [("step", "action", "if removed")]
-    steps = analysis.found.verdict.trace.steps[1:]
-    for each, step in zip(analysis.kept, steps, strict=True):
-        missed = otherwise if each.missed is None else f"step {each.missed} is disabled"
+    steps = analysis.minimised.verdict.trace.steps[1:]
+    for each, step in zip(analysis.necessary_steps, steps, strict=True):
+        missed = (
+            otherwise if each.first_disabled is None else f"step {each.first_disabled} is disabled"
+        )
         width = options.width - len("step    step 1000 is disabled")
         what = "\n".join(wrap(format_step(module, step), width, subsequent_indent="  "))
         rows.append((str(each.number), what, missed))
@@ -142,19 +148,19 @@ def _add_starved_actions(
 ) -> None:
     """Add the actions that are enabled somewhere in the lasso's loop but never taken."""
     fairness = module.fairness()
-    for each in starved[:_MOST]:
+    for each in starved[:_MAX_STARVED_ACTIONS]:
         step = format_step(module, Step(each.action, each.arguments, (), None))
         kind = fairness.get(each.action)
-        where = f"enabled {_after(each.possible)}"
-        if each.impossible is not None:
-            where += f", disabled {_after(each.impossible)}"
+        where = f"enabled {_trace_position_text(each.enabled_after)}"
+        if each.disabled_after is not None:
+            where += f", disabled {_trace_position_text(each.disabled_after)}"
         why = "it has no fairness condition" if kind is None else f"it is {kind}ly fair"
-        rows.wrapped("never taken", f"{step}: {where}; {why}")
-    if len(starved) > _MOST:
-        rows.add("", f"and {len(starved) - _MOST} more")
+        rows.add_wrapped("never taken", f"{step}: {where}; {why}")
+    if len(starved) > _MAX_STARVED_ACTIONS:
+        rows.add("", f"and {len(starved) - _MAX_STARVED_ACTIONS} more")
 
 
-def _after(number: int) -> str:
+def _trace_position_text(number: int) -> str:
     return f"after step {number}" if number else "at the start"
 
 
@@ -164,41 +170,44 @@ def _is_lasso(claim_result: PropertyResult) -> bool:
 
 def _add_point_of_no_return(rows: LabeledRows, module: Typed, analysis: TraceAnalysis) -> None:
     """Add the step that makes the violation unavoidable, and how to avoid it before then."""
-    point = analysis.lost
+    point = analysis.point_of_no_return
     has_faults = any(each.fault for each in module.actions)
     unavoidable = f"{'barring further faults, ' if has_faults else ''}the violation is unavoidable"
     if point is None:
         text = (
             "not yet: the violation is still avoidable after the last step"
-            if analysis.is_told
+            if analysis.is_no_return_decided
             else f"the point of no return is unknown: {_STATE_LIMIT_NOTE}"
         )
-        rows.wrapped("lost", text)
+        rows.add_wrapped("lost", text)
         return
     if point.number == 0:
-        rows.wrapped("lost", f"{unavoidable} from the initial state")
+        rows.add_wrapped("lost", f"{unavoidable} from the initial state")
         return
-    numbers = (0, *(each.number for each in analysis.kept))
+    numbers = (0, *(each.number for each in analysis.necessary_steps))
     index = numbers.index(point.number)
-    verdict = analysis.found.verdict
+    verdict = analysis.minimised.verdict
     steps = verdict.trace.steps if isinstance(verdict, Violated) else ()
     step = f"step {point.number}, {format_step(module, steps[index])}"
     if not point.is_first:
-        rows.wrapped(
+        rows.add_wrapped(
             "lost", f"{unavoidable} after {step}; earlier steps are undecided: {_STATE_LIMIT_NOTE}"
         )
     elif index == len(steps) - 1:
-        rows.wrapped("lost", f"the violation is avoidable until {step}")
+        rows.add_wrapped("lost", f"the violation is avoidable until {step}")
     else:
-        rows.wrapped("lost", f"{unavoidable} after {step}")
-    for number, alternative in enumerate(point.instead):
+        rows.add_wrapped("lost", f"{unavoidable} after {step}")
+    for number, alternative in enumerate(point.alternatives):
         text = _alternative_text(module, steps[index], alternative)
         lead = f"step {point.number} is safe" if number == 0 else "or"
-        rows.wrapped("instead" if number == 0 else "", f"{lead} {text}")
+        rows.add_wrapped("instead" if number == 0 else "", f"{lead} {text}")
 
 
 def _alternative_text(module: Typed, fatal: Step, steps: Sequence[Step]) -> str:
     """Describe the preceding steps, or the other choices, that make the `fatal` step safe."""
     if len(steps) == 1 and (steps[0].action, steps[0].arguments) == (fatal.action, fatal.arguments):
-        return f"if it chooses {truncate(', '.join(map(format_value, steps[0].choices)), _CHOICES)}"
+        return (
+            "if it chooses "
+            f"{truncate(', '.join(map(format_value, steps[0].choices)), _MAX_CHOICES_WIDTH)}"
+        )
     return f"after {', then '.join(format_step(module, each) for each in steps)}"

@@ -20,7 +20,7 @@ _WIDTH: Final = 90
 """The width to which the description is wrapped."""
 
 
-def dot(selected: SelectedTrace) -> str:
+def render_dot(selected: SelectedTrace) -> str:
     """Return the trace as a graph: the first state in full, later states as diffs.
 
     The last edge of a lasso leads back to the start of its loop.
@@ -33,33 +33,37 @@ def dot(selected: SelectedTrace) -> str:
     before: State | None = None
     for number, step in enumerate(steps[:-1] if has_loop else steps):
         last = ", peripheries=2" if number == depth else ""
-        rows.append(f"{number} [label={_quoted(_state(names, before, step))}{last}];")
+        rows.append(
+            f"{number} [label={_quote_label(_state_label_lines(names, before, step))}{last}];"
+        )
         before = step.state
     for number, step in enumerate(steps[1:], 1):
         back = selected.loop if has_loop and number == depth else None
         end = f"{number}" if back is None else f"{back}"
         style = "" if back is None else ", style=bold"
-        rows.append(f"{number - 1} -> {end} [label={_quoted([step_text(number, step)])}{style}];")
+        rows.append(
+            f"{number - 1} -> {end} [label={_quote_label([step_text(number, step)])}{style}];"
+        )
     if selected.loop == depth:
         rows.append(f'{depth} -> {depth} [label="forever", style=dashed];')
-    return _graph([selected.title, *wrap(selected.sentence, _WIDTH)], rows)
+    return _digraph_source([selected.title, *wrap(selected.sentence, _WIDTH)], rows)
 
 
 def dot_placeholder(text: str) -> str:
     """Return a graph with `text` as its label and no nodes."""
-    return _graph(text.split("\n"), [])
+    return _digraph_source(text.split("\n"), [])
 
 
-def _graph(title: Iterable[str], rows: Sequence[str]) -> str:
+def _digraph_source(title: Iterable[str], rows: Sequence[str]) -> str:
     head = [
-        f"label={_quoted(title)};",
+        f"label={_quote_label(title)};",
         "labelloc=t;",
         'node [shape=box, fontname="monospace"];',
     ]
     return "\n".join(["digraph {", *(f"  {each}" for each in [*head, *rows]), "}"])
 
 
-def _state(names: Sequence[str], before: State | None, step: Step) -> Iterator[str]:
+def _state_label_lines(names: Sequence[str], before: State | None, step: Step) -> Iterator[str]:
     if step.state is not None and before is not None:
         yield from map(str, diff_states(names, before, step.state))
     elif step.state is not None:
@@ -70,7 +74,7 @@ def _state(names: Sequence[str], before: State | None, step: Step) -> Iterator[s
         yield f"error: {step.error}"
 
 
-def _quoted(lines: Iterable[str]) -> str:
+def _quote_label(lines: Iterable[str]) -> str:
     r"""Return a quoted label with left-aligned lines.
 
     In a label, `\N` and `&lt;` are special, so backslashes and ampersands are escaped.

@@ -23,7 +23,7 @@ _FORMAT: Final[dict[str, Json]] = {
 }
 
 
-def itf(selected: SelectedTrace) -> str:
+def render_itf(selected: SelectedTrace) -> str:
     """Return the trace as one line of ITF JSON.
 
     ITF states must have all fields, so a failed last step without a state goes into `#meta`.
@@ -43,7 +43,7 @@ def itf(selected: SelectedTrace) -> str:
         "status": selected.status,
         "property": selected.name,
         "description": selected.sentence,
-        "binding": _binding(selected.binding),
+        "binding": _itf_binding(selected.binding),
         "varTypes": {each.name: itf_type(each.type) for each in selected.module.fields},
     }
     if steps[-1].state is None:
@@ -65,10 +65,10 @@ def _step_metadata(step: Step) -> dict[str, Json]:
     taken: dict[str, Json] = (
         {}
         if step.action is None
-        else {"action": step.action, "arguments": _binding(step.arguments)}
+        else {"action": step.action, "arguments": _itf_binding(step.arguments)}
     )
     return taken if step.error is None else taken | {"error": step.error}
 
 
-def _binding(binding: Binding) -> dict[str, Json]:
+def _itf_binding(binding: Binding) -> dict[str, Json]:
     return {name: itf_value(value) for name, value in binding}

@@ -7,7 +7,7 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.processes.actors import infer_actors
-from modelcheck.report.processes.lanes import lanes, processes
+from modelcheck.report.processes.lanes import build_lanes, trace_participants
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.trace_formats.selection import step_text
 from modelcheck.source.quoting import escape_controls
@@ -25,18 +25,18 @@ _WIDTH: Final = 60
 """The width to which notes are wrapped."""
 
 
-def mermaid(selected: SelectedTrace) -> str:
+def render_mermaid(selected: SelectedTrace) -> str:
     """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
     module, trace = selected.module, selected.trace
     actors = infer_actors(module, trace)
-    participants = processes(module, trace, actors)
+    participants = trace_participants(module, trace, actors)
     messages = infer_messages(module, trace, actors, participants)
-    columns = lanes(module, trace, actors, participants, selected.binding)
+    columns = build_lanes(module, trace, actors, participants, selected.binding)
     names = [each.name for each in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         if step.action is not None:
-            rows += [_arrow(each) for each in messages if each.taken == number]
+            rows += [_message_arrow(each) for each in messages if each.taken == number]
             lane = len(participants) if actor is None else participants.index(actor)
             rows.append(f"Note over p{lane}: {_escape(step_text(number, step))}")
         for lane, column in enumerate(columns):
@@ -52,8 +52,8 @@ def mermaid(selected: SelectedTrace) -> str:
             if selected.loop < trace.depth
             else _note_over_all_lanes(names, "the last state stutters forever")
         )
-    rows += [_arrow(each) for each in messages if each.taken is None]
-    return _diagram(
+    rows += [_message_arrow(each) for each in messages if each.taken is None]
+    return _diagram_source(
         selected.title,
         [*rows, _note_over_all_lanes(names, f"{selected.status}: {selected.sentence}")],
     )
@@ -64,7 +64,7 @@ def mermaid_placeholder(text: str) -> str:
     title, *lines = text.split("\n")
     body = "<br/>".join(_escape(each) for each in lines if each.strip())
     note = [f"Note over mc: {body}"] if body else []
-    return _diagram(title, ["participant mc", *note])
+    return _diagram_source(title, ["participant mc", *note])
 
 
 def join_diagrams(diagrams: Sequence[str]) -> str:
@@ -74,13 +74,13 @@ def join_diagrams(diagrams: Sequence[str]) -> str:
     return "\n\n".join(f"```mermaid\n{each}\n```" for each in diagrams)
 
 
-def _diagram(title: str, rows: Sequence[str]) -> str:
+def _diagram_source(title: str, rows: Sequence[str]) -> str:
     return "\n".join(
         ["sequenceDiagram", *(f"  {each}" for each in [f"title {_escape(title)}", *rows])]
     )
 
 
-def _arrow(message: Message) -> str:
+def _message_arrow(message: Message) -> str:
     """Return a message's arrow, labeled with the sending step because it may be overtaken."""
     if message.sent == message.taken:
         return f"p{message.source}-)p{message.target}: {_escape(message.what)}"

@@ -30,13 +30,13 @@ class SelectedTrace:
     name: str
     sentence: str
     binding: Binding
-    is_broken: bool
+    is_violation: bool
     loop: int | None = None
 
     @property
     def status(self) -> str:
         """The verdict word for the claim or cover."""
-        return "violated" if self.is_broken else "reached"
+        return "violated" if self.is_violation else "reached"
 
     @property
     def title(self) -> str:
@@ -56,12 +56,12 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
             loop = each.verdict.loop
             return SelectedTrace(
                 spec=outcome.spec,
-                module=outcome.module_of(each.name),
+                module=outcome.module_for_claim(each.name),
                 trace=each.verdict.trace,
                 name=violation_title(each),
                 sentence=escape_controls(claim_description(outcome, each)),
                 binding=each.verdict.binding,
-                is_broken=True,
+                is_violation=True,
                 loop=None if loop is None else loop.start,
             )
     for cover in result.covers:
@@ -75,7 +75,7 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
                     docstring_summary(outcome.module.evaluated_claims()[cover.name]) or cover.name
                 ),
                 binding=cover.binding,
-                is_broken=False,
+                is_violation=False,
             )
     return None
 

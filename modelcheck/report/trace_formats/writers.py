@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.no_verdict import no_verdict_object, no_verdict_text
-from modelcheck.report.trace_formats.dot import dot, dot_placeholder
-from modelcheck.report.trace_formats.itf import itf, itf_placeholder
-from modelcheck.report.trace_formats.mermaid import mermaid, mermaid_placeholder
+from modelcheck.report.trace_formats.dot import dot_placeholder, render_dot
+from modelcheck.report.trace_formats.itf import itf_placeholder, render_itf
+from modelcheck.report.trace_formats.mermaid import mermaid_placeholder, render_mermaid
 from modelcheck.report.trace_formats.selection import select_trace
 from modelcheck.source.quoting import escape_controls
 
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 _WRITERS: Final[Mapping[str, Callable[[SelectedTrace], str]]] = {
-    "itf": itf,
-    "mermaid": mermaid,
-    "dot": dot,
+    "itf": render_itf,
+    "mermaid": render_mermaid,
+    "dot": render_dot,
 }
 
 
 def render_trace(outcome: Outcome, form: str) -> str:
     """Return the outcome's selected trace, or a placeholder if it has none.
 
-    Requires: `form` is `itf`, `mermaid` or `dot`.
+    Requires: `form` is `render_itf`, `render_mermaid` or `render_dot`.
     """
     selected = select_trace(outcome)
     if selected is not None:
@@ -41,7 +41,7 @@ def render_trace(outcome: Outcome, form: str) -> str:
         "status": verdict,
         "reason": outcome.reason,
     }
-    return _placeholder(
+    return _render_placeholder(
         metadata, f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)", form
     )
 
@@ -50,12 +50,12 @@ def render_no_verdict_trace(
     no_verdict: NoVerdict, sources: Mapping[str, SourceFile], form: str
 ) -> str:
     """Return a placeholder in the format `form` that says why there is no verdict."""
-    return _placeholder(
+    return _render_placeholder(
         no_verdict_object(no_verdict, "source"), no_verdict_text(no_verdict, sources), form
     )
 
 
-def _placeholder(metadata: Mapping[str, Json], text: str, form: str) -> str:
+def _render_placeholder(metadata: Mapping[str, Json], text: str, form: str) -> str:
     if form == "itf":
         return itf_placeholder(metadata)
     return mermaid_placeholder(text) if form == "mermaid" else dot_placeholder(text)

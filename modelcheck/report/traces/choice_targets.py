@@ -26,7 +26,7 @@ _NO_TARGET: Final[ChoiceTarget] = (None, False)
 def choice_targets(function: Function) -> Mapping[int, ChoiceTarget]:
     """Map the `id` of each `oneof` in `function` and its helpers to its target."""
     visitor = _TargetVisitor()
-    visitor.body(function.body, _NO_TARGET)
+    visitor.visit_body(function.body, _NO_TARGET)
     return visitor.targets
 
 
@@ -36,54 +36,56 @@ class _TargetVisitor:
     def __init__(self) -> None:
         self.targets: dict[int, ChoiceTarget] = {}
 
-    def body(self, body: Iterable[Stmt], returned: ChoiceTarget) -> None:
+    def visit_body(self, body: Iterable[Stmt], returned: ChoiceTarget) -> None:
         """Visit statements whose return value flows to `returned`."""
         for each in body:
             match each:
                 case Assign(place, value):
-                    self.node(value, _target(place))
-                    self.node(place, _NO_TARGET)
+                    self.visit_expr(value, _assignment_target(place))
+                    self.visit_expr(place, _NO_TARGET)
                 case CallStmt(call, result):
-                    self.node(call, _NO_TARGET if result is None else _target(result))
+                    self.visit_expr(
+                        call, _NO_TARGET if result is None else _assignment_target(result)
+                    )
                 case Return(value):
                     if value is not None:
-                        self.node(value, returned)
+                        self.visit_expr(value, returned)
                 case If(test, then, otherwise):
-                    self.node(test, _NO_TARGET)
-                    self.body((*then, *otherwise), returned)
+                    self.visit_expr(test, _NO_TARGET)
+                    self.visit_body((*then, *otherwise), returned)
                 case For(iterable=iterable, body=inner):
-                    self.node(iterable, _NO_TARGET)
-                    self.body(inner, returned)
+                    self.visit_expr(iterable, _NO_TARGET)
+                    self.visit_body(inner, returned)
                 case _:
-                    self._inside(each, _NO_TARGET)
+                    self._visit_children(each, _NO_TARGET)
 
-    def node(self, node: Node, target: ChoiceTarget) -> None:
+    def visit_expr(self, node: Node, target: ChoiceTarget) -> None:
         """Visit an expression whose value flows to `target`."""
         match node:
             case OneOf(options):
                 # A helper with several call sites may have conflicting targets.
                 previous = self.targets.get(id(node), target)
                 self.targets[id(node)] = target if previous == target else _NO_TARGET
-                self.node(options, _NO_TARGET)
+                self.visit_expr(options, _NO_TARGET)
             case Convert(operand):
-                self.node(operand, target)
+                self.visit_expr(operand, target)
             case Conditional(test, then, otherwise):
-                self.node(test, _NO_TARGET)
-                self.node(then, target)
-                self.node(otherwise, target)
+                self.visit_expr(test, _NO_TARGET)
+                self.visit_expr(then, target)
+                self.visit_expr(otherwise, target)
             case Call(function, arguments):
-                self.body(function.body, target)
+                self.visit_body(function.body, target)
                 for parameter, argument in zip(function.parameters, arguments, strict=True):
-                    self.node(argument, (parameter.name, True))
+                    self.visit_expr(argument, (parameter.name, True))
             case _:
-                self._inside(node, (target[0], False))
+                self._visit_children(node, (target[0], False))
 
-    def _inside(self, node: Node, target: ChoiceTarget) -> None:
+    def _visit_children(self, node: Node, target: ChoiceTarget) -> None:
         for each in children(node):
-            self.node(each, target)
+            self.visit_expr(each, target)
 
 
-def _target(place: Place) -> ChoiceTarget:
+def _assignment_target(place: Place) -> ChoiceTarget:
     if isinstance(place, KeyPlace):
-        return _target(place.base)[0], False
+        return _assignment_target(place.base)[0], False
     return place.name, True

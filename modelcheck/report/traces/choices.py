@@ -36,12 +36,12 @@ def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
     init = normalise(module).init
     chosen: set[str] = set()
     for clause in init.clauses:
-        if isinstance(clause, Bind) and _depends(clause.value, chosen):
+        if isinstance(clause, Bind) and _depends_on_choice(clause.value, chosen):
             chosen.add(clause.name)
-    return frozenset(name for name, value in init.updates if _depends(value, chosen))
+    return frozenset(name for name, value in init.updates if _depends_on_choice(value, chosen))
 
 
-def _depends(value: Expr, chosen: set[str]) -> bool:
+def _depends_on_choice(value: Expr, chosen: set[str]) -> bool:
     return any(
         isinstance(each, OneOf) or (isinstance(each, Local) and each.name in chosen)
         for each in walk(value)
@@ -65,9 +65,9 @@ class ChoiceLabeler:
 
     def __init__(self, module: Typed) -> None:
         self.module = module
-        self._known: dict[str | None, Mapping[int, ChoiceTarget]] = {}
+        self._targets_by_action: dict[str | None, Mapping[int, ChoiceTarget]] = {}
 
-    def choices(self, before: State | None, step: Step) -> tuple[Choice, ...]:
+    def label_choices(self, before: State | None, step: Step) -> tuple[Choice, ...]:
         """Return the labeled choices of `step` from the state `before`, in order.
 
         The step is re-executed to find out which expression made each choice.
@@ -76,30 +76,30 @@ class ChoiceLabeler:
             return ()
         module, name = self.module, step.action
         function = module.init if name is None else module.action(name).function
-        if name not in self._known:
-            self._known[name] = choice_targets(function)
-        targets = self._known[name]
+        if name not in self._targets_by_action:
+            self._targets_by_action[name] = choice_targets(function)
+        targets = self._targets_by_action[name]
         replayed = RecordedChoices(step.choices)
         if name is None or before is not None:
             fields = {} if before is None else named_fields(module, before)
             with suppress(ActionDisabled, EvaluationError):
                 execute(function.body, Env(fields, dict(step.arguments), choices=replayed))
-        if len(replayed.askers) != len(step.choices):
+        if len(replayed.choice_exprs) != len(step.choices):
             return tuple(map(Choice, step.choices))
-        pairs = zip(step.choices, replayed.askers, strict=True)
+        pairs = zip(step.choices, replayed.choice_exprs, strict=True)
         return tuple(Choice(value, *targets[id(expr)]) for value, expr in pairs)
 
 
 def choice_lines(choices: Iterable[Choice]) -> Iterator[str]:
     """Yield lines such as `value=3`, `oneof for votes: YES, NO` or `oneof: 1, 2`."""
-    for prefix, group in groupby(choices, _head):
+    for prefix, group in groupby(choices, _choice_prefix):
         texts = [
             (f"{each.name}=" if each.is_whole else "") + format_value(each.value) for each in group
         ]
         yield f"{prefix}{', '.join(texts)}"
 
 
-def _head(choice: Choice) -> str:
+def _choice_prefix(choice: Choice) -> str:
     if choice.is_whole:
         return ""
     return "oneof: " if choice.name is None else f"oneof for {choice.name}: "

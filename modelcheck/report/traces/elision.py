@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
 MAX_UNELIDED_STEPS: Final = 30
 """Traces up to this length are shown in full."""
-_FIRST, _LAST = 8, 12
+_HEAD_ROWS, _TAIL_ROWS = 8, 12
 """The rows kept at each end when the middle is omitted."""
 _MAX_PERIOD: Final = 12
 """The longest repeating pattern that is detected: four steps for each of three processes."""
-_LEAST: Final = 4
+_MIN_ELIDED_STEPS: Final = 4
 """Shorter repeats are not worth a row of their own."""
 _NUMBER: Final = re.compile(r"(?<!\w)-?\d+")
 
@@ -49,35 +49,40 @@ def elide_steps(summaries: Sequence[str], first: int, last: int) -> list[TraceRo
     apart from numbers.
     Cost: linear.
     """
-    rows = list(_without_repeated(summaries, first, last))
+    rows = list(_collapse_repeats(summaries, first, last))
     if len(rows) <= MAX_UNELIDED_STEPS:
         return rows
-    end = len(rows) - _LAST
+    end = len(rows) - _TAIL_ROWS
     for index, each in enumerate(rows[end:], end):
         if isinstance(each, ElidedSteps) and index - end < each.period:
             end = index + 1  # # The pattern that it refers to is omitted.
-    middle = rows[_FIRST:end]
-    return [*rows[:_FIRST], ElidedSteps(_first_of(middle[0]), _last_of(middle[-1])), *rows[end:]]
+    middle = rows[_HEAD_ROWS:end]
+    return [
+        *rows[:_HEAD_ROWS],
+        ElidedSteps(_first_step(middle[0]), _last_step(middle[-1])),
+        *rows[end:],
+    ]
 
 
-def _first_of(row: TraceRow) -> int:
+def _first_step(row: TraceRow) -> int:
     return row.first if isinstance(row, ElidedSteps) else row
 
 
-def _last_of(row: TraceRow) -> int:
+def _last_step(row: TraceRow) -> int:
     return row.last if isinstance(row, ElidedSteps) else row
 
 
-def _without_repeated(summaries: Sequence[str], first: int, last: int) -> Iterator[TraceRow]:
+def _collapse_repeats(summaries: Sequence[str], first: int, last: int) -> Iterator[TraceRow]:
     patterns = [_NUMBER.sub("#", each) for each in summaries]
     index = first
     while index <= last:
         # On a tie, the shortest period wins.
         period = max(
-            range(1, _MAX_PERIOD + 1), key=lambda each: _repeats(patterns, index, each, last)
+            range(1, _MAX_PERIOD + 1),
+            key=lambda each: _count_repeated_steps(patterns, index, each, last),
         )
-        repeated = _repeats(patterns, index, period, last)
-        if repeated < _LEAST:
+        repeated = _count_repeated_steps(patterns, index, period, last)
+        if repeated < _MIN_ELIDED_STEPS:
             yield index
             index += 1
             continue
@@ -88,7 +93,7 @@ def _without_repeated(summaries: Sequence[str], first: int, last: int) -> Iterat
         yield ElidedSteps(begin, index - 1, period, is_exact)
 
 
-def _repeats(patterns: Sequence[str], start: int, period: int, last: int) -> int:
+def _count_repeated_steps(patterns: Sequence[str], start: int, period: int, last: int) -> int:
     """Count the steps before `last` that repeat the `period` steps at `start`, in whole periods."""
     begin = start + period
     same = takewhile(lambda each: patterns[each] == patterns[each - period], range(begin, last))

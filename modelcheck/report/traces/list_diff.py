@@ -22,20 +22,20 @@ _MAX_COMPARISONS: Final = 40_000
 class Edit:
     """Replaces `removed` at `old_index` of the old list by `inserted` at `new_index` of the new."""
 
-    at: int
-    cut: tuple[Value, ...]
-    to: int
-    put: tuple[Value, ...]
+    old_index: int
+    removed: tuple[Value, ...]
+    new_index: int
+    inserted: tuple[Value, ...]
 
 
 def diff_lists(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ...]:
     """Return the smallest of several edit scripts from `old` to `new`; empty if they are equal."""
     as_queue = tuple(_queue_edits(old, new))
-    if _size(as_queue) <= 1:
+    if _edit_cost(as_queue) <= 1:
         return as_queue
     moved = tuple(_matching_block_edits(old, new))
     if len(old) != len(new):
-        return min(as_queue, moved, key=_size)
+        return min(as_queue, moved, key=_edit_cost)
     in_place = tuple(
         Edit(n, (old_item,), n, (new_item,))
         for n, (old_item, new_item) in enumerate(zip(old, new, strict=True))
@@ -45,13 +45,15 @@ def diff_lists(old: tuple[Value, ...], new: tuple[Value, ...]) -> tuple[Edit, ..
     candidates = (
         (as_queue, in_place, moved) if len(in_place) == len(old) else (in_place, as_queue, moved)
     )
-    return min(candidates, key=_size)
+    return min(candidates, key=_edit_cost)
 
 
-def _size(edits: tuple[Edit, ...]) -> int:
+def _edit_cost(edits: tuple[Edit, ...]) -> int:
     """Count the edited elements; a replacement counts once."""
     return sum(
-        len(each.cut) if len(each.cut) == len(each.put) else len(each.cut) + len(each.put)
+        len(each.removed)
+        if len(each.removed) == len(each.inserted)
+        else len(each.removed) + len(each.inserted)
         for each in edits
     )
 

@@ -34,10 +34,10 @@ class StateChange:
     """A path into the state, and its removals, additions or `old -> new` as text."""
 
     place: str
-    told: tuple[str, ...]
+    edits: tuple[str, ...]
 
     def __str__(self) -> str:
-        return f"{self.place}: {', '.join(self.told)}"
+        return f"{self.place}: {', '.join(self.edits)}"
 
 
 def diff_states(names: Sequence[str], before: State, after: State) -> tuple[StateChange, ...]:
@@ -46,10 +46,10 @@ def diff_states(names: Sequence[str], before: State, after: State) -> tuple[Stat
     Requires: `names` are the names of the fields, and both states have a value for each.
     """
     fields = state_diff(names, before, after)
-    return tuple(each for name, old, new in fields for each in _differences(name, old, new))
+    return tuple(each for name, old, new in fields for each in _diff_values(name, old, new))
 
 
-def _differences(path: str, old: Value, new: Value) -> Iterator[StateChange]:
+def _diff_values(path: str, old: Value, new: Value) -> Iterator[StateChange]:
     if old == new:
         return
     match old, new:
@@ -60,19 +60,19 @@ def _differences(path: str, old: Value, new: Value) -> Iterator[StateChange]:
                 map(format_value, sorted_canonically(new - old)),
             )
         case MapValue(), MapValue():
-            yield from _map_differences(path, old, new)
+            yield from _diff_maps(path, old, new)
         case BagValue(), BagValue():
-            yield from _bag_differences(path, old, new)
+            yield from _diff_bags(path, old, new)
         case tuple(), tuple():
-            yield from _list_differences(path, old, new)
+            yield from _diff_sequences(path, old, new)
         case Record(kind, names, values), Record(other, _, others) if kind == other:
             for name, old_part, new_part in zip(names, values, others, strict=True):
-                yield from _differences(f"{path}{format_selector(name)}", old_part, new_part)
+                yield from _diff_values(f"{path}{format_selector(name)}", old_part, new_part)
         case _:
             yield StateChange(path, (f"{format_value(old)} -> {format_value(new)}",))
 
 
-def _map_differences(path: str, old: MapValue, new: MapValue) -> Iterator[StateChange]:
+def _diff_maps(path: str, old: MapValue, new: MapValue) -> Iterator[StateChange]:
     removed = (format_value(key) for key in old if key not in new)
     added = (
         f"{format_value(key)} -> {format_value(value)}"
@@ -82,69 +82,85 @@ def _map_differences(path: str, old: MapValue, new: MapValue) -> Iterator[StateC
     yield from _added_and_removed(path, removed, added)
     for key, value in new.items:
         if key in old:
-            yield from _differences(f"{path}[{format_value(key)}]", old[key], value)
+            yield from _diff_values(f"{path}[{format_value(key)}]", old[key], value)
 
 
-def _list_differences(
+def _diff_sequences(
     path: str, old: tuple[Value, ...], new: tuple[Value, ...]
 ) -> Iterator[StateChange]:
     edits = diff_lists(old, new)
-    changed = [each for each in edits if each.at == each.to and len(each.cut) == len(each.put)]
+    changed = [
+        each
+        for each in edits
+        if each.old_index == each.new_index and len(each.removed) == len(each.inserted)
+    ]
     moved = [each for each in edits if each not in changed]
-    removed = (f"{_listed(each.cut)}{_removed_at(each, old, new)}" for each in moved if each.cut)
-    added = (f"{_listed(each.put)}{_inserted_at(each, new)}" for each in moved if each.put)
+    removed = (
+        f"{_format_elements(each.removed)}{_removal_position_text(each, old, new)}"
+        for each in moved
+        if each.removed
+    )
+    added = (
+        f"{_format_elements(each.inserted)}{_insertion_position_text(each, new)}"
+        for each in moved
+        if each.inserted
+    )
     yield from _added_and_removed(path, removed, added)
     for each in changed:
         for number, (old_part, new_part) in enumerate(
-            zip(each.cut, each.put, strict=True), each.at
+            zip(each.removed, each.inserted, strict=True), each.old_index
         ):
-            yield from _differences(f"{path}[{number}]", old_part, new_part)
+            yield from _diff_values(f"{path}[{number}]", old_part, new_part)
 
 
-def _listed(elements: tuple[Value, ...]) -> str:
+def _format_elements(elements: tuple[Value, ...]) -> str:
     return ", ".join(map(format_value, elements))
 
 
-def _removed_at(edit: Edit, old: tuple[Value, ...], new: tuple[Value, ...]) -> str:
+def _removal_position_text(edit: Edit, old: tuple[Value, ...], new: tuple[Value, ...]) -> str:
     """Describe where elements were removed; "" if that is ambiguous or the list is now empty."""
-    if old[len(edit.cut) :] == old[: -len(edit.cut)] == new:
+    if old[len(edit.removed) :] == old[: -len(edit.removed)] == new:
         return ""
-    if edit.at == 0:
+    if edit.old_index == 0:
         return " from the front"
-    return " from the end" if edit.at + len(edit.cut) == len(old) else f" from [{edit.at}]"
+    return (
+        " from the end"
+        if edit.old_index + len(edit.removed) == len(old)
+        else f" from [{edit.old_index}]"
+    )
 
 
-def _inserted_at(edit: Edit, new: tuple[Value, ...]) -> str:
+def _insertion_position_text(edit: Edit, new: tuple[Value, ...]) -> str:
     """Describe where elements were inserted; "" if they were appended."""
-    if edit.to + len(edit.put) == len(new):
+    if edit.new_index + len(edit.inserted) == len(new):
         return ""
-    return f" at [{edit.to}]" if edit.to else " at the front"
+    return f" at [{edit.new_index}]" if edit.new_index else " at the front"
 
 
-def _bag_differences(path: str, old: BagValue, new: BagValue) -> Iterator[StateChange]:
+def _diff_bags(path: str, old: BagValue, new: BagValue) -> Iterator[StateChange]:
     def is_added_or_removed(element: Value) -> bool:  # # added or removed entirely
         return min(old.count(element), new.count(element)) == 0
 
     elements = sorted_canonically({element for each in (old, new) for element, _ in each.counts})
     removed = (
-        _copies(each, old.count(each))
+        _format_with_count(each, old.count(each))
         for each in elements
         if is_added_or_removed(each) and old.count(each)
     )
     added = (
-        _copies(each, new.count(each))
+        _format_with_count(each, new.count(each))
         for each in elements
         if is_added_or_removed(each) and new.count(each)
     )
     yield from _added_and_removed(path, removed, added)
     for each in elements:
         if not is_added_or_removed(each):
-            yield from _differences(
+            yield from _diff_values(
                 f"{path}[{format_value(each)}]", old.count(each), new.count(each)
             )
 
 
-def _copies(element: Value, count: int) -> str:
+def _format_with_count(element: Value, count: int) -> str:
     return format_value(element) if count == 1 else f"{format_value(element)} x{count}"
 
 

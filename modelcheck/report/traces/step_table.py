@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from modelcheck.report.terminal.layout import RenderOptions
     from modelcheck.semantics.trace import Step, Trace
 
-_LEAST = 40
+_MIN_CHANGES_WIDTH = 40
 """The other columns shrink to give the last one this width."""
-_NARROW_WHO, _NARROW_ACTION = 12, 16
-_MOST_ACTION = 28
-_GAPS = 6
+_MIN_ACTOR_WIDTH, _MIN_ACTION_WIDTH = 12, 16
+_MAX_ACTION_WIDTH = 28
+_TOTAL_GAP_WIDTH = 6
 _HEADER = ("step", "who", "action", "what changes")
 
 
@@ -55,40 +55,50 @@ def step_table(
     """
     width, paint = options.width, options.paint
     is_long = trace.depth > MAX_UNELIDED_STEPS and not options.is_full
-    shown = _folded(module, trace, loop) if is_long else [*range(len(trace.steps))]
+    shown = _elided_rows(module, trace, loop) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
     number_width = max(4, digits + (0 if loop is None else 2))
     steps = [trace.steps[each] for each in shown if isinstance(each, int)]
-    heads = _heads(module, steps, width - number_width - _GAPS - _LEAST)
+    heads = _actor_and_action_cells(
+        module, steps, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH
+    )
     has_actors = any(actor_width for actor_width, _ in heads)
-    actor_width = max(3, *(_widest(each) for each, _ in heads)) if has_actors else -2
-    action_width = max(6, *(_widest(each) for _, each in heads))
-    changes_width = max(_LEAST // 2, width - number_width - actor_width - action_width - _GAPS)
+    actor_width = max(3, *(_max_line_width(each) for each, _ in heads)) if has_actors else -2
+    action_width = max(6, *(_max_line_width(each) for _, each in heads))
+    changes_width = max(
+        _MIN_CHANGES_WIDTH // 2,
+        width - number_width - actor_width - action_width - _TOTAL_GAP_WIDTH,
+    )
     head = iter(heads)
     labeler = ChoiceLabeler(module)
     rows: list[tuple[str, ...]] = []
     for each in shown:
         if isinstance(each, ElidedSteps):
-            row = ("...", "", "", paint(_wrapped(elision_text(each), changes_width), Style.QUIET))
+            row = (
+                "...",
+                "",
+                "",
+                paint(_wrap_hanging(elision_text(each), changes_width), Style.QUIET),
+            )
         else:
             before = trace.steps[each - 1] if each else None
             row = (
                 str(each),
                 *next(head),
-                _cell(labeler, before, trace.steps[each], changes_width, paint),
+                _changes_cell(labeler, before, trace.steps[each], changes_width, paint),
             )
         number = each.first if isinstance(each, ElidedSteps) else each
         if number >= first:
-            rows.append(row if loop is None or number <= loop else _repeated(row, digits))
+            rows.append(row if loop is None or number <= loop else _mark_loop_row(row, digits))
     if loop is not None and loop < trace.depth:
         *others, last_cell = rows[-1]
-        rows[-1] = (*others, f"{last_cell}\n{paint(_loop_back_row(loop), Style.BAD)}")
+        rows[-1] = (*others, f"{last_cell}\n{paint(_loop_back_text(loop), Style.BAD)}")
     table = [row if has_actors else (row[0], *row[2:]) for row in [_HEADER, *rows]]
     alignments = ("right", "left", "left", "left")[: None if has_actors else 3]
     return "\n".join(table_lines(table, alignments))
 
 
-def _folded(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
+def _elided_rows(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
     """Return the rows of a long trace; a lasso's stem and loop are elided separately."""
     names = [field.name for field in module.fields]
     summaries = [
@@ -108,25 +118,27 @@ def _step_summary(module: Module, names: Sequence[str], before: Step, step: Step
     return f"{format_step(module, step)}: {'; '.join(parts)}"
 
 
-def _repeated(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
+def _mark_loop_row(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
     number, *others = row
     return (f"| {number:>{digits}}", *others)
 
 
-def _loop_back_row(loop: int) -> str:
+def _loop_back_text(loop: int) -> str:
     return (
         f"loops back to the state after step {loop}" if loop else "loops back to the initial state"
     )
 
 
-def _heads(module: Module, steps: Sequence[Step], width: int) -> list[tuple[str, str]]:
+def _actor_and_action_cells(
+    module: Module, steps: Sequence[Step], width: int
+) -> list[tuple[str, str]]:
     """Return each step's actor and action, wrapped so that together they fit into `width`."""
     heads = [_actor_and_action(module, step) for step in steps]
     actor_width = max(len(each) for each, _ in heads)
-    action_width = min(_MOST_ACTION, max(len(each) for _, each in heads))
+    action_width = min(_MAX_ACTION_WIDTH, max(len(each) for _, each in heads))
     if actor_width + action_width > width:
-        action_width = min(action_width, max(_NARROW_ACTION, width - actor_width))
-        actor_width = min(actor_width, max(_NARROW_WHO, width - action_width))
+        action_width = min(action_width, max(_MIN_ACTION_WIDTH, width - actor_width))
+        actor_width = min(actor_width, max(_MIN_ACTOR_WIDTH, width - action_width))
     return [
         (_wrap_call(each, actor_width), _wrap_call(action, action_width)) for each, action in heads
     ]
@@ -143,7 +155,7 @@ def _wrap_call(text: str, width: int) -> str:
     return "\n".join(line.rstrip() for line in lines)
 
 
-def _widest(text: str) -> int:
+def _max_line_width(text: str) -> int:
     return max(map(len, text.split("\n")))
 
 
@@ -165,19 +177,19 @@ def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     return action.actor or who, f"{step.action}({others})" if others else step.action
 
 
-def _cell(
+def _changes_cell(
     labeler: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: Styler
 ) -> str:
     module = labeler.module
     lines = _initial_state_fields(module, step, width) if before is None else []
     if not lines:
-        chosen = labeler.choices(None if before is None else before.state, step)
-        lines = [_wrapped(each, width) for each in choice_lines(chosen)]
+        chosen = labeler.label_choices(None if before is None else before.state, step)
+        lines = [_wrap_hanging(each, width) for each in choice_lines(chosen)]
     if before is not None and before.state is not None and step.state is not None:
         changes = diff_states([field.name for field in module.fields], before.state, step.state)
         lines += [change_text(each, width) for each in changes] or ["nothing"]
     if step.error is not None:
-        error = _wrapped(f"error: {step.error}", width)
+        error = _wrap_hanging(f"error: {step.error}", width)
         lines += [paint(line, Style.BAD) for line in error.splitlines()]
     return "\n".join(lines)
 
@@ -201,16 +213,18 @@ def change_text(change: StateChange, width: int) -> str:
     if len(line) <= width:
         return line
     hang = len(change.place) + 2
-    if max(map(len, change.told)) <= width - hang:
-        return f"{change.place}: " + f"\n{' ' * hang}".join(change.told)
-    return "\n".join([f"{change.place}:", *(_indented(each, width) for each in change.told)])
+    if max(map(len, change.edits)) <= width - hang:
+        return f"{change.place}: " + f"\n{' ' * hang}".join(change.edits)
+    return "\n".join(
+        [f"{change.place}:", *(_wrap_and_indent(each, width) for each in change.edits)]
+    )
 
 
-def _indented(text: str, width: int) -> str:
-    return textwrap.indent(_wrapped(text, width - 2), "  ")
+def _wrap_and_indent(text: str, width: int) -> str:
+    return textwrap.indent(_wrap_hanging(text, width - 2), "  ")
 
 
-def _wrapped(text: str, width: int) -> str:
+def _wrap_hanging(text: str, width: int) -> str:
     lines = textwrap.wrap(
         text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
     )

@@ -1,4 +1,4 @@
-"""Evaluate `happened` and `possible` (ENABLED in TLA+) by running the action."""
+"""Evaluate `evaluate_happened` and `evaluate_possible` (ENABLED in TLA+) by running the action."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 
-def happened(action: str | None, argument_prefix: Sequence[Value], env: Env) -> bool:
+def evaluate_happened(action: str | None, argument_prefix: Sequence[Value], env: Env) -> bool:
     """Return whether `action` leads from the pre-state to the current state.
 
     `argument_prefix` constrains its leading arguments.  If `action` is `None`, any step matches.
@@ -28,16 +28,20 @@ def happened(action: str | None, argument_prefix: Sequence[Value], env: Env) -> 
         raise EvaluationError(message, NO_SPAN)
     if action is None or env.before is env.fields:
         return env.before is not env.fields
-    return _state(env.fields) in _successor_states(action, argument_prefix, env.before, env)
+    return _fields_to_state(env.fields) in _successor_states(
+        action, argument_prefix, env.before, env
+    )
 
 
-def possible(action: str | None, argument_prefix: Sequence[Value], env: Env, *, old: bool) -> bool:
+def evaluate_possible(
+    action: str | None, argument_prefix: Sequence[Value], env: Env, *, old: bool
+) -> bool:
     """Return whether `action` is enabled and can change the state.
 
     `argument_prefix` constrains its leading arguments.  With `old`, it starts from the pre-state.
     """
     fields = (env.before or {}) if old else env.fields
-    current = _state(fields)
+    current = _fields_to_state(fields)
     return any(
         after != current for after in _successor_states(action, argument_prefix, fields, env)
     )
@@ -68,5 +72,5 @@ def _successor_states(
             yield step.state
 
 
-def _state(fields: Mapping[str, Value]) -> State:
+def _fields_to_state(fields: Mapping[str, Value]) -> State:
     return tuple(fields.values())

@@ -46,31 +46,31 @@ def compare(relation: Relation, left: Value, right: Value) -> bool:
         case Relation.NE:
             return not equal(left, right)
         case Relation.LT | Relation.LE | Relation.GT | Relation.GE:
-            return _is_less(relation, left, right)
+            return _compare_ordered(relation, left, right)
         case _:
             assert_never(relation)
 
 
-def _is_less(relation: Relation, left: Value, right: Value) -> bool:
+def _compare_ordered(relation: Relation, left: Value, right: Value) -> bool:
     match left, right:
         case (int(), int()):
-            return _numbers(relation, left, right)
+            return _compare_integers(relation, left, right)
         case (Atom(), Atom()) if left.type_name == right.type_name:
-            return _numbers(relation, left.index, right.index)
+            return _compare_integers(relation, left.index, right.index)
         case (Record(), Record()):
-            return _first_difference(relation, left.values, right.values)
+            return _compare_lexicographically(relation, left.values, right.values)
         case (tuple(), tuple()):
-            return _first_difference(relation, left, right)
+            return _compare_lexicographically(relation, left, right)
         case (frozenset(), frozenset()):
-            return _is_subset(relation, left, right)
+            return _compare_by_inclusion(relation, left, right)
         case (BagValue(), BagValue()):
-            return _is_subset(relation, left, right)
+            return _compare_by_inclusion(relation, left, right)
         case _:
             message = f"{format_value(left)} and {format_value(right)} have no order"
             raise OperationError(message)
 
 
-def _numbers(relation: Relation, left: int, right: int) -> bool:
+def _compare_integers(relation: Relation, left: int, right: int) -> bool:
     match relation:
         case Relation.EQ:
             return left == right
@@ -88,23 +88,25 @@ def _numbers(relation: Relation, left: int, right: int) -> bool:
             assert_never(relation)
 
 
-def _first_difference(relation: Relation, left: Sequence[Value], right: Sequence[Value]) -> bool:
+def _compare_lexicographically(
+    relation: Relation, left: Sequence[Value], right: Sequence[Value]
+) -> bool:
     for left_part, right_part in zip(left, right, strict=False):
         if not equal(left_part, right_part):
             return compare(relation, left_part, right_part)
-    return _numbers(relation, len(left), len(right))
+    return _compare_integers(relation, len(left), len(right))
 
 
-def _is_subset(
+def _compare_by_inclusion(
     relation: Relation, left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValue
 ) -> bool:
     if relation in (Relation.GT, Relation.GE):
         left, right = right, left
     strict = relation in (Relation.LT, Relation.GT)
-    return _all_in(left, right) and not (strict and left == right)
+    return _is_included(left, right) and not (strict and left == right)
 
 
-def _all_in(left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValue) -> bool:
+def _is_included(left: frozenset[Value] | BagValue, right: frozenset[Value] | BagValue) -> bool:
     match left, right:
         case (BagValue(), BagValue()):
             members = {element for bag in (left, right) for element, _ in bag.counts}

@@ -105,7 +105,7 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
 
     `place` names the value: `latest` gives `latest[Receiver1] is 4, outside 0..3`.
     """
-    if not _has_kind(value, type_):
+    if not _is_strict_instance(value, type_):
         return f"{place} is {format_value(value)}, not of type {show_type(type_)}"
     match value, type_:
         case (int(), IntType(low, high)):
@@ -116,22 +116,22 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
             violations = [
                 bounds_violation(value, option, place)
                 for option in options
-                if _has_kind(value, option)
+                if _is_strict_instance(value, option)
             ]
             return None if None in violations else violations[0]
         case (Record(), RecordType(_, fields)):
             pairs = zip(fields, value.values, strict=True)
-            return _first(
+            return _first_violation(
                 bounds_violation(each, item_type, f"{place}.{name}")
                 for (name, item_type), each in pairs
             )
         case (frozenset(), SetType(element)):
-            return _first(
+            return _first_violation(
                 bounds_violation(each, element, f"a member of {place}")
                 for each in sorted_canonically(value)
             )
         case (MapValue(items), MapType(key, item_type)):
-            return _first(
+            return _first_violation(
                 bounds_violation(item_key, key, f"a key of {place}")
                 or bounds_violation(each, item_type, f"{place}[{format_value(item_key)}]")
                 for item_key, each in items
@@ -140,12 +140,12 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
             if limit is not None and len(value) > limit:
                 return f"{place} has {len(value)} elements, more than the {limit} it may have"
             indexed = enumerate(value)
-            return _first(
+            return _first_violation(
                 bounds_violation(each, element, f"{place}[{index}]") for index, each in indexed
             )
         case (BagValue(counts), BagType(element, limit)):
             count_type = IntType(0, limit)
-            return _first(
+            return _first_violation(
                 bounds_violation(each, element, f"an element of {place}")
                 or bounds_violation(count, count_type, f"{place}[{format_value(each)}]")
                 for each, count in counts
@@ -154,16 +154,16 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
             return None
 
 
-def _has_kind(value: Value, type_: Type) -> bool:
+def _is_strict_instance(value: Value, type_: Type) -> bool:
     """Like `is_instance`, except that a `bool` is not an `int`, as for state fields."""
     match value, type_:
         case bool(), IntType():
             return False
         case bool(), UnionType(options):
-            return any(_has_kind(value, option) for option in options)
+            return any(_is_strict_instance(value, option) for option in options)
         case _:
             return is_instance(value, type_)
 
 
-def _first(violations: Iterable[str | None]) -> str | None:
+def _first_violation(violations: Iterable[str | None]) -> str | None:
     return next((violation for violation in violations if violation is not None), None)

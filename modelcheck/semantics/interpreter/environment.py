@@ -28,7 +28,7 @@ class EvaluationError(Exception):
         super().__init__(message, span, context)
         self.message = message
         self.span = span
-        self.moment = context
+        self.context = context
 
     def __str__(self) -> str:
         """Return the message."""
@@ -44,7 +44,7 @@ class ActionDisabled(Exception):  # a false guard is not an error
     def __init__(self, context: tuple[Require, Env] | None = None) -> None:
         """Record the false guard, if there is one."""
         super().__init__(context)
-        self.moment = context
+        self.context = context
 
 
 class ChoiceSequence:
@@ -59,7 +59,7 @@ class ChoiceSequence:
         self._forced = tuple(forced)
         self._decisions: list[tuple[int, int]] = []
         self._taken: list[Value] = []
-        self.askers: list[Expr] = []
+        self.choice_exprs: list[Expr] = []
         """The `OneOf` expressions evaluated so far, in order."""
 
     @property
@@ -98,22 +98,24 @@ class Env:
     locals: Mapping[str, Value]
     before: Mapping[str, Value] | None = None
     choices: ChoiceSequence | None = None
-    marks: set[int] | None = None
+    hit_probes: set[int] | None = None
     module: Module | None = None
 
     def with_field(self, name: str, value: Value) -> Env:
         """Return the environment after `self.name = value`."""
-        return self._at({**self.fields, name: value}, self.locals)
+        return self._with_variables({**self.fields, name: value}, self.locals)
 
     def with_local(self, name: str, value: Value) -> Env:
         """Return the environment after `name = value`."""
-        return self._at(self.fields, {**self.locals, name: value})
+        return self._with_variables(self.fields, {**self.locals, name: value})
 
     def with_locals(self, names: Sequence[str], values: Sequence[Value]) -> Env:
         """Return the environment with `names` bound pairwise to `values`."""
-        return self._at(self.fields, {**self.locals, **dict(zip(names, values, strict=True))})
+        return self._with_variables(
+            self.fields, {**self.locals, **dict(zip(names, values, strict=True))}
+        )
 
-    def bound(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> Env:
+    def with_loop_targets(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> Env:
         """Return the environment with loop `targets` bound to, or unpacked from, `element`.
 
         Requires: with `unpack`, `element` is a tuple or record with one item per target.
@@ -125,7 +127,7 @@ class Env:
     def for_call(self, names: Sequence[str], arguments: Sequence[Value], *, old: bool) -> Env:
         """Return a callee's initial environment; with `old`, its state is the pre-state."""
         fields = self.before or {} if old else self.fields
-        return self._at(fields, dict(zip(names, arguments, strict=True)))
+        return self._with_variables(fields, dict(zip(names, arguments, strict=True)))
 
-    def _at(self, fields: Mapping[str, Value], locals_: Mapping[str, Value]) -> Env:
-        return Env(fields, locals_, self.before, self.choices, self.marks, self.module)
+    def _with_variables(self, fields: Mapping[str, Value], locals_: Mapping[str, Value]) -> Env:
+        return Env(fields, locals_, self.before, self.choices, self.hit_probes, self.module)

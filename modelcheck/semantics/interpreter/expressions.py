@@ -111,24 +111,28 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
         # in a closure: CPython would allocate a cell for it on every call.
         match expr:
             case Local(name):
-                return _named(name, env.locals)
+                return _read_variable(name, env.locals)
             case FieldRead(name, old):
-                return _named(name, (env.before or {}) if old else env.fields)
+                return _read_variable(name, (env.before or {}) if old else env.fields)
             case Literal(value=value) | Constant(value=value):
                 return value
             case Compare(op, left, right):
                 return compare(op, evaluate(left, env), evaluate(right, env))
             case Lookup(operand, key) | Index(operand, key):
                 collection = evaluate(operand, env)
-                return operations.lookup(collection, evaluate(key, env), _name(operand, env))
+                return operations.lookup(
+                    collection, evaluate(key, env), _lazy_description(operand, env)
+                )
             case Size(operand):
                 return operations.size(evaluate(operand, env))
             case Arith(op, left, right):
-                return operations.arithmetic(op, _integer(left, env), _integer(right, env))
+                return operations.arithmetic(
+                    op, _evaluate_int(left, env), _evaluate_int(right, env)
+                )
             case Call():
-                return _call(expr, env)
+                return _evaluate_call(expr, env)
             case GetOr(operand, key, default):
-                return _map(operand, env).get(evaluate(key, env), evaluate(default, env))
+                return _evaluate_map(operand, env).get(evaluate(key, env), evaluate(default, env))
             case Conditional(test, then, otherwise):
                 return evaluate(then if evaluate_bool(test, env) else otherwise, env)
             case And(operands):
@@ -137,9 +141,9 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
                 return enumerate_type(of)
             case MakeRecord(values, type_):
                 names = tuple(name for name, _ in type_.fields)
-                return Record(type_.name, names, _all(values, env))
+                return Record(type_.name, names, _evaluate_all(values, env))
             case Membership(element, container):
-                return _is_member(element, container, env)
+                return _evaluate_membership(element, container, env)
             case Convert(operand, type_):
                 return operations.convert(evaluate(operand, env), type_)
             case Not(operand):
@@ -149,96 +153,106 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
             case Or(operands):
                 return _any_true(operands, env)
             case Sum(operand):
-                return _sum(operand, env)
+                return _evaluate_sum(operand, env)
             case Let(name, value, body):
                 return evaluate(body, env.with_local(name, evaluate(value, env)))
             case Happened(action, arguments):
                 from modelcheck.semantics.interpreter.action_predicates import (
-                    happened,  # import cycle
+                    evaluate_happened,  # import cycle
                 )
 
-                return happened(action, _all(arguments, env), env)
+                return evaluate_happened(action, _evaluate_all(arguments, env), env)
             case Possible(action, arguments, old):
-                from modelcheck.semantics.interpreter.action_predicates import possible
+                from modelcheck.semantics.interpreter.action_predicates import evaluate_possible
 
-                return possible(action, _all(arguments, env), env, old=old)
+                return evaluate_possible(action, _evaluate_all(arguments, env), env, old=old)
             case Narrow(operand):
                 return evaluate(operand, env)
             case CoverageProbe(operand, number):
-                if env.marks is not None:
-                    env.marks.add(number)
+                if env.hit_probes is not None:
+                    env.hit_probes.add(number)
                 return evaluate(operand, env)
             case IsInstance(operand, options):
-                return _is_one_of(evaluate(operand, env), options)
+                return _is_instance_of_any(evaluate(operand, env), options)
             case Negate(operand):
-                return -_integer(operand, env)
+                return -_evaluate_int(operand, env)
             case SetBinary(op, left, right):
-                return operations.set_operation(op, _set(left, env), _set(right, env))
+                return operations.set_operation(
+                    op, _evaluate_set(left, env), _evaluate_set(right, env)
+                )
             case BagBinary(op, left, right):
-                return operations.bag_operation(op, _bag(left, env), _bag(right, env))
+                return operations.bag_operation(
+                    op, _evaluate_bag(left, env), _evaluate_bag(right, env)
+                )
             case Merge(left, right):
-                return MapValue((*_map(left, env).items, *_map(right, env).items))
+                return MapValue((*_evaluate_map(left, env).items, *_evaluate_map(right, env).items))
             case Concat(left, right):
-                return _items(left, env) + _items(right, env)
+                return _evaluate_list(left, env) + _evaluate_list(right, env)
             case Total(operand):
-                return sum(count for _, count in _bag(operand, env).counts)
+                return sum(count for _, count in _evaluate_bag(operand, env).counts)
             case Slice(operand, start, stop):
-                items = _items(operand, env)
-                low = None if start is None else _integer(start, env)
-                return items[low : None if stop is None else _integer(stop, env)]
+                items = _evaluate_list(operand, env)
+                low = None if start is None else _evaluate_int(start, env)
+                return items[low : None if stop is None else _evaluate_int(stop, env)]
             case CountOf(operand, element):
                 return operations.count(evaluate(operand, env), evaluate(element, env))
             case IndexOf(operand, element):
-                items = _items(operand, env)
-                return operations.index_of(items, evaluate(element, env), _name(operand, env))
+                items = _evaluate_list(operand, env)
+                return operations.index_of(
+                    items, evaluate(element, env), _lazy_description(operand, env)
+                )
             case SetLiteral(elements):
-                return frozenset(_all(elements, env))
+                return frozenset(_evaluate_all(elements, env))
             case ListLiteral(elements) | MakeTuple(elements):
-                return _all(elements, env)
+                return _evaluate_all(elements, env)
             case MapLiteral(items):
-                return MapValue(_pairs(items, env))
+                return MapValue(_evaluate_pairs(items, env))
             case SetComprehension(element, generators):
-                return frozenset(_collected(element, generators, env))
+                return frozenset(_comprehension_elements(element, generators, env))
             case ListComprehension():
-                return _listed(expr, env)
+                return _evaluate_list_comprehension(expr, env)
             case MapComprehension():
-                return _map_of(expr, env)
+                return _evaluate_map_comprehension(expr, env)
             case Quantified():
-                return _quantified(expr, env)
+                return _evaluate_quantifier(expr, env)
             case MinMax():
-                return _extreme(expr, env)
+                return _evaluate_min_max(expr, env)
             case UniqueElement():
-                return _unique_element(expr, env)
+                return _evaluate_unique_element(expr, env)
             case Keys(operand):
-                return tuple(_map(operand, env))
+                return tuple(_evaluate_map(operand, env))
             case MapValues(operand):
-                return tuple(sorted_canonically(value for _, value in _map(operand, env).items))
+                return tuple(
+                    sorted_canonically(value for _, value in _evaluate_map(operand, env).items)
+                )
             case Items(operand):
-                return _map(operand, env).items
+                return _evaluate_map(operand, env).items
             case Range(start, stop, step):
-                low, high = _integer(start, env), _integer(stop, env)
-                return operations.range_values(low, high, _integer(step, env))
+                low, high = _evaluate_int(start, env), _evaluate_int(stop, env)
+                return operations.range_values(low, high, _evaluate_int(step, env))
             case Sorted(operand, descending):
                 return sort(iterate(operand, env), descending=descending)
             case Reversed(operand):
-                return _items(operand, env)[::-1]
+                return _evaluate_list(operand, env)[::-1]
             case Store(operand, key, value):
                 collection, subscript = evaluate(operand, env), evaluate(key, env)
                 return operations.store(
-                    collection, subscript, evaluate(value, env), _name(operand, env)
+                    collection, subscript, evaluate(value, env), _lazy_description(operand, env)
                 )
             case Removed(operand, key):
                 collection = evaluate(operand, env)
-                return operations.removed(collection, evaluate(key, env), _name(operand, env))
+                return operations.removed(
+                    collection, evaluate(key, env), _lazy_description(operand, env)
+                )
             case OneOf():
-                return _choose(expr, env)
+                return _evaluate_choice(expr, env)
             case Subsets(operand, minimum, maximum):
                 members = tuple(iterate(operand, env))
-                min_size = _integer(minimum, env)
-                max_size = None if maximum is None else _integer(maximum, env)
+                min_size = _evaluate_int(minimum, env)
+                max_size = None if maximum is None else _evaluate_int(maximum, env)
                 return operations.subsets(members, min_size, max_size)
             case Fold():
-                return _fold(expr, env)
+                return _evaluate_fold(expr, env)
             case TupleItem(operand, index):
                 return operations.unpack(evaluate(operand, env))[index]
             case _:
@@ -263,7 +277,7 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
     lazily; any other expression is evaluated eagerly.
     """
     if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
-        return _collected(expr.element, expr.generators, env)
+        return _comprehension_elements(expr.element, expr.generators, env)
     value = evaluate(expr, env)
     try:
         return iter(operations.elements(value))
@@ -273,15 +287,15 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
 
 def comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
     """Yield an environment per iteration; the first iterable is evaluated immediately."""
-    return _rounds(iterate(generators[0].iterable, env), generators, env)
+    return _iteration_envs(iterate(generators[0].iterable, env), generators, env)
 
 
-def _rounds(
+def _iteration_envs(
     elements: Iterator[Value], generators: tuple[Generator, ...], env: Env
 ) -> Iterator[Env]:
     first, *others = generators
     for element in elements:
-        inner = env.bound(first.targets, element, unpack=first.unpack)
+        inner = env.with_loop_targets(first.targets, element, unpack=first.unpack)
         if all(evaluate_bool(condition, inner) for condition in first.conditions):
             if others:
                 yield from comprehension_envs(tuple(others), inner)
@@ -289,7 +303,7 @@ def _rounds(
                 yield inner
 
 
-def describe(expr: Expr, env: Env) -> str:
+def describe_operand(expr: Expr, env: Env) -> str:
     """Name `expr` for an error message, as in `proposed[Message1]`, or else show its value.
 
     Requires: `expr` has just been evaluated in `env` without error.
@@ -301,16 +315,19 @@ def describe(expr: Expr, env: Env) -> str:
         case Local(name) | Constant(name):
             return name
         case Narrow(operand):
-            return describe(operand, env)
+            return describe_operand(operand, env)
         case Attribute(operand, name):
-            return f"{describe(operand, env)}{format_selector(name)}"
+            return f"{describe_operand(operand, env)}{format_selector(name)}"
         case Lookup(operand, key) | Index(operand, key):
-            return f"{describe(operand, env)}[{_value_text(key, choiceless_env)}]"
+            return (
+                f"{describe_operand(operand, env)}"
+                f"[{_format_value_or_ellipsis(key, choiceless_env)}]"
+            )
         case _:
-            return _value_text(expr, choiceless_env)
+            return _format_value_or_ellipsis(expr, choiceless_env)
 
 
-def _value_text(expr: Expr, env: Env) -> str:
+def _format_value_or_ellipsis(expr: Expr, env: Env) -> str:
     """Format the value of `expr`, or `...` if it depends on a choice."""
     try:
         return format_value(evaluate(expr, env))
@@ -318,18 +335,18 @@ def _value_text(expr: Expr, env: Env) -> str:
         return "..."
 
 
-def _name(expr: Expr, env: Env) -> Callable[[], str]:
-    return lambda: describe(expr, env)
+def _lazy_description(expr: Expr, env: Env) -> Callable[[], str]:
+    return lambda: describe_operand(expr, env)
 
 
-def _named(name: str, values: Mapping[str, Value]) -> Value:
+def _read_variable(name: str, values: Mapping[str, Value]) -> Value:
     if name not in values:
         message = f"{name} has no value yet"
         raise OperationError(message)
     return values[name]
 
 
-def _all(exprs: Sequence[Expr], env: Env) -> tuple[Value, ...]:
+def _evaluate_all(exprs: Sequence[Expr], env: Env) -> tuple[Value, ...]:
     return tuple(evaluate(expr, env) for expr in exprs)
 
 
@@ -341,57 +358,59 @@ def _any_true(operands: Sequence[Expr], env: Env) -> bool:
     return any(evaluate_bool(operand, env) for operand in operands)
 
 
-def _is_one_of(value: Value, options: Sequence[Type]) -> bool:
+def _is_instance_of_any(value: Value, options: Sequence[Type]) -> bool:
     return any(is_instance(value, option) for option in options)
 
 
-def _pairs(items: Sequence[tuple[Expr, Expr]], env: Env) -> Iterator[tuple[Value, Value]]:
+def _evaluate_pairs(items: Sequence[tuple[Expr, Expr]], env: Env) -> Iterator[tuple[Value, Value]]:
     return ((evaluate(key, env), evaluate(value, env)) for key, value in items)
 
 
-def _collected(element: Expr, generators: tuple[Generator, ...], env: Env) -> Iterator[Value]:
+def _comprehension_elements(
+    element: Expr, generators: tuple[Generator, ...], env: Env
+) -> Iterator[Value]:
     return (evaluate(element, each) for each in comprehension_envs(generators, env))
 
 
-def _map_of(expr: MapComprehension, env: Env) -> MapValue:
+def _evaluate_map_comprehension(expr: MapComprehension, env: Env) -> MapValue:
     envs = comprehension_envs(expr.generators, env)
     return MapValue([(evaluate(expr.key, each), evaluate(expr.value, each)) for each in envs])
 
 
-def _quantified(expr: Quantified, env: Env) -> bool:
+def _evaluate_quantifier(expr: Quantified, env: Env) -> bool:
     bodies = (evaluate_bool(expr.body, each) for each in comprehension_envs(expr.generators, env))
     return all(bodies) if expr.quantifier is Quantifier.ALL else any(bodies)
 
 
-def _integer(expr: Expr, env: Env) -> int:
+def _evaluate_int(expr: Expr, env: Env) -> int:
     value = evaluate(expr, env)
     if isinstance(value, int):
         return value
     raise _type_error(value, "an integer")
 
 
-def _set(expr: Expr, env: Env) -> frozenset[Value]:
+def _evaluate_set(expr: Expr, env: Env) -> frozenset[Value]:
     value = evaluate(expr, env)
     if isinstance(value, frozenset):
         return value
     raise _type_error(value, "a set")
 
 
-def _map(expr: Expr, env: Env) -> MapValue:
+def _evaluate_map(expr: Expr, env: Env) -> MapValue:
     value = evaluate(expr, env)
     if isinstance(value, MapValue):
         return value
     raise _type_error(value, "a dict")
 
 
-def _bag(expr: Expr, env: Env) -> BagValue:
+def _evaluate_bag(expr: Expr, env: Env) -> BagValue:
     value = evaluate(expr, env)
     if isinstance(value, BagValue):
         return value
     raise _type_error(value, "a bag")
 
 
-def _items(expr: Expr, env: Env) -> tuple[Value, ...]:
+def _evaluate_list(expr: Expr, env: Env) -> tuple[Value, ...]:
     value = evaluate(expr, env)
     if isinstance(value, tuple):
         return value
@@ -402,20 +421,20 @@ def _type_error(value: Value, expected: str) -> OperationError:
     return OperationError(f"{format_value(value)} is not {expected}")
 
 
-def _is_member(element: Expr, container: Expr, env: Env) -> bool:
+def _evaluate_membership(element: Expr, container: Expr, env: Env) -> bool:
     needle = evaluate(element, env)
     if isinstance(container.type, IterableType):
         return any(equal(each, needle) for each in iterate(container, env))
     return operations.contains(evaluate(container, env), needle)
 
 
-def _listed(expr: ListComprehension, env: Env) -> Value:
-    values = _collected(expr.element, expr.generators, env)
+def _evaluate_list_comprehension(expr: ListComprehension, env: Env) -> Value:
+    values = _comprehension_elements(expr.element, expr.generators, env)
     unordered = isinstance(expr.type, IterableType) and not expr.type.ordered
     return tuple(sorted_canonically(values) if unordered else values)
 
 
-def _sum(operand: Expr, env: Env) -> int:
+def _evaluate_sum(operand: Expr, env: Env) -> int:
     total = 0
     for each in iterate(operand, env):
         if not isinstance(each, int):
@@ -424,7 +443,7 @@ def _sum(operand: Expr, env: Env) -> int:
     return total
 
 
-def _extreme(expr: MinMax, env: Env) -> Value:
+def _evaluate_min_max(expr: MinMax, env: Env) -> Value:
     elements = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
     values = tuple(elements)
@@ -436,7 +455,7 @@ def _extreme(expr: MinMax, env: Env) -> Value:
     raise OperationError(message)
 
 
-def _unique_element(expr: UniqueElement, env: Env) -> Value:
+def _evaluate_unique_element(expr: UniqueElement, env: Env) -> Value:
     elements = iterate(expr.operand, env)
     default = None if expr.default is None else evaluate(expr.default, env)
     distinct = tuple(dict.fromkeys(elements))
@@ -451,19 +470,19 @@ def _unique_element(expr: UniqueElement, env: Env) -> Value:
     raise OperationError(message)
 
 
-def _choose(expr: OneOf, env: Env) -> Value:
+def _evaluate_choice(expr: OneOf, env: Env) -> Value:
     options = sorted_canonically(dict.fromkeys(iterate(expr.options, env)))
     if not options:
         raise ActionDisabled
     if env.choices is None:
         message = "oneof(...) chooses on behalf of a run, and there is none here"
         raise OperationError(message)
-    env.choices.askers.append(expr)
+    env.choices.choice_exprs.append(expr)
     return env.choices.choose(options)
 
 
-def _fold(expr: Fold, env: Env) -> Value:
-    accumulators = env.with_locals(expr.names, _all(expr.initial, env))
+def _evaluate_fold(expr: Fold, env: Env) -> Value:
+    accumulators = env.with_locals(expr.names, _evaluate_all(expr.initial, env))
     remaining = iterate(expr.iterable, env)
     # As in CPython, a loop that has exited does not fetch another element.
     while expr.until is None or not evaluate_bool(expr.until, accumulators):
@@ -471,14 +490,14 @@ def _fold(expr: Fold, env: Env) -> Value:
             element = next(remaining)
         except StopIteration:
             break
-        iteration_env = accumulators.bound(expr.targets, element, unpack=expr.unpack)
+        iteration_env = accumulators.with_loop_targets(expr.targets, element, unpack=expr.unpack)
         accumulators = env.with_locals(
             expr.names, operations.unpack(evaluate(expr.step, iteration_env))
         )
     return tuple(accumulators.locals[name] for name in expr.names)
 
 
-def _call(call: Call, env: Env) -> Value:
+def _evaluate_call(call: Call, env: Env) -> Value:
     # Expressions and statements are mutually recursive, hence the local import.
     from modelcheck.semantics.interpreter.statements import call_helper
 

@@ -54,12 +54,12 @@ def apply_command(step: GuardedCommand, env: Env) -> Env:
     `FailIf` is true or CPython would raise.
     """
     for clause in step.clauses:
-        env = _clause(clause, env)
+        env = _apply_clause(clause, env)
     values = {name: evaluate(value, env) for name, value in step.updates}
     return replace(env, fields={**env.fields, **values})
 
 
-def _clause(clause: Clause, env: Env) -> Env:
+def _apply_clause(clause: Clause, env: Env) -> Env:
     match clause:
         case Bind(name, value):
             return env.with_local(name, evaluate(value, env))

@@ -58,14 +58,14 @@ def bag_operation(op: BagOp, left: BagValue, right: BagValue) -> BagValue:
     members = dict.fromkeys([element for bag in (left, right) for element, _ in bag.counts])
     pairs = ((element, left.count(element), right.count(element)) for element in members)
     counts = (
-        (element, _bag_count(op, left_count, right_count))
+        (element, _combine_counts(op, left_count, right_count))
         for element, left_count, right_count in pairs
     )
     keeps_negative = op is BagOp.UPDATE
     return BagValue((element, count) for element, count in counts if keeps_negative or count > 0)
 
 
-def _bag_count(op: BagOp, left: int, right: int) -> int:
+def _combine_counts(op: BagOp, left: int, right: int) -> int:
     match op:
         case BagOp.SUM | BagOp.UPDATE:
             return left + right
@@ -173,7 +173,7 @@ def lookup(container: Value, key: Value, name: Callable[[], str]) -> Value:
         case BagValue():
             return container.count(key)
         case tuple():
-            return container[_index(container, key, name)]
+            return container[_normalise_index(container, key, name)]
         case _:
             message = f"{format_value(container)} has no elements to look up"
             raise OperationError(message)
@@ -190,7 +190,7 @@ def store(container: Value, key: Value, value: Value, name: Callable[[], str]) -
         case BagValue(counts) if isinstance(value, int):
             return BagValue((*counts, (key, value)))
         case tuple():
-            index = _index(container, key, name)
+            index = _normalise_index(container, key, name)
             return (*container[:index], value, *container[index + 1 :])
         case _:
             message = (
@@ -215,14 +215,14 @@ def removed(container: Value, key: Value, name: Callable[[], str]) -> Value:
             lookup(container, key, name)
             return container.without(key)
         case tuple():
-            index = _index(container, key, name)
+            index = _normalise_index(container, key, name)
             return container[:index] + container[index + 1 :]
         case _:
             message = f"nothing can be removed from {format_value(container)}"
             raise OperationError(message)
 
 
-def _index(items: tuple[Value, ...], index: Value, name: Callable[[], str]) -> int:
+def _normalise_index(items: tuple[Value, ...], index: Value, name: Callable[[], str]) -> int:
     """Return the non-negative equivalent of `index`; raise if it is out of range."""
     if isinstance(index, int) and -len(items) <= index < len(items):
         return index % len(items)
@@ -266,14 +266,18 @@ def convert(value: Value, type_: SetType | ListType | MapType | BagType) -> Valu
         case ListType():
             return elements(value)
         case MapType():
-            return value if isinstance(value, MapValue) else MapValue(map(_pair, elements(value)))
+            return (
+                value
+                if isinstance(value, MapValue)
+                else MapValue(map(_as_key_value_pair, elements(value)))
+            )
         case BagType():
-            return _bag(value)
+            return _convert_to_bag(value)
         case _:
             assert_never(type_)
 
 
-def _pair(value: Value) -> tuple[Value, Value]:
+def _as_key_value_pair(value: Value) -> tuple[Value, Value]:
     match unpack(value):
         case (key, item):
             return key, item
@@ -282,7 +286,7 @@ def _pair(value: Value) -> tuple[Value, Value]:
             raise OperationError(message)
 
 
-def _bag(value: Value) -> BagValue:
+def _convert_to_bag(value: Value) -> BagValue:
     match value:
         case BagValue():
             return value

@@ -62,7 +62,7 @@ def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Completion]:
     """
     for statement in body:
         try:
-            env, completion = _execute(statement, env)
+            env, completion = _execute_statement(statement, env)
         except OperationError as error:
             raise EvaluationError(str(error), statement.span) from None
         if completion is not Jump.NONE:
@@ -70,7 +70,7 @@ def execute(body: tuple[Stmt, ...], env: Env) -> tuple[Env, Completion]:
     return env, Jump.NONE
 
 
-def _execute(statement: Stmt, env: Env) -> tuple[Env, Completion]:
+def _execute_statement(statement: Stmt, env: Env) -> tuple[Env, Completion]:
     match statement:
         case Assign(place, value):
             return assign(place, evaluate(value, env), env), Jump.NONE
@@ -83,7 +83,7 @@ def _execute(statement: Stmt, env: Env) -> tuple[Env, Completion]:
         case If(test, then, otherwise):
             return execute(then if evaluate_bool(test, env) else otherwise, env)
         case For():
-            return _loop(statement, env)
+            return _execute_loop(statement, env)
         case Break():
             return env, Jump.BREAK
         case Continue():
@@ -98,9 +98,9 @@ def _execute(statement: Stmt, env: Env) -> tuple[Env, Completion]:
             assert_never(statement)
 
 
-def _loop(loop: For, env: Env) -> tuple[Env, Completion]:
+def _execute_loop(loop: For, env: Env) -> tuple[Env, Completion]:
     for element in iterate(loop.iterable, env):
-        iteration_env = env.bound(loop.targets, element, unpack=loop.unpack)
+        iteration_env = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
         env, completion = execute(loop.body, iteration_env)
         match completion:
             case Jump.BREAK:
@@ -145,8 +145,8 @@ def assign(place: Place, value: Value, env: Env) -> Env:
 
 
 def _assign_key(place: KeyPlace, value: Value, env: Env) -> Env:
-    root, key_exprs = _path(place)
-    containers = [_read(root, env)]
+    root, key_exprs = _split_place(place)
+    containers = [_read_place(root, env)]
     keys: list[Value] = []
 
     def describe_container() -> str:
@@ -161,15 +161,15 @@ def _assign_key(place: KeyPlace, value: Value, env: Env) -> Env:
     return assign(root, value, env)
 
 
-def _path(place: KeyPlace) -> tuple[FieldPlace | LocalPlace, tuple[Expr, ...]]:
+def _split_place(place: KeyPlace) -> tuple[FieldPlace | LocalPlace, tuple[Expr, ...]]:
     """Split `place` into its root variable and its keys, outermost first."""
     if isinstance(place.base, KeyPlace):
-        root, keys = _path(place.base)
+        root, keys = _split_place(place.base)
         return root, (*keys, place.key)
     return place.base, (place.key,)
 
 
-def _read(place: FieldPlace | LocalPlace, env: Env) -> Value:
+def _read_place(place: FieldPlace | LocalPlace, env: Env) -> Value:
     match place:
         case FieldPlace(name, type_):
             return evaluate(FieldRead(name, old=False, type=type_, span=place.span), env)

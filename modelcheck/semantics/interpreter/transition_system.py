@@ -72,7 +72,7 @@ def action_successors(
     run: Callable[[Env], Env],
 ) -> Iterator[Step]:
     """Yield one action's steps from `fields`; `run` is as for `enumerate_choices`."""
-    for binding in bindings(parameters, Env(fields, {})):
+    for binding in enumerate_bindings(parameters, Env(fields, {})):
         if isinstance(binding, DomainError):
             yield Step(action, binding.before, (), None, binding.message)
         else:
@@ -124,16 +124,18 @@ class DomainError:
     message: str
 
 
-def bindings(parameters: tuple[Parameter, ...], env: Env) -> Iterator[Binding | DomainError]:
+def enumerate_bindings(
+    parameters: tuple[Parameter, ...], env: Env
+) -> Iterator[Binding | DomainError]:
     """Yield all bindings of `parameters` in canonical order; the first varies slowest.
 
     A parameter with a `domain` ranges over that container's members of its type, evaluated in `env`
     with the earlier parameters bound.
     """
-    return _extended((), parameters, env)
+    return _extend_binding((), parameters, env)
 
 
-def _extended(
+def _extend_binding(
     before: Binding, parameters: tuple[Parameter, ...], env: Env
 ) -> Iterator[Binding | DomainError]:
     if not parameters:
@@ -141,16 +143,16 @@ def _extended(
         return
     first, *others = parameters
     try:
-        values = _range_of(first, env)
+        values = _parameter_values(first, env)
     except EvaluationError as error:
         yield DomainError(before, str(error))
         return
     for value in values:
         inner = env.with_local(first.name, value)
-        yield from _extended((*before, (first.name, value)), tuple(others), inner)
+        yield from _extend_binding((*before, (first.name, value)), tuple(others), inner)
 
 
-def _range_of(parameter: Parameter, env: Env) -> tuple[Value, ...]:
+def _parameter_values(parameter: Parameter, env: Env) -> tuple[Value, ...]:
     if parameter.domain is None:
         return enumerate_type(parameter.type)
     members = dict.fromkeys(iterate(parameter.domain, env))

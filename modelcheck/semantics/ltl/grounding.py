@@ -49,37 +49,45 @@ class GroundFormula:
     conditions: tuple[GroundAtom, ...]
 
 
-def ground(claim: written.Temporal, binding: Binding) -> GroundFormula:
+def ground_claim(claim: written.Temporal, binding: Binding) -> GroundFormula:
     """Return the propositional formula of `claim` for one binding of its parameters."""
     conditions: dict[GroundAtom, int] = {}
-    formula = _grounded(claim.formula, Env({}, dict(binding)), conditions)
+    formula = _ground_formula(claim.formula, Env({}, dict(binding)), conditions)
     return GroundFormula(formula, tuple(conditions))
 
 
-def _grounded(formula: written.Formula, env: Env, conditions: dict[GroundAtom, int]) -> Formula:
+def _ground_formula(
+    formula: written.Formula, env: Env, conditions: dict[GroundAtom, int]
+) -> Formula:
     match formula:
         case written.StatePredicate(condition=condition):
             atom = GroundAtom(condition, tuple(env.locals.items()))
             return Proposition(conditions.setdefault(atom, len(conditions)))
         case written.TemporalOp(quantifier=quantifier, of=of):
-            inner = _grounded(of, env, conditions)
+            inner = _ground_formula(of, env, conditions)
             return Always(inner) if quantifier is Quantifier.ALL else Eventually(inner)
         case written.Implies(first=first, then=then):
-            return Implies(_grounded(first, env, conditions), _grounded(then, env, conditions))
+            return Implies(
+                _ground_formula(first, env, conditions), _ground_formula(then, env, conditions)
+            )
         case written.Junction(quantifier=quantifier, of=parts):
-            return _joined(quantifier, tuple(_grounded(each, env, conditions) for each in parts))
+            return _make_junction(
+                quantifier, tuple(_ground_formula(each, env, conditions) for each in parts)
+            )
         case written.QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
             envs = _comprehension_envs(generators, env)
-            return _joined(quantifier, tuple(_grounded(of, each, conditions) for each in envs))
+            return _make_junction(
+                quantifier, tuple(_ground_formula(of, each, conditions) for each in envs)
+            )
         case written.FormulaCall(parameters=parameters, arguments=arguments, of=of):
             names = [each.name for each in parameters]
             inner = env.for_call(names, [evaluate(each, env) for each in arguments], old=False)
-            return _grounded(of, inner, conditions)
+            return _ground_formula(of, inner, conditions)
         case _:
             assert_never(formula)
 
 
-def _joined(quantifier: Quantifier, parts: tuple[Formula, ...]) -> Formula:
+def _make_junction(quantifier: Quantifier, parts: tuple[Formula, ...]) -> Formula:
     return Conjunction(parts) if quantifier is Quantifier.ALL else Disjunction(parts)
 
 
@@ -90,12 +98,12 @@ def _comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator
         return
     first, *others = generators
     for element in iterate(first.iterable, env):
-        inner = env.bound(first.targets, element, unpack=first.unpack)
+        inner = env.with_loop_targets(first.targets, element, unpack=first.unpack)
         if all(evaluate_bool(each, inner) for each in first.conditions):
             yield from _comprehension_envs(tuple(others), inner)
 
 
-def holds_at(module: Module, atom: GroundAtom, before: State | None, state: State) -> bool:
+def atom_holds_at(module: Module, atom: GroundAtom, before: State | None, state: State) -> bool:
     """Return whether `atom` holds in `state`, reached by a step from `before`.
 
     `before` is `None` at an initial or stuttering position.
@@ -106,7 +114,7 @@ def holds_at(module: Module, atom: GroundAtom, before: State | None, state: Stat
     return evaluate_bool(atom.condition, Env(fields, dict(atom.names), old, module=module))
 
 
-def lasso_of(module: Module, ground: GroundFormula, trace: Trace, loop: int) -> Lasso:
+def trace_to_lasso(module: Module, ground: GroundFormula, trace: Trace, loop: int) -> Lasso:
     """Label a trace with the formula's atoms, as a lasso that repeats after step `loop`.
 
     If `loop` is the last step, the trace stutters forever.
@@ -118,7 +126,9 @@ def lasso_of(module: Module, ground: GroundFormula, trace: Trace, loop: int) -> 
     if loop == trace.depth:
         pairs.append((None, states[-1]))
     labels = (
-        sum(1 << n for n, each in enumerate(ground.conditions) if holds_at(module, each, *pair))
+        sum(
+            1 << n for n, each in enumerate(ground.conditions) if atom_holds_at(module, each, *pair)
+        )
         for pair in pairs
     )
     return Lasso(tuple(map(Position, labels)), loop + 1)

@@ -27,13 +27,13 @@ class Position:
     """A position in a trace: a state and the step that led to it, as bit masks.
 
     Bit n of `truths` is atomic proposition n.  Bit n of `taken` says that the incoming step belongs
-    to fairness constraint n (0 without a step), and bit n of `possible` that such a step is
+    to fairness constraint n (0 without a step), and bit n of `enabled` that such a step is
     enabled.
     """
 
     truths: int
     taken: int = 0
-    possible: int = 0
+    enabled: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class Lasso:
     Requires: `loop` is a valid index.
     """
 
-    moments: tuple[Position, ...]
+    positions: tuple[Position, ...]
     loop: int
 
 
@@ -57,10 +57,10 @@ def truth_by_position(formula: Formula, lasso: Lasso) -> list[bool]:
 
     Cost: O(formula size * positions^2).
     """
-    positions = range(len(lasso.moments))
+    positions = range(len(lasso.positions))
     match formula:
         case Proposition(number=number):
-            return [bool(position.truths >> number & 1) for position in lasso.moments]
+            return [bool(position.truths >> number & 1) for position in lasso.positions]
         case Always(of=of):
             inner = truth_by_position(of, lasso)
             return [all(inner[j] for j in _suffix_positions(i, lasso)) for i in positions]
@@ -92,13 +92,13 @@ def violated_fairness(kinds: Fairness, lasso: Lasso) -> tuple[int, ...]:
 
 def _suffix_positions(position: int, lasso: Lasso) -> range:
     """Return the positions at or after `position`; inside the loop, that is the whole loop."""
-    return range(min(position, lasso.loop), len(lasso.moments))
+    return range(min(position, lasso.loop), len(lasso.positions))
 
 
 def _is_unfair(index: int, kind: Literal["weak", "strong"], lasso: Lasso) -> bool:
     """Return whether the loop never takes the constraint, though it is enabled often enough."""
-    loop = lasso.moments[lasso.loop :]
+    loop = lasso.positions[lasso.loop :]
     if any(position.taken >> index & 1 for position in loop):
         return False
-    enabled = [bool(position.possible >> index & 1) for position in loop]
+    enabled = [bool(position.enabled >> index & 1) for position in loop]
     return all(enabled) if kind == "weak" else any(enabled)

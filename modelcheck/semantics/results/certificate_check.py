@@ -15,7 +15,7 @@ class UnknownObligation:
     claims: tuple[str, ...]
     obligation: str
     reason: Reason
-    says: str
+    solver_message: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,4 +29,4 @@ class RecheckResult:
     certificate: Certificate
     claims: tuple[str, ...]
     answered: int
-    open: UnknownObligation | None
+    undecided: UnknownObligation | None

@@ -52,7 +52,7 @@ class AssumptionNecessity:
     assumption: str
     text: str
     is_needed: bool | None
-    shown_by: ParameterCounterexample | None = None
+    counterexample: ParameterCounterexample | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,11 +81,11 @@ class ClaimProof:
     name: str
     k: int | None = None
     lemmas: tuple[str, ...] = ()
-    obstacle: CounterexampleToInduction | None = None
-    says: str = ""
+    counterexample_to_induction: CounterexampleToInduction | None = None
+    solver_message: str = ""
     """z3's explanation of an `unknown` answer."""
-    needs: tuple[AssumptionNecessity, ...] = ()
-    found: tuple[str, ...] = ()
+    assumption_necessity: tuple[AssumptionNecessity, ...] = ()
+    inferred_invariant: tuple[str, ...] = ()
     values: Binding = ()
     """The values of the symbolic parameters in the counterexample."""
     module: Typed | None = field(default=None, repr=False)

@@ -26,7 +26,7 @@ def relative_to_constraints(result: Result, module: Module, requested: Iterable[
     Requires: `result` is from a search that was exhaustive within the constraints.  It does not
     apply to proofs, which fail even if only traces outside the constraints violate the claim.
     """
-    constraints = module.of_kind(ClaimKind.CONSTRAINT)
+    constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
     names = tuple(each.name for each in constraints)
     accepted = {*requested, *(each.name for each in constraints if each.within)}
     if result.stopped is not Reason.CONSTRAINT or not accepted.issuperset(names):

@@ -18,7 +18,7 @@ class NecessaryStep:
     """
 
     number: int
-    missed: int | None
+    first_disabled: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class PointOfNoReturn:
 
     number: int
     is_first: bool
-    instead: tuple[tuple[Step, ...], ...]
+    alternatives: tuple[tuple[Step, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,8 +43,8 @@ class StarvedAction:
 
     action: str
     arguments: Binding
-    possible: int
-    impossible: int | None
+    enabled_after: int
+    disabled_after: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,17 +57,21 @@ class TraceAnalysis:
     ended the analysis early.
     """
 
-    found: PropertyResult
-    whole: int
+    minimised: PropertyResult
+    original_length: int
     """The number of steps in the original trace."""
-    kept: tuple[NecessaryStep, ...]
-    is_smallest: bool
-    lost: PointOfNoReturn | None
-    is_told: bool
-    idle: tuple[StarvedAction, ...]
+    necessary_steps: tuple[NecessaryStep, ...]
+    is_minimal: bool
+    point_of_no_return: PointOfNoReturn | None
+    is_no_return_decided: bool
+    starved: tuple[StarvedAction, ...]
     stopped: Reason | None
 
     @property
     def is_complete(self) -> bool:
         """Whether the analysis finished before any limit was reached."""
-        return self.is_smallest and self.is_told and (self.lost is None or self.lost.is_first)
+        return (
+            self.is_minimal
+            and self.is_no_return_decided
+            and (self.point_of_no_return is None or self.point_of_no_return.is_first)
+        )

@@ -19,7 +19,7 @@ class ConstantGuard:
     """`test` always evaluates to `truth`, so the clause that it guards is never evaluated."""
 
     test: Expr
-    held: bool
+    truth: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class EarlyReturn:
     """The code before the clause always returns."""
 
 
-Since: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
+UnreachedReason: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +43,11 @@ class UnreachedClause:
     """`clause`, on which the claim depends, is evaluated in no reachable state or step."""
 
     clause: Expr
-    since: Since
+    reason: UnreachedReason
 
 
 @dataclass(frozen=True, slots=True)
-class Unread:
+class UnusedParameter:
     """The claim never reads this parameter."""
 
     parameter: str
@@ -59,7 +59,7 @@ class NeverFinal:
 
 
 @dataclass(frozen=True, slots=True)
-class NoStep:
+class EmptyFairSet:
     """The `@fair` method selects no step, so every behaviour satisfies it."""
 
 
@@ -103,19 +103,26 @@ class ForcedFault:
     fairness: tuple[str, ...]
 
 
-Vacuity: TypeAlias = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
+LivenessVacuityCause: TypeAlias = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
 
-Why: TypeAlias = UnreachedClause | Unread | NeverFinal | NoStep | MaskedDeadlock | Vacuity
+VacuityCause: TypeAlias = (
+    UnreachedClause
+    | UnusedParameter
+    | NeverFinal
+    | EmptyFairSet
+    | MaskedDeadlock
+    | LivenessVacuityCause
+)
 
 
 @dataclass(frozen=True, slots=True)
-class Untested:
+class VacuousPass:
     """A claim, `@final` predicate or deadlock check that passed vacuously, and the cause."""
 
     name: str
-    why: Why
+    cause: VacuityCause
 
     @property
     def is_vacuous_liveness(self) -> bool:
         """Whether manifests list it under `vacuous`; such a result never fails pytest."""
-        return isinstance(self.why, Vacuity)
+        return isinstance(self.cause, LivenessVacuityCause)

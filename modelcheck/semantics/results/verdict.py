@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.temporal import FairKind
     from modelcheck.semantics.results.certificate import Certificate
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
-    from modelcheck.semantics.results.vacuity import Untested
+    from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.trace import Binding, State, Trace
 
 
@@ -59,11 +59,11 @@ class Reason(Enum):
     """z3 answered `unknown`."""
     INDUCTION = "counterexample to induction"
     """The claim is true before some step and false after it."""
-    BEYOND = "beyond formulas"
+    NOT_ENCODABLE = "beyond formulas"
     """The claim cannot be encoded in SMT."""
 
 
-_NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.BEYOND})
+_NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.NOT_ENCODABLE})
 """Reasons that concern one claim, and that a longer search would not remove."""
 
 
@@ -119,7 +119,7 @@ class RequiredFairness:
 
     name: str
     kind: FairKind
-    broken: Violated
+    counterexample: Violated
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,7 +132,7 @@ class RefinementViolation:
 
     before: State | None
     after: State
-    ways: tuple[tuple[str, tuple[State, ...]], ...]
+    allowed: tuple[tuple[str, tuple[State, ...]], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +146,7 @@ class FairnessWitness:
     name: str
     binding: Binding
     taken: int | None
-    impossible: int | None = None
+    disabled_after: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +163,7 @@ class LassoLoop:
     start: int
     fair: tuple[FairnessWitness, ...] = ()
     missing: tuple[tuple[str, FairKind], ...] = ()
-    is_lost: bool = False
+    is_unfixable_by_fairness: bool = False
     is_missing_vacuous: bool = False
 
 
@@ -181,10 +181,10 @@ class Violated:
     trace: Trace
     binding: Binding
     message: str | None = None
-    raiser: str | None = None
+    raising_claim: str | None = None
     unmatched: RefinementViolation | None = None
     loop: LassoLoop | None = None
-    lost: int | None = None
+    point_of_no_return: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -267,7 +267,7 @@ class Limits:
     seconds: float | None = None
     memory_bytes: int | None = None
 
-    def after(self, seconds: float) -> Limits:
+    def remaining_after(self, seconds: float) -> Limits:
         """Return the limits that remain after `seconds` have elapsed."""
         if self.seconds is None:
             return self
@@ -302,7 +302,7 @@ class Result:
     """
 
     method: Method
-    figures: Statistics
+    statistics: Statistics
     complete: bool
     stopped: Reason | None
     properties: tuple[PropertyResult, ...]
@@ -315,22 +315,22 @@ class Result:
     """A remark for the user on how the result was obtained."""
     lengths: tuple[tuple[int, int], ...] = ()
     """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
-    matched: tuple[AbstractActionCoverage, ...] = ()
+    refinement_coverage: tuple[AbstractActionCoverage, ...] = ()
     """The abstract action coverage of each selected refinement."""
     proofs: tuple[ClaimProof, ...] = ()
     """Proofs: how each claim was proved, or why it was not."""
     unknowns: tuple[str, ...] = ()
     """Proofs: the symbolic parameters."""
-    untested: tuple[Untested, ...] = ()
+    untested: tuple[VacuousPass, ...] = ()
     """Complete search: the checks that passed vacuously."""
-    states_for_runs: int | None = None
+    liveness_states: int | None = None
     """The number of states in the liveness check, if it ran a separate search."""
     certificate: Certificate | None = None
     """Proofs: the certificate, if one was requested."""
     within: tuple[str, ...] = ()
-    outside: int = 0
+    excluded_states: int = 0
     """Exhaustive search: the number of states excluded by a constraint."""
-    unread: tuple[str, ...] = ()
+    unused_ghosts: tuple[str, ...] = ()
     """Exhaustive search: ghost fields that enlarge the state space but that no claim reads."""
     lemmas: tuple[InferredLemma, ...] = ()
     """Proofs: the lemmas inferred to make the claims inductive."""
@@ -354,6 +354,6 @@ class Result:
         return min(candidates, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
-    def is_answered(self) -> bool:
+    def is_exhaustive_within_constraints(self) -> bool:
         """Whether the search was exhaustive, at least within the accepted constraints."""
         return self.complete or bool(self.within)

@@ -33,21 +33,21 @@ def peephole_constraint(system: TransitionSystem) -> Formula:
 
     Requires: no constraint prunes states, since pruning would depend on the order.
     """
-    indexes = {each.now.get_id(): index for index, each in enumerate(system.variables)}
-    footprints = [_footprint(each, indexes) for each in system.transitions]
+    indexes = {each.current.get_id(): index for index, each in enumerate(system.variables)}
+    footprints = [_read_write_sets(each, indexes) for each in system.transitions]
     out_of_order: list[Formula] = []
     for second, mine in enumerate(footprints):
         ahead = [
-            system.chosen == first
+            system.selector == first
             for first, other in enumerate(footprints)
             if first > second and mine.is_independent(other)
         ]
-        out_of_order.append(conj(system.chosen_next == second, disj_all(ahead)))
+        out_of_order.append(conj(system.next_selector == second, disj_all(ahead)))
     return conj_all(map(neg, out_of_order))
 
 
-def _footprint(transition: Transition, indexes: dict[int, int]) -> _Footprint:
-    changed = [term for term in transition.after if term is not None]
+def _read_write_sets(transition: Transition, indexes: dict[int, int]) -> _Footprint:
+    changed = [term for term in transition.updates if term is not None]
     used = free_constant_ids(transition.enabled, *changed)
     reads = frozenset(indexes[each] for each in used if each in indexes)
     return _Footprint(reads, transition.writes)

@@ -29,7 +29,7 @@ from modelcheck.symbolic.smt.terms import Formula, Term, conj, disj, disj_all, i
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _EVALUATION = ClaimKind.EVALUATION
-_ERROR = "an evaluation error"
+_ERROR_PLACEHOLDER = "an evaluation error"
 """The placeholder for an error message until the trace is replayed."""
 
 
@@ -79,10 +79,10 @@ class BmcResult:
     complete: bool
     is_empty: bool
     stopped: Reason | None
-    says: str
-    broken: tuple[Counterexample, ...]
-    reached: tuple[CoverWitness, ...]
-    unasked: tuple[str, ...]
+    solver_message: str
+    counterexamples: tuple[Counterexample, ...]
+    witnesses: tuple[CoverWitness, ...]
+    unchecked: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -91,75 +91,78 @@ class _Query:
 
     name: str
     kind: ClaimKind
-    ways: tuple[tuple[Binding, Formula], ...]
+    cases: tuple[tuple[Binding, Formula], ...]
     over_steps: bool = False
     raiser: str | None = None
     """The claim whose evaluation error this query looks for, if any."""
-    is_end: bool = False
+    needs_constraints: bool = False
     """Whether the query applies only to states that satisfy the constraints."""
 
 
 @dataclass(eq=False)
-class _Search:
+class _BmcSearch:
     """The state of a BMC run: the solver, the pending queries and the results so far."""
 
     system: TransitionSystem
     unrolling: Unrolling
     solver: Solver
-    open: list[_Query]
+    pending: list[_Query]
     keep_going: bool
-    broken: list[Counterexample] = field(default_factory=list[Counterexample])
-    reached: list[CoverWitness] = field(default_factory=list[CoverWitness])
+    counterexamples: list[Counterexample] = field(default_factory=list[Counterexample])
+    witnesses: list[CoverWitness] = field(default_factory=list[CoverWitness])
     depth: int = 0
     """The greatest trace length that has been fully checked."""
     is_empty: bool = False
     """Whether there is no initial state."""
-    quiet: int = -1
+    error_free_depth: int = -1
     """The last depth from which no step can raise."""
 
-    def ask(self, length: int) -> Unknown | None:
+    def check_depth(self, length: int) -> Unknown | None:
         """Check the pending queries at the end of traces of `length` steps."""
-        unknown = self._ask(length, over_steps=True) if length else None
-        if self.is_over:
+        unknown = self._check_queries(length, over_steps=True) if length else None
+        if self.should_stop:
             return None
-        if length > 1 and not self.system.of_kind(ClaimKind.CONSTRAINT):
+        if length > 1 and not self.system.claims_of_kind(ClaimKind.CONSTRAINT):
             # Step claims were checked in every order; the reduction preserves reachable states.
-            self.solver.add(self.unrolling.at(self.order, length - 2))
-        return unknown or self._ask_of_states(length)
+            self.solver.add(self.unrolling.at_frame(self.reduction_constraint, length - 2))
+        return unknown or self._check_state_queries(length)
 
-    def _ask_of_states(self, length: int) -> Unknown | None:
+    def _check_state_queries(self, length: int) -> Unknown | None:
         """Check state queries and step errors in one solver call, which is usually unsat."""
-        while not self.is_over:
-            selected = [each for each in self.open if not each.over_steps]
-            any_query = disj_all(self._formula(each, length) for each in selected)
-            match self.solver.check(disj(any_query, self._raises(length))):
+        while not self.should_stop:
+            selected = [each for each in self.pending if not each.over_steps]
+            any_query = disj_all(self._encode_query(each, length) for each in selected)
+            match self.solver.check(disj(any_query, self._encode_step_error(length))):
                 case Unsat():
                     self.solver.add(neg(any_query))
-                    self.quiet = length
+                    self.error_free_depth = length
                     return None
                 case Unknown() as unknown:
                     return unknown
                 case Sat(model):
-                    if not self._keep_all(selected, model, length):
-                        return self._ask(length, over_steps=False)  # a step raises
+                    if not self._record_satisfied_queries(selected, model, length):
+                        return self._check_queries(length, over_steps=False)  # a step raises
         return None
 
-    def _raises(self, length: int) -> Formula:
+    def _encode_step_error(self, length: int) -> Formula:
         if self.has_error:
             return False
-        return conj(self.unrolling.within(length), self.unrolling.at(self.system.raises, length))
+        return conj(
+            self.unrolling.constraints_at(length),
+            self.unrolling.at_frame(self.system.raises, length),
+        )
 
     @cached_property
-    def order(self) -> Formula:
+    def reduction_constraint(self) -> Formula:
         """The partial-order reduction constraint on two consecutive steps."""
         return peephole_constraint(self.system)
 
-    def _ask(self, length: int, *, over_steps: bool) -> Unknown | None:
-        while not self.is_over and (
-            selected := [each for each in self.open if each.over_steps is over_steps]
+    def _check_queries(self, length: int, *, over_steps: bool) -> Unknown | None:
+        while not self.should_stop and (
+            selected := [each for each in self.pending if each.over_steps is over_steps]
         ):
             # One call for all queries, since it is usually unsat.
-            any_query = disj_all(self._formula(each, length) for each in selected)
+            any_query = disj_all(self._encode_query(each, length) for each in selected)
             match self.solver.check(any_query):
                 case Unknown() as unknown:
                     return unknown
@@ -167,92 +170,98 @@ class _Search:
                     self.solver.add(neg(any_query))
                     return None
                 case Sat(model):
-                    self._keep_all(selected, model, length)
+                    self._record_satisfied_queries(selected, model, length)
         return None
 
-    def ask_of_steps(self, length: int) -> Unknown | None:
+    def check_step_errors(self, length: int) -> Unknown | None:
         """Search for an evaluation error in step `length + 1`."""
-        if self.quiet == length:
+        if self.error_free_depth == length:
             return None
-        match self.solver.check(self._raises(length)):
+        match self.solver.check(self._encode_step_error(length)):
             case Sat(model):
-                self._keep_error(self.unrolling.trace(model, length + 1, _ERROR), None)
+                self._record_error(
+                    self.unrolling.decode_trace(model, length + 1, _ERROR_PLACEHOLDER), None
+                )
             case Unknown() as unknown:
                 return unknown
             case Unsat():
                 pass
         return None
 
-    def ask_of_start(self) -> Unknown | None:
+    def check_init(self) -> Unknown | None:
         """Search for an evaluation error in `@init`, then check that an initial state exists."""
-        raises = self.unrolling.at(self.system.start.raises, 0)
-        error = Trace((Step(None, (), (), None, _ERROR),))
+        raises = self.unrolling.at_frame(self.system.init_transition.raises, 0)
+        error = Trace((Step(None, (), (), None, _ERROR_PLACEHOLDER),))
         match self.solver.check(raises):
             case Sat():
-                self._keep_error(error, None)
+                self._record_error(error, None)
             case Unknown() as unknown:
                 return unknown
             case Unsat():
                 pass
-        self.solver.add(self.unrolling.at(self.system.init, 0))
+        self.solver.add(self.unrolling.at_frame(self.system.init, 0))
         match self.solver.check():
             case Unsat():
                 self.is_empty = True
-                if not self.broken:
-                    self._keep_error(Trace((NO_INITIAL_STATE,)), None)
+                if not self.counterexamples:
+                    self._record_error(Trace((NO_INITIAL_STATE,)), None)
             case Unknown() as unknown:
                 return unknown
             case _:
                 pass
         return None
 
-    def _formula(self, query: _Query, length: int) -> Formula:
-        return disj_all(formula for _, formula in self._ways(query, length))
+    def _encode_query(self, query: _Query, length: int) -> Formula:
+        return disj_all(formula for _, formula in self._encode_query_cases(query, length))
 
-    def _ways(self, query: _Query, length: int) -> list[tuple[Binding, Formula]]:
+    def _encode_query_cases(self, query: _Query, length: int) -> list[tuple[Binding, Formula]]:
         frame = length - 1 if query.over_steps else length
-        within = self.unrolling.within(length) if query.is_end else True
-        cases = ((binding, self.unrolling.at(case, frame)) for binding, case in query.ways)
+        within = self.unrolling.constraints_at(length) if query.needs_constraints else True
+        cases = ((binding, self.unrolling.at_frame(case, frame)) for binding, case in query.cases)
         return [(binding, conj(within, case)) for binding, case in cases]
 
-    def _keep_all(self, selected: list[_Query], model: Term, length: int) -> bool:
+    def _record_satisfied_queries(self, selected: list[_Query], model: Term, length: int) -> bool:
         """Record every query that `model` satisfies; return whether there was one."""
-        pending_before = len(self.open)
+        pending_before = len(self.pending)
         for each in selected:
-            true = [b for b, case in self._ways(each, length) if is_true_in(model, case)]
+            true = [
+                b for b, case in self._encode_query_cases(each, length) if is_true_in(model, case)
+            ]
             if true:
-                self._keep(each, self.unrolling.trace(model, length), true[0])
-        return len(self.open) < pending_before
+                self._record_trace(each, self.unrolling.decode_trace(model, length), true[0])
+        return len(self.pending) < pending_before
 
-    def _keep(self, query: _Query, trace: Trace, binding: Binding) -> None:
-        self.open.remove(query)
+    def _record_trace(self, query: _Query, trace: Trace, binding: Binding) -> None:
+        self.pending.remove(query)
         if query.kind is ClaimKind.COVER:
-            self.reached.append(CoverWitness(query.name, trace, binding))
+            self.witnesses.append(CoverWitness(query.name, trace, binding))
             # A reached cover is no longer evaluated, so its errors no longer count.
-            self.open = [each for each in self.open if each.raiser != query.name]
+            self.pending = [each for each in self.pending if each.raiser != query.name]
         elif query.raiser is None:
-            self.broken.append(Counterexample(query.name, query.kind, trace, binding))
+            self.counterexamples.append(Counterexample(query.name, query.kind, trace, binding))
         else:
-            self._keep_error(trace, query.raiser, binding)
+            self._record_error(trace, query.raiser, binding)
 
-    def _keep_error(self, trace: Trace, raiser: str | None, binding: Binding = ()) -> None:
+    def _record_error(self, trace: Trace, raiser: str | None, binding: Binding = ()) -> None:
         """Record at most one evaluation error per claim, and one for all actions together."""
-        if not any(each.kind is _EVALUATION and each.raiser == raiser for each in self.broken):
+        if not any(
+            each.kind is _EVALUATION and each.raiser == raiser for each in self.counterexamples
+        ):
             name = _EVALUATION.value
-            self.broken.append(Counterexample(name, _EVALUATION, trace, binding, raiser))
+            self.counterexamples.append(Counterexample(name, _EVALUATION, trace, binding, raiser))
 
     @property
-    def is_over(self) -> bool:
+    def should_stop(self) -> bool:
         """Whether a violation has ended the search."""
-        return bool(self.broken) and not self.keep_going
+        return bool(self.counterexamples) and not self.keep_going
 
     @property
     def has_error(self) -> bool:
         """Whether an evaluation error has been found."""
-        return any(each.kind is _EVALUATION for each in self.broken)
+        return any(each.kind is _EVALUATION for each in self.counterexamples)
 
 
-def explore(
+def run_bmc(
     system: TransitionSystem,
     options: BmcOptions,
     deadline: Deadline,
@@ -263,13 +272,13 @@ def explore(
 
     `on_depth` is called before each length is searched; `check_cancelled` may cancel the search.
     """
-    queries, unchecked = _questions(system, options.names)
+    queries, unchecked = _build_queries(system, options.names)
     unrolling = Unrolling(system)
     solver = Solver(deadline, finite=True)
-    search = _Search(system, unrolling, solver, queries, options.keep_going)
+    search = _BmcSearch(system, unrolling, solver, queries, options.keep_going)
     try:
-        with translate_z3_errors(deadline.is_full):
-            unknown, complete = _deepen(search, options, on_depth, check_cancelled)
+        with translate_z3_errors(deadline.is_out_of_memory):
+            unknown, complete = _search_to_depth(search, options, on_depth, check_cancelled)
     except CancelledError as error:
         unknown, complete = Unknown(error.reason, ""), False
     except MemoryError:
@@ -280,21 +289,21 @@ def explore(
     if unknown is not None:
         stopped = unknown.reason
     elif not complete:
-        stopped = Reason.STOPPED if search.is_over else Reason.DEPTH
+        stopped = Reason.STOPPED if search.should_stop else Reason.DEPTH
     return BmcResult(
         depth=search.depth,
         complete=complete,
         is_empty=search.is_empty,
         stopped=stopped,
-        says="" if unknown is None else unknown.says,
-        broken=tuple(search.broken),
-        reached=tuple(search.reached),
-        unasked=unchecked,
+        solver_message="" if unknown is None else unknown.message,
+        counterexamples=tuple(search.counterexamples),
+        witnesses=tuple(search.witnesses),
+        unchecked=unchecked,
     )
 
 
-def _deepen(
-    search: _Search,
+def _search_to_depth(
+    search: _BmcSearch,
     options: BmcOptions,
     on_depth: Callable[[int], None],
     check_cancelled: CancellationCheck,
@@ -302,29 +311,31 @@ def _deepen(
     """Return why the search was cut short, if it was, and whether no longer trace exists."""
     system, unrolling = search.system, search.unrolling
     was_pruned = False
-    unknown = search.ask_of_start()
+    unknown = search.check_init()
     if search.is_empty:
         return None, True
     for length in range(options.depth + 1):
         on_depth(length)
-        unknown = unknown or search.ask(length)
+        unknown = unknown or search.check_depth(length)
         if unknown is not None:
             return unknown, False
-        if search.is_over:
+        if search.should_stop:
             break
         search.depth = length
         if length == options.depth:
             break
         check_cancelled()
-        outside = search.solver.check(neg(unrolling.within(length)))
+        outside = search.solver.check(neg(unrolling.constraints_at(length)))
         if isinstance(outside, Unknown):
             return outside, False
         was_pruned = was_pruned or isinstance(outside, Sat)
-        unknown = search.ask_of_steps(length)
-        if search.is_over:
+        unknown = search.check_step_errors(length)
+        if search.should_stop:
             break
         check_cancelled()
-        search.solver.add(conj(unrolling.within(length), unrolling.at(system.step, length)))
+        search.solver.add(
+            conj(unrolling.constraints_at(length), unrolling.at_frame(system.step, length))
+        )
         check_cancelled()
         answer = unknown or search.solver.check()
         if isinstance(answer, Unknown):
@@ -334,7 +345,7 @@ def _deepen(
     return None, False
 
 
-def _questions(
+def _build_queries(
     system: TransitionSystem, names: frozenset[str] | None
 ) -> tuple[list[_Query], tuple[str, ...]]:
     """Return the queries for the selected claims, and the unencodable implicit claims."""
@@ -347,7 +358,7 @@ def _questions(
         if not is_constraint and names is not None and claim.name not in names:
             continue
         is_cover = claim.kind is ClaimKind.COVER
-        if raises := encoded.raising:
+        if raises := encoded.error_cases:
             name = _EVALUATION.value
             queries.append(_Query(name, _EVALUATION, raises, claim.over_steps, claim.name))
         if not is_constraint:
@@ -370,19 +381,19 @@ def _deadlock_query(system: TransitionSystem, names: frozenset[str] | None) -> l
 
     Raises: `EncodingError` if the actions have too many arguments and choices to enumerate.
     """
-    finals = system.of_kind(ClaimKind.FINAL)
-    raising = [(each, each.raising) for each in finals]
+    finals = system.claims_of_kind(ClaimKind.FINAL)
+    raising = [(each, each.error_cases) for each in finals]
     is_selected = names is None or ClaimKind.DEADLOCK.value in names
     if not is_selected and not any(cases for _, cases in raising):
         return []
-    final = disj_all(each.everywhere for each in finals)
+    final = disj_all(each.holds_for_all_bindings for each in finals)
     deadlocked = conj(neg(final), system.is_deadlocked)
     queries = [
         _Query(
             _EVALUATION.value,
             _EVALUATION,
             tuple((binding, conj(deadlocked, case)) for binding, case in cases),
-            is_end=True,
+            needs_constraints=True,
             raiser=each.claim.name,
         )
         for each, cases in raising
@@ -392,5 +403,5 @@ def _deadlock_query(system: TransitionSystem, names: frozenset[str] | None) -> l
         raised = disj_all(case for _, cases in raising for _, case in cases)
         deadlock = conj(deadlocked, neg(raised))
         kind = ClaimKind.DEADLOCK
-        queries.append(_Query(kind.value, kind, (((), deadlock),), is_end=True))
+        queries.append(_Query(kind.value, kind, (((), deadlock),), needs_constraints=True))
     return queries

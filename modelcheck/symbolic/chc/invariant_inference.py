@@ -15,30 +15,34 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.chc.linear_invariants import AuxiliaryInvariants, auxiliary_invariants
 from modelcheck.symbolic.chc.preprocessing import RuleSystem, candidate_invariants, simplify_system
 from modelcheck.symbolic.chc.python_printer import to_python
-from modelcheck.symbolic.chc.spacer import Safe, Unsafe, query_for, search
+from modelcheck.symbolic.chc.spacer import Safe, Unsafe, build_chc_query, solve_chc
 from modelcheck.symbolic.chc.variable_names import SourceNames, source_names
 from modelcheck.symbolic.induction.k_induction import (
     Goal,
     ProofContext,
     Proved,
     Refuted,
+    find_counterexample,
     houdini,
-    prove,
-    refute,
+    prove_by_induction,
 )
-from modelcheck.symbolic.smt.linear_arithmetic import ConstraintKind, atoms, constraint_of
+from modelcheck.symbolic.smt.linear_arithmetic import (
+    ConstraintKind,
+    formula_atoms,
+    to_linear_constraint,
+)
 from modelcheck.symbolic.smt.simplification import junction_operands, to_nnf
 from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, conj_all, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 
-_SIZES: Final = (4, 7, 10, 20)
+_PARAMETER_BOUNDS: Final = (4, 7, 10, 20)
 """Upper bounds on symbolic parameters, tried in order: small counterexamples are easier to read."""
-_LONGEST: Final = 40
+_MAX_TRACE_LENGTH: Final = 40
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Invariant:
+class InferredInvariant:
     """Conjuncts that, with `implied`, are inductive and imply the goal.
 
     Each conjunct's name is its Python source.  `implied` holds the built-in invariants: dict
@@ -51,14 +55,14 @@ class Invariant:
     """The Spacer configuration that found the invariant; `None` if Spacer was not needed."""
 
 
-InferenceResult: TypeAlias = Invariant | Refuted | Unknown
+InferenceResult: TypeAlias = InferredInvariant | Refuted | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class InferenceContext:
     """The goal-independent preprocessing of a system for invariant inference."""
 
-    theory: ProofContext
+    context: ProofContext
     rules: RuleSystem
     names: SourceNames
 
@@ -74,44 +78,46 @@ def prepare_inference(context: ProofContext) -> InferenceContext:
     candidates = list(candidate_invariants(rules))
     inductive, _ = houdini(context, [*auxiliary.all, *candidates])
     others = tuple(each for each in candidates if each in inductive)
-    return InferenceContext(context, rules.assuming(others), names)
+    return InferenceContext(context, rules.with_invariants(others), names)
 
 
 def infer_invariant(inference: InferenceContext, goal: Goal, deadline: Deadline) -> InferenceResult:
     """Find an inductive invariant that implies `goal`, or a counterexample, before the deadline."""
-    context = replace(inference.theory, clock=deadline)
-    auxiliary = inference.rules.facts.all
-    proof = prove(replace(context, known=auxiliary), goal, 1)
+    context = replace(inference.context, deadline=deadline)
+    auxiliary = inference.rules.invariants.all
+    proof = prove_by_induction(replace(context, invariants=auxiliary), goal, 1)
     if isinstance(proof, Refuted | Unknown):
         return proof
     if isinstance(proof, Proved):
-        return _validate(inference, context, goal, conj(), None)
-    answer = search(query_for(inference.rules, goal), deadline)
+        return _validate_and_minimise(inference, context, goal, conj(), None)
+    answer = solve_chc(build_chc_query(inference.rules, goal), deadline)
     match answer:
         case Safe(invariant, options):
-            return _validate(inference, context, goal, invariant, options)
+            return _validate_and_minimise(inference, context, goal, invariant, options)
         case Unsafe():
-            return _run(context, goal)
+            return _find_small_counterexample(context, goal)
         case Unknown():
             return answer
 
 
-def _run(context: ProofContext, goal: Goal) -> InferenceResult:
+def _find_small_counterexample(context: ProofContext, goal: Goal) -> InferenceResult:
     """Find by BMC the counterexample that Spacer reported, preferring small parameters."""
-    bounds = _SIZES if context.system.unknowns else ()
+    bounds = _PARAMETER_BOUNDS if context.system.parameters else ()
     for bound in bounds:
-        small = conj_all(each <= bound for each in context.system.unknowns.values())
-        refuted = refute(
-            replace(context, assumed=conj_all((context.assumed, small))), goal, _LONGEST
+        small = conj_all(each <= bound for each in context.system.parameters.values())
+        refuted = find_counterexample(
+            replace(context, assumptions=conj_all((context.assumptions, small))),
+            goal,
+            _MAX_TRACE_LENGTH,
         )
         if refuted is not None:
             return refuted
-    refuted = refute(context, goal, _LONGEST)
-    message = f"a counterexample exists, but none was found within {_LONGEST} steps"
+    refuted = find_counterexample(context, goal, _MAX_TRACE_LENGTH)
+    message = f"a counterexample exists, but none was found within {_MAX_TRACE_LENGTH} steps"
     return Unknown(Reason.UNKNOWN, message) if refuted is None else refuted
 
 
-def _validate(
+def _validate_and_minimise(
     inference: InferenceContext,
     context: ProofContext,
     goal: Goal,
@@ -119,9 +125,9 @@ def _validate(
     options: str | None,
 ) -> InferenceResult:
     """Print an invariant as Python, re-prove it by induction and drop redundant conjuncts."""
-    auxiliary = inference.rules.facts
+    auxiliary = inference.rules.invariants
     try:
-        candidates = _conjuncts(inference, auxiliary, invariant)
+        candidates = _printable_conjuncts(inference, auxiliary, invariant)
     except EncodingError as error:
         return Unknown(Reason.UNKNOWN, f"cannot express {error} in the spec language")
     proved = _inductive_subset(context, goal, auxiliary.implied, candidates)
@@ -129,40 +135,47 @@ def _validate(
         return Unknown(Reason.UNKNOWN, "the inferred invariant failed the induction recheck")
     for each in candidates:
         fewer = [other for other in proved if other is not each and other not in auxiliary.implied]
-        if each in proved and not context.clock.is_over:
+        if each in proved and not context.deadline.has_expired:
             proved = _inductive_subset(context, goal, auxiliary.implied, fewer) or proved
     implied = tuple(each for each in proved if each in auxiliary.implied)
-    return Invariant(tuple(each for each in proved if each not in implied), implied, options)
+    return InferredInvariant(
+        tuple(each for each in proved if each not in implied), implied, options
+    )
 
 
-def _conjuncts(
+def _printable_conjuncts(
     inference: InferenceContext, auxiliary: AuxiliaryInvariants, invariant: Formula
 ) -> list[Goal]:
     """Return the conjuncts as goals named by their Python source, likeliest redundant first."""
-    inferred = junction_operands(to_nnf(inference.rules.shortened(invariant)), of_and=True)
-    others = [each.formula for each in (*auxiliary.fixed, *auxiliary.others, *auxiliary.balances)]
+    inferred = junction_operands(to_nnf(inference.rules.simplify(invariant)), conjunction=True)
+    others = [
+        each.formula
+        for each in (*auxiliary.constant_bits, *auxiliary.others, *auxiliary.place_invariants)
+    ]
     printed = (
-        to_python(_plainer(inference, each), inference.names) for each in (*others, *inferred)
+        to_python(_tighten_to_equalities(inference, each), inference.names)
+        for each in (*others, *inferred)
     )
     return list({each.text: Goal(each.text, each.formula) for each in printed}.values())
 
 
-def _plainer(inference: InferenceContext, formula: Formula) -> Formula:
+def _tighten_to_equalities(inference: InferenceContext, formula: Formula) -> Formula:
     """Rewrite `x <= 0` as `x == 0` where the field's bounds imply `x >= 0`."""
     if isinstance(formula, bool):
         return formula
-    solver = inference.theory.solver()
+    solver = inference.context.make_solver()
     solver.add(
-        inference.theory.system.domain, *(each.formula for each in inference.rules.facts.implied)
+        inference.context.system.domain,
+        *(each.formula for each in inference.rules.invariants.implied),
     )
     pairs: list[tuple[Term, Term]] = []
-    for atom in atoms(formula):
-        constraint = constraint_of(atom)
-        if constraint is None or len(constraint.sum.parts) > 1:
+    for atom in formula_atoms(formula):
+        constraint = to_linear_constraint(atom)
+        if constraint is None or len(constraint.lhs.summands) > 1:
             continue
         for each in (constraint, constraint.negation):
-            if each.sign is ConstraintKind.AT_LEAST_ZERO and each.sum.number == 0:
-                zero = each.sum.term == 0
+            if each.kind is ConstraintKind.AT_LEAST_ZERO and each.lhs.constant == 0:
+                zero = each.lhs.term == 0
                 equality = zero if each is constraint else z3.Not(zero)
                 if isinstance(solver.check(atom != equality), Unsat):
                     pairs.append((atom, equality))
@@ -174,5 +187,5 @@ def _inductive_subset(
 ) -> list[Goal] | None:
     """Return the largest inductive subset if it implies `goal`, else `None`."""
     inductive, _ = houdini(context, [*implied, *conjuncts])
-    proof = prove(replace(context, known=inductive), goal, 1)
+    proof = prove_by_induction(replace(context, invariants=inductive), goal, 1)
     return list(inductive) if isinstance(proof, Proved) else None

@@ -16,8 +16,8 @@ from fractions import Fraction
 from math import lcm
 
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
-from modelcheck.symbolic.induction.k_induction import Goal, ProofContext, houdini, lemmas
-from modelcheck.symbolic.smt.linear_arithmetic import LinearTerm, linearise, number_sum
+from modelcheck.symbolic.induction.k_induction import Goal, ProofContext, candidate_lemmas, houdini
+from modelcheck.symbolic.smt.linear_arithmetic import LinearTerm, constant_term, linearise
 from modelcheck.symbolic.smt.terms import Term, neg, z3
 from modelcheck.symbolic.values.flattening import BoolLeaf
 
@@ -29,9 +29,9 @@ class AuxiliaryInvariants:
     `solved` pairs each such variable with its value in terms of the other current-state variables.
     """
 
-    fixed: tuple[Goal, ...]
+    constant_bits: tuple[Goal, ...]
     implied: tuple[Goal, ...]
-    balances: tuple[Goal, ...]
+    place_invariants: tuple[Goal, ...]
     solved: tuple[tuple[Term, Term], ...]
     others: tuple[Goal, ...] = ()
     """Further invariants, such as guessed candidates that proved inductive."""
@@ -39,37 +39,44 @@ class AuxiliaryInvariants:
     @property
     def all(self) -> tuple[Goal, ...]:
         """Every invariant."""
-        return (*self.implied, *self.fixed, *self.balances, *self.others)
+        return (*self.implied, *self.constant_bits, *self.place_invariants, *self.others)
 
 
 def auxiliary_invariants(context: ProofContext) -> AuxiliaryInvariants:
     """Derive and prove auxiliary invariants, without using the spec's lemmas."""
     system = context.system
-    fixed = [goal for each in system.variables for goal in _fixed(each.leaf, each.now)]
+    fixed = [
+        goal
+        for each in system.variables
+        for goal in _constant_bit_candidates(each.leaf, each.current)
+    ]
     declared = {each.claim.name for each in system.claims}
-    implied = [each for each in lemmas(system) if each.name not in declared]
+    implied = [each for each in candidate_lemmas(system) if each.name not in declared]
     inductive, _ = houdini(context, [*fixed, *implied])
-    values = _values([each for each in inductive if each in fixed])
+    values = _constant_bit_values([each for each in inductive if each in fixed])
     candidates = list(_place_invariants(system, values))
     inductive, _ = houdini(context, [*fixed, *implied, *(each.goal for each in candidates)])
     constant_bits = [each for each in fixed if each in inductive]
     proved = [each for each in candidates if each.goal in inductive]
     solutions = [each.solution for each in proved]
     return AuxiliaryInvariants(
-        fixed=tuple(constant_bits),
+        constant_bits=tuple(constant_bits),
         implied=tuple(each for each in implied if each in inductive),
-        balances=tuple(each.goal for each in proved),
-        solved=(*_values(constant_bits), *(each for each in solutions if each is not None)),
+        place_invariants=tuple(each.goal for each in proved),
+        solved=(
+            *_constant_bit_values(constant_bits),
+            *(each for each in solutions if each is not None),
+        ),
     )
 
 
-def _fixed(leaf: object, now: Term) -> Iterator[Goal]:
+def _constant_bit_candidates(leaf: object, now: Term) -> Iterator[Goal]:
     if isinstance(leaf, BoolLeaf):
         yield Goal(leaf.name, now)
         yield Goal(f"not {leaf.name}", neg(now))
 
 
-def _values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
+def _constant_bit_values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
     return [
         (goal.formula.arg(0), z3.BoolVal(False))  # `z3.substitute` needs z3 values
         if z3.is_not(goal.formula)
@@ -79,7 +86,7 @@ def _values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Balance:
+class _PlaceInvariant:
     goal: Goal
     solution: tuple[Term, Term] | None
     """A variable that the equation eliminates, and its value; `None` if that is not integral."""
@@ -87,39 +94,46 @@ class _Balance:
 
 def _place_invariants(
     system: TransitionSystem, values: list[tuple[Term, Term]]
-) -> Iterator[_Balance]:
+) -> Iterator[_PlaceInvariant]:
     """Yield a basis of the linear equations that every transition preserves, in echelon form."""
 
     def simplified(term: Term) -> LinearTerm:
         return linearise(z3.simplify(z3.substitute(term, *values)))
 
     initial_values = {
-        index: simplified(after) for index, after in _integers(system, system.start.after)
+        index: simplified(after)
+        for index, after in _integer_updates(system, system.init_transition.updates)
     }
     changes: list[Mapping[int, LinearTerm]] = []
     for transition in system.transitions:
-        after = dict(_integers(system, transition.after))
-        now = {index: linearise(system.variables[index].now) for index in after}
+        after = dict(_integer_updates(system, transition.updates))
+        now = {index: linearise(system.variables[index].current) for index in after}
         changes.append(
             {index: simplified(term).plus(now[index], -1) for index, term in after.items()}
         )
-    choices = {term for each in system.start.inputs for term in [each.term.get_id()]}
+    choices = {term for each in system.init_transition.inputs for term in [each.term.get_id()]}
     counters = [
         index
         for index, start in initial_values.items()
         if _is_counter(system, start, choices)
-        and all(not each[index].parts for each in changes if index in each)
+        and all(not each[index].summands for each in changes if index in each)
     ]
-    rows = [[each[index].number if index in each else 0 for index in counters] for each in changes]
+    rows = [
+        [each[index].constant if index in each else 0 for index in counters] for each in changes
+    ]
     rows += [
         [_coefficient(initial_values[index], choice) for index in counters]
         for choice in sorted(choices)
     ]
     for weights in _null_space(rows, len(counters)):
-        yield _balance(system, dict(zip(counters, weights, strict=True)), initial_values)
+        yield _make_place_invariant(
+            system, dict(zip(counters, weights, strict=True)), initial_values
+        )
 
 
-def _integers(system: TransitionSystem, after: Sequence[Term | None]) -> Iterator[tuple[int, Term]]:
+def _integer_updates(
+    system: TransitionSystem, after: Sequence[Term | None]
+) -> Iterator[tuple[int, Term]]:
     for index, (variable, term) in enumerate(zip(system.variables, after, strict=True)):
         if term is not None and not isinstance(variable.leaf, BoolLeaf):
             yield index, term
@@ -127,30 +141,30 @@ def _integers(system: TransitionSystem, after: Sequence[Term | None]) -> Iterato
 
 def _is_counter(system: TransitionSystem, start: LinearTerm, choices: set[int]) -> bool:
     """Return whether an initial value is linear in the symbolic parameters and choices."""
-    unknown = {each.get_id() for each in system.unknowns.values()}
-    return all(key in unknown | choices for key in start.parts)
+    unknown = {each.get_id() for each in system.parameters.values()}
+    return all(key in unknown | choices for key in start.summands)
 
 
 def _coefficient(start: LinearTerm, choice: int) -> int:
-    return start.parts[choice][1] if choice in start.parts else 0
+    return start.summands[choice][1] if choice in start.summands else 0
 
 
-def _balance(
+def _make_place_invariant(
     system: TransitionSystem, weights: dict[int, int], initial_values: Mapping[int, LinearTerm]
-) -> _Balance:
+) -> _PlaceInvariant:
     used = {index: weight for index, weight in weights.items() if weight}
-    left, right = number_sum(0), number_sum(0)
+    left, right = constant_term(0), constant_term(0)
     for index, weight in used.items():
-        left = left.plus(linearise(system.variables[index].now), weight)
+        left = left.plus(linearise(system.variables[index].current), weight)
         right = right.plus(initial_values[index], weight)
     names = " + ".join(system.variables[index].leaf.name for index in used)
     goal = Goal(f"balance of {names}", left.term == right.term)
     first, weight = next(iter(used.items()))
     if abs(weight) != 1:
-        return _Balance(goal, None)
-    now = system.variables[first].now
+        return _PlaceInvariant(goal, None)
+    now = system.variables[first].current
     rest = right.plus(left.plus(linearise(now), -weight), -1)
-    return _Balance(goal, (now, rest.scaled(weight).term))
+    return _PlaceInvariant(goal, (now, rest.scaled(weight).term))
 
 
 def _null_space(rows: list[list[int]], width: int) -> list[list[int]]:
@@ -163,7 +177,7 @@ def _null_space(rows: list[list[int]], width: int) -> list[list[int]]:
         for pivot, row in zip(pivots, reduced, strict=True):
             vector[pivot] = -row[free]
         basis.append(vector)
-    return [_in_integers(each) for each in _row_echelon(basis)]
+    return [_clear_denominators(each) for each in _row_echelon(basis)]
 
 
 def _row_echelon(rows: list[list[Fraction]]) -> list[list[Fraction]]:
@@ -175,15 +189,15 @@ def _row_echelon(rows: list[list[Fraction]]) -> list[list[Fraction]]:
         if first is None:
             continue
         pivot = [each / first[column] for each in first]
-        rows = [_cleared(row, pivot, column) for row in rows if row is not first]
-        done = [*(_cleared(row, pivot, column) for row in done), pivot]
+        rows = [_eliminate_column(row, pivot, column) for row in rows if row is not first]
+        done = [*(_eliminate_column(row, pivot, column) for row in done), pivot]
     return done
 
 
-def _cleared(row: list[Fraction], pivot: list[Fraction], column: int) -> list[Fraction]:
+def _eliminate_column(row: list[Fraction], pivot: list[Fraction], column: int) -> list[Fraction]:
     return [each - row[column] * other for each, other in zip(row, pivot, strict=True)]
 
 
-def _in_integers(row: list[Fraction]) -> list[int]:
+def _clear_denominators(row: list[Fraction]) -> list[int]:
     common = lcm(*(each.denominator for each in row))
     return [int(each * common) for each in row]

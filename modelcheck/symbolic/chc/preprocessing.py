@@ -25,7 +25,7 @@ from modelcheck.symbolic.smt.terms import (
     conj_all,
     disj,
     disj_all,
-    fold_constant,
+    fold_bool_constant,
     z3,
 )
 
@@ -43,47 +43,49 @@ class Rule:
 class RuleSystem:
     """A system of guarded rules over the variables that were not eliminated."""
 
-    theory: ProofContext
-    facts: AuxiliaryInvariants
-    constants: tuple[Term, ...]
+    context: ProofContext
+    invariants: AuxiliaryInvariants
+    variables: tuple[Term, ...]
     start: Rule
     steps: tuple[Rule, ...]
     solver: Solver
     """Has the assumptions and auxiliary invariants asserted."""
-    plain: Callable[[Formula], Formula]
+    rewrite: Callable[[Formula], Formula]
     """Rewrites a formula over current and primed variables to use only the remaining ones."""
 
     @property
-    def known(self) -> Formula:
+    def known_invariant(self) -> Formula:
         """The conjunction of the domain constraint and all auxiliary invariants."""
-        return self.plain(conj(self.theory.system.domain, *(g.formula for g in self.facts.all)))
+        return self.rewrite(
+            conj(self.context.system.domain, *(g.formula for g in self.invariants.all))
+        )
 
-    def assuming(self, others: tuple[Goal, ...]) -> RuleSystem:
+    def with_invariants(self, others: tuple[Goal, ...]) -> RuleSystem:
         """Return the system with `others` as additional invariants.  Mutates the shared solver."""
-        invariants = replace(self.facts, others=others)
-        known = conj_all(self.plain(each.formula) for each in others)
+        invariants = replace(self.invariants, others=others)
+        known = conj_all(self.rewrite(each.formula) for each in others)
         self.solver.add(known)
-        return replace(self, facts=invariants)
+        return replace(self, invariants=invariants)
 
-    def shortened(self, formula: Formula) -> Formula:
+    def simplify(self, formula: Formula) -> Formula:
         """Rewrite `formula` over the remaining variables and simplify it in context."""
-        return simplify_in_context(self.plain(formula), self.solver)
+        return simplify_in_context(self.rewrite(formula), self.solver)
 
 
 def simplify_system(context: ProofContext, invariants: AuxiliaryInvariants) -> RuleSystem:
     """Convert a transition system to guarded rules, given its auxiliary invariants."""
     system = context.system
     solved = {now.get_id() for now, _ in invariants.solved}
-    remaining = [index for index, now in enumerate(system.now) if now.get_id() not in solved]
-    solver = Solver(context.clock, finite=False)
+    remaining = [index for index, now in enumerate(system.current) if now.get_id() not in solved]
+    solver = Solver(context.deadline, finite=False)
     rewrite = _make_simplifier(system, invariants)
     known = conj(system.domain, *(each.formula for each in invariants.all))
-    solver.add(context.assumed, rewrite(known))
+    solver.add(context.assumptions, rewrite(known))
 
     def after(step: Transition) -> tuple[tuple[Term, Term], ...]:
-        pairs = zip(system.now, step.after, strict=True)
+        pairs = zip(system.current, step.updates, strict=True)
         terms = [now if term is None else term for now, term in pairs]
-        return tuple((system.now[index], as_term(rewrite(terms[index]))) for index in remaining)
+        return tuple((system.current[index], as_term(rewrite(terms[index]))) for index in remaining)
 
     by_update: dict[tuple[int, ...], tuple[tuple[tuple[Term, Term], ...], list[Formula]]] = {}
     for each in system.transitions:
@@ -93,16 +95,16 @@ def simplify_system(context: ProofContext, invariants: AuxiliaryInvariants) -> R
             key = tuple(term.get_id() for _, term in changes)
             by_update.setdefault(key, (changes, []))[1].append(enabled)
     return RuleSystem(
-        theory=context,
-        facts=invariants,
-        constants=tuple(system.now[index] for index in remaining),
-        start=Rule(rewrite(system.start.enabled), after(system.start)),
+        context=context,
+        invariants=invariants,
+        variables=tuple(system.current[index] for index in remaining),
+        start=Rule(rewrite(system.init_transition.enabled), after(system.init_transition)),
         steps=tuple(
             Rule(simplify_in_context(disj_all(guards), solver), changes)
             for changes, guards in by_update.values()
         ),
         solver=solver,
-        plain=rewrite,
+        rewrite=rewrite,
     )
 
 
@@ -110,7 +112,7 @@ def _make_simplifier(
     system: TransitionSystem, invariants: AuxiliaryInvariants
 ) -> Callable[[Formula], Formula]:
     """Return a function that substitutes the eliminated variables and simplifies the result."""
-    after = Substitution(list(zip(system.now, system.primed, strict=True)))
+    after = Substitution(list(zip(system.current, system.primed, strict=True)))
     solved = Substitution(
         [*invariants.solved, *((after(a), after(b)) for a, b in invariants.solved)]
     )
@@ -118,7 +120,7 @@ def _make_simplifier(
     def rewrite(formula: Formula) -> Formula:
         if isinstance(formula, bool):
             return formula
-        return eliminate_division(fold_constant(z3.simplify(solved(formula))))
+        return eliminate_division(fold_bool_constant(z3.simplify(solved(formula))))
 
     return rewrite
 
@@ -130,28 +132,30 @@ def candidate_invariants(rules: RuleSystem) -> Iterator[Goal]:
     guard of a rule that changes it holds.  Another is the guard shifted by the rule's increments.
     """
     start = {now.get_id(): term for now, term in rules.start.after}
-    choices = {each.term.get_id() for each in rules.theory.system.start.inputs}
+    choices = {each.term.get_id() for each in rules.context.system.init_transition.inputs}
     for rule in rules.steps:
         changed = [(now, term) for now, term in rule.after if not now.eq(term)]
         pre_images = [(now, _pre_image(now, term)) for now, term in changed if not z3.is_bool(now)]
-        for each in _conditions(rule.enabled):
+        for each in _guard_subformulas(rule.enabled):
             if all(term is not None for _, term in pre_images):
-                yield Goal("bound", fold_constant(z3.simplify(z3.substitute(each, *pre_images))))
+                yield Goal(
+                    "bound", fold_bool_constant(z3.simplify(z3.substitute(each, *pre_images)))
+                )
             for now, _ in changed:
                 first = start[now.get_id()]
-                if not choices & set(linearise(first).parts if z3.is_int(first) else ()):
-                    yield Goal("guess", disj(fold_constant(z3.simplify(now == first)), each))
+                if not choices & set(linearise(first).summands if z3.is_int(first) else ()):
+                    yield Goal("guess", disj(fold_bool_constant(z3.simplify(now == first)), each))
 
 
-def _conditions(enabled: Formula) -> Iterator[Formula]:
-    for part in junction_operands(enabled, of_and=True):
+def _guard_subformulas(enabled: Formula) -> Iterator[Formula]:
+    for part in junction_operands(enabled, conjunction=True):
         if not isinstance(part, bool):
             yield part
-            options = junction_operands(part, of_and=False)
+            options = junction_operands(part, conjunction=False)
             yield from options if len(options) > 1 else ()
 
 
 def _pre_image(now: Term, after: Term) -> Term | None:
     """Return a counter's previous value in terms of `now`, if the step adds a constant to it."""
     change = linearise(after).plus(linearise(now), -1)
-    return None if change.parts else z3.simplify(now - change.number)
+    return None if change.summands else z3.simplify(now - change.constant)

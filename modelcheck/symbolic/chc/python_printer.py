@@ -15,9 +15,9 @@ from modelcheck.symbolic.smt.linear_arithmetic import (
     ConstraintKind,
     LinearConstraint,
     LinearTerm,
-    atoms,
-    constraint_of,
-    number_sum,
+    constant_term,
+    formula_atoms,
+    to_linear_constraint,
 )
 from modelcheck.symbolic.smt.simplification import junction_operands, to_nnf
 from modelcheck.symbolic.smt.terms import Formula, Term, as_term, conj, conj_all, disj, z3
@@ -40,8 +40,10 @@ def to_python(formula: Formula, names: SourceNames) -> PrintedFormula:
     Raises: `EncodingError` if it has no Python form, for example if it has quantifiers.
     """
     printer = _Printer(names)
-    ordered = printer.ordered(to_nnf(expand_enum_comparisons(formula, names)))
-    return PrintedFormula(printer.text(ordered), conj(ordered, printer.is_defined(ordered)))
+    ordered = printer.sort_operands(to_nnf(expand_enum_comparisons(formula, names)))
+    return PrintedFormula(
+        printer.print_formula(ordered), conj(ordered, printer.definedness_condition(ordered))
+    )
 
 
 def expand_enum_comparisons(formula: Formula, names: SourceNames) -> Formula:
@@ -49,43 +51,47 @@ def expand_enum_comparisons(formula: Formula, names: SourceNames) -> Formula:
     if isinstance(formula, bool):
         return formula
     pairs: list[tuple[Term, Term]] = []
-    for atom in atoms(formula):
-        enum_variables = [each for each in _constants(atom) if _members(each, names)]
-        if enum_variables and not _is_choice(atom):
-            pairs += [(each, _split(each, enum_variables, names)) for each in (z3.Not(atom), atom)]
+    for atom in formula_atoms(formula):
+        enum_variables = [each for each in _free_variables(atom) if _enum_members(each, names)]
+        if enum_variables and not _is_numeral_equality(atom):
+            pairs += [
+                (each, _split_on_enums(each, enum_variables, names))
+                for each in (z3.Not(atom), atom)
+            ]
     return z3.substitute(formula, *pairs)
 
 
-def _split(atom: Term, enum_variables: list[Term], names: SourceNames) -> Term:
+def _split_on_enums(atom: Term, enum_variables: list[Term], names: SourceNames) -> Term:
     """Case-split `atom` on every member of each enum variable."""
     if not enum_variables:
         return z3.simplify(atom)
     first, *others = enum_variables
-    count = len(_members(first, names))
+    count = len(_enum_members(first, names))
     cases = [
         z3.And(
-            first == index, _split(z3.substitute(atom, (first, z3.IntVal(index))), others, names)
+            first == index,
+            _split_on_enums(z3.substitute(atom, (first, z3.IntVal(index))), others, names),
         )
         for index in range(count)
     ]
     return z3.simplify(z3.Or(cases))
 
 
-def _is_choice(atom: Term) -> bool:
+def _is_numeral_equality(atom: Term) -> bool:
     """Return whether `atom` has the form `variable == numeral`."""
-    is_equal = _is_comparison(atom) and z3.is_eq(atom)
+    is_equal = _is_binary_application(atom) and z3.is_eq(atom)
     return bool(is_equal and z3.is_const(atom.arg(0)) and z3.is_int_value(atom.arg(1)))
 
 
-def _members(term: Term, names: SourceNames) -> tuple[str, ...]:
+def _enum_members(term: Term, names: SourceNames) -> tuple[str, ...]:
     source = names.get(term.get_id())
     return () if source is None or source.members is None else source.members
 
 
-def _constants(term: Term) -> list[Term]:
+def _free_variables(term: Term) -> list[Term]:
     if z3.is_const(term):
         return [] if z3.is_int_value(term) else [term]
-    every = [each for part in term.children() for each in _constants(part)]
+    every = [each for part in term.children() for each in _free_variables(part)]
     return list({each.get_id(): each for each in every}.values())
 
 
@@ -95,94 +101,101 @@ class _Printer:
 
     names: SourceNames
 
-    def ordered(self, formula: Formula) -> Formula:
+    def sort_operands(self, formula: Formula) -> Formula:
         """Sort the operands of each junction for readability: numeric comparisons first."""
         if isinstance(formula, bool):
             return formula
         for of_and in (True, False):
-            parts = junction_operands(formula, of_and=of_and)
+            parts = junction_operands(formula, conjunction=of_and)
             if len(parts) > 1:
-                parts = sorted(map(self.ordered, parts), key=self._rank)
+                parts = sorted(map(self.sort_operands, parts), key=self._sort_key)
                 return z3.And(parts) if of_and else z3.Or(parts)
         return formula
 
-    def _rank(self, formula: Formula) -> tuple[int, int, str]:
+    def _sort_key(self, formula: Formula) -> tuple[int, int, str]:
         is_junction = z3.is_and(formula) or z3.is_or(formula)
-        text = self.text(formula)
+        text = self.print_formula(formula)
         if is_junction:
             return (2, len(text), text)
-        constraint = constraint_of(_bare(formula))
-        parts = 0 if constraint is None else len(constraint.sum.parts)
+        constraint = to_linear_constraint(_strip_negation(formula))
+        parts = 0 if constraint is None else len(constraint.lhs.summands)
         return (0 if constraint else 1, parts, text)
 
-    def text(self, formula: Formula) -> str:
+    def print_formula(self, formula: Formula) -> str:
         """Print a formula as Python."""
         if isinstance(formula, bool):
             return str(formula)
         for of_and, operator in ((True, " and "), (False, " or ")):
-            parts = junction_operands(formula, of_and=of_and)
+            parts = junction_operands(formula, conjunction=of_and)
             if len(parts) > 1:
-                return operator.join(self._inner(each) for each in parts)
-        return self._literal(_bare(formula), positive=not z3.is_not(formula))
+                return operator.join(self._print_operand(each) for each in parts)
+        return self._print_literal(_strip_negation(formula), positive=not z3.is_not(formula))
 
-    def _inner(self, formula: Formula) -> str:
-        text = self.text(formula)
+    def _print_operand(self, formula: Formula) -> str:
+        text = self.print_formula(formula)
         return f"({text})" if z3.is_and(formula) or z3.is_or(formula) else text
 
-    def _literal(self, atom: Term, *, positive: bool) -> str:
+    def _print_literal(self, atom: Term, *, positive: bool) -> str:
         if z3.is_true(atom) or z3.is_false(atom):
             return str(bool(z3.is_true(atom)) == positive)
         source = self.names.get(atom.get_id())
         if source is not None:
             return source.text if positive else source.negation or f"not {source.text}"
-        if _is_comparison(atom) and z3.is_bool(atom.arg(0)):
-            left, right = (self._inner(to_nnf(each)) for each in atom.children())
+        if _is_binary_application(atom) and z3.is_bool(atom.arg(0)):
+            left, right = (self._print_operand(to_nnf(each)) for each in atom.children())
             return f"({left}) {'==' if positive else '!='} ({right})"
-        if _is_choice(atom) and _members(atom.arg(0), self.names):
+        if _is_numeral_equality(atom) and _enum_members(atom.arg(0), self.names):
             pick = self.names[atom.arg(0).get_id()]
-            member = _members(atom.arg(0), self.names)[int(atom.arg(1).as_long())]
+            member = _enum_members(atom.arg(0), self.names)[int(atom.arg(1).as_long())]
             return f"{pick.text} {'is' if positive else 'is not'} {member}"
-        constraint = constraint_of(atom)
+        constraint = to_linear_constraint(atom)
         if constraint is None:
             raise _unprintable_error(atom)
-        return self._comparison(constraint if positive else constraint.negation)
+        return self._print_comparison(constraint if positive else constraint.negation)
 
-    def _comparison(self, constraint: LinearConstraint) -> str:
+    def _print_comparison(self, constraint: LinearConstraint) -> str:
         """Print a linear constraint with negative terms moved to the other side."""
-        parts, number = constraint.sum.parts, constraint.sum.number
+        parts, number = constraint.lhs.summands, constraint.lhs.constant
         left = LinearTerm({key: each for key, each in parts.items() if each[1] > 0}, 0)
         right = LinearTerm({key: (t, -n) for key, (t, n) in parts.items() if n < 0}, 0)
-        operator = constraint.sign.value
+        operator = constraint.kind.value
         if operator == ConstraintKind.AT_LEAST_ZERO.value and number == -1:
             operator, number = ">", 0
-        left = left.plus(number_sum(max(number, 0)))
-        right = right.plus(number_sum(max(-number, 0)))
-        if self._states(left) == 0 and (self._states(right) or not left.parts):
+        left = left.plus(constant_term(max(number, 0)))
+        right = right.plus(constant_term(max(-number, 0)))
+        if self._count_state_terms(left) == 0 and (
+            self._count_state_terms(right) or not left.summands
+        ):
             left, right, operator = right, left, _SWAPPED_RELATION[operator]
-        return f"{self._sum(left)} {operator} {self._sum(right)}"
+        return f"{self._print_sum(left)} {operator} {self._print_sum(right)}"
 
-    def _states(self, side: LinearTerm) -> int:
+    def _count_state_terms(self, side: LinearTerm) -> int:
         """Count the terms that are state variables."""
-        return sum(not self._is_constant(term) for term, _ in side.parts.values())
+        return sum(not self._is_parameter(term) for term, _ in side.summands.values())
 
-    def _is_constant(self, term: Term) -> bool:
+    def _is_parameter(self, term: Term) -> bool:
         source = self.names.get(term.get_id())
         return source is not None and not source.text.startswith("self.")
 
-    def _sum(self, side: LinearTerm) -> str:
-        common = gcd(side.number, *(coefficient for _, coefficient in side.parts.values()))
-        if common > 1 and len(side.parts) > 1:
-            inner = LinearTerm({key: (t, n // common) for key, (t, n) in side.parts.items()}, 0)
-            return f"{common} * ({self._sum(inner.plus(number_sum(side.number // common)))})"
-        ordered = sorted(side.parts.values(), key=lambda part: self._is_constant(part[0]))
-        parts = [(coefficient, self._term(term)) for term, coefficient in ordered]
+    def _print_sum(self, side: LinearTerm) -> str:
+        common = gcd(side.constant, *(coefficient for _, coefficient in side.summands.values()))
+        if common > 1 and len(side.summands) > 1:
+            inner = LinearTerm({key: (t, n // common) for key, (t, n) in side.summands.items()}, 0)
+            return (
+                f"{common} * "
+                f"({self._print_sum(inner.plus(constant_term(side.constant // common)))})"
+            )
+        ordered = sorted(side.summands.values(), key=lambda part: self._is_parameter(part[0]))
+        parts = [(coefficient, self._print_term(term)) for term, coefficient in ordered]
         summands = [
             text if coefficient == 1 else f"{coefficient} * {text}"
-            for coefficient, text in self._added(parts)
+            for coefficient, text in self._fold_dict_sums(parts)
         ]
-        return " + ".join([*summands, *([str(side.number)] if side.number or not summands else [])])
+        return " + ".join(
+            [*summands, *([str(side.constant)] if side.constant or not summands else [])]
+        )
 
-    def _added(self, parts: list[tuple[int, str]]) -> list[tuple[int, str]]:
+    def _fold_dict_sums(self, parts: list[tuple[int, str]]) -> list[tuple[int, str]]:
         """Replace all values of a dict by `sum(...)` where they have the same coefficient."""
         tables = [each for each in self.names.values() if each.all_values_of is not None]
         for dict_source in dict.fromkeys(each.all_values_of for each in tables):
@@ -190,41 +203,44 @@ class _Printer:
             coefficient = next((number for number, text in parts if text == values[0]), 0)
             if len(values) > 1 and all((coefficient, text) in parts for text in values):
                 rest = [(number, text) for number, text in parts if text not in values]
-                return self._added([(coefficient, f"sum({dict_source}.values())"), *rest])
+                return self._fold_dict_sums([(coefficient, f"sum({dict_source}.values())"), *rest])
         return parts
 
-    def _term(self, term: Term) -> str:
+    def _print_term(self, term: Term) -> str:
         source = self.names.get(term.get_id())
         if source is not None:
             return source.text
         operator = "//" if z3.is_idiv(term) else "%" if z3.is_mod(term) else None
         if operator is None or not z3.is_int_value(term.arg(1)) or term.arg(1).as_long() <= 0:
             raise _unprintable_error(term)
-        constraint = constraint_of(term.arg(0) >= 0)
+        constraint = to_linear_constraint(term.arg(0) >= 0)
         if constraint is None:
             raise _unprintable_error(term)
-        return f"(({self._sum(constraint.sum)}) {operator} {term.arg(1).as_long()})"
+        return f"(({self._print_sum(constraint.lhs)}) {operator} {term.arg(1).as_long()})"
 
-    def is_defined(self, formula: Formula) -> Formula:
+    def definedness_condition(self, formula: Formula) -> Formula:
         """Encode that evaluating the printed formula, with short-circuiting, does not raise."""
         if isinstance(formula, bool):
             return True
         for of_and in (True, False):
-            first, *others = junction_operands(formula, of_and=of_and)
+            first, *others = junction_operands(formula, conjunction=of_and)
             if others:
                 rest = z3.And(others) if of_and else z3.Or(others)
                 rest = others[0] if len(others) == 1 else rest
                 skipped = z3.Not(first) if of_and else first
-                return conj(self.is_defined(first), disj(skipped, self.is_defined(rest)))
-        sources = [self.names.get(each.get_id()) for each in _constants(as_term(formula))]
-        return conj_all(bit for each in sources if each is not None for bit in each.there)
+                return conj(
+                    self.definedness_condition(first),
+                    disj(skipped, self.definedness_condition(rest)),
+                )
+        sources = [self.names.get(each.get_id()) for each in _free_variables(as_term(formula))]
+        return conj_all(bit for each in sources if each is not None for bit in each.presence_bits)
 
 
-def _bare(formula: Formula) -> Term:
+def _strip_negation(formula: Formula) -> Term:
     return formula.arg(0) if z3.is_not(formula) else formula
 
 
-def _is_comparison(atom: Term) -> bool:
+def _is_binary_application(atom: Term) -> bool:
     return bool(z3.is_app(atom) and atom.num_args() == 2)  # noqa: PLR2004  # a binary operator
 
 

@@ -32,7 +32,7 @@ PORTFOLIO: Final[Mapping[str, Mapping[str, bool]]] = {
 }
 """The Spacer configurations that race, by name."""
 
-_LONGEST_WAIT_S: Final = 0.5
+_POLL_INTERVAL_S: Final = 0.5
 _INTERRUPT_RETRY_S: Final = 0.05
 """How long to wait for z3 to react to an interrupt before repeating it."""
 
@@ -56,7 +56,7 @@ ChcResult: TypeAlias = Safe | Unsafe | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Query:
+class ChcQuery:
     """A CHC problem: whether the rules can reach a bad state."""
 
     reachable: Term
@@ -67,47 +67,49 @@ class Query:
     """The constants over which the rules are universally quantified."""
     rules: tuple[tuple[Term, Term], ...]
     """Pairs of head and body."""
-    wrong: Term
+    bad: Term
 
 
-def query_for(rules: RuleSystem, goal: Goal) -> Query:
+def build_chc_query(rules: RuleSystem, goal: Goal) -> ChcQuery:
     """Build the Horn clauses for the reachability of a violation of `goal`."""
-    context = rules.theory
-    system, unknowns = context.system, tuple(context.system.unknowns.values())
-    arguments = (*unknowns, *rules.constants)
+    context = rules.context
+    system, unknowns = context.system, tuple(context.system.parameters.values())
+    arguments = (*unknowns, *rules.variables)
     reachable = z3.Function("reachable", *(each.sort() for each in arguments), z3.BoolSort())
     # Repeating the known invariants in every body speeds up some queries greatly.
-    premise = conj(reachable(*arguments), context.assumed, rules.known)
+    premise = conj(reachable(*arguments), context.assumptions, rules.known_invariant)
 
     def head(rule: Rule) -> Term:
         return reachable(*unknowns, *(term for _, term in rule.after))
 
-    init = as_term(conj(context.assumed, rules.start.enabled))
+    init = as_term(conj(context.assumptions, rules.start.enabled))
     steps = [(head(each), as_term(conj(premise, each.enabled))) for each in rules.steps]
     bad = conj(system.step, neg(goal.formula)) if goal.over_steps else neg(goal.formula)
-    inputs = [each.term for step in (system.start, *system.transitions) for each in step.inputs]
-    free = (*arguments, *system.primed, *inputs, system.chosen)
-    return Query(
+    inputs = [
+        each.term for step in (system.init_transition, *system.transitions) for each in step.inputs
+    ]
+    free = (*arguments, *system.primed, *inputs, system.selector)
+    return ChcQuery(
         reachable=reachable,
         arguments=arguments,
         variables=tuple({each.get_id(): each for each in free}.values()),
         rules=((head(rules.start), init), *steps),
-        wrong=as_term(conj(premise, rules.shortened(bad))),
+        bad=as_term(conj(premise, rules.simplify(bad))),
     )
 
 
-def search(query: Query, deadline: Deadline) -> ChcResult:
+def solve_chc(query: ChcQuery, deadline: Deadline) -> ChcResult:
     """Solve the Horn clauses before the deadline.
 
     Which configuration answers first depends on timing, so the invariant is not deterministic.
     """
-    workers = [_PortfolioWorker(name, _translated(query, z3.Context())) for name in PORTFOLIO]
+    workers = [_PortfolioWorker(name, _copy_to_context(query, z3.Context())) for name in PORTFOLIO]
     with ThreadPoolExecutor(len(workers)) as pool:
-        running = {pool.submit(_answer, each): each for each in workers}
+        running = {pool.submit(_run_spacer, each): each for each in workers}
         try:
-            return _first(running, query, deadline)
+            return _await_first_answer(running, query, deadline)
         finally:
-            stop(running)
+            interrupt_workers(running)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -115,31 +117,31 @@ class _PortfolioWorker:
     """A copy of the query in its own z3 context, and the name of a configuration."""
 
     options: str
-    query: Query
+    query: ChcQuery
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Answer:
+class _SpacerAnswer:
     """Spacer's raw answer; `invariant` is still in the worker's z3 context."""
 
     is_reached: bool = False
     invariant: Term | None = None
-    says: str = ""
+    message: str = ""
 
 
-def _translated(query: Query, context: Term) -> Query:
-    return Query(
+def _copy_to_context(query: ChcQuery, context: Term) -> ChcQuery:
+    return ChcQuery(
         reachable=query.reachable.translate(context),
         arguments=tuple(each.translate(context) for each in query.arguments),
         variables=tuple(each.translate(context) for each in query.variables),
         rules=tuple(
             (head.translate(context), body.translate(context)) for head, body in query.rules
         ),
-        wrong=query.wrong.translate(context),
+        bad=query.bad.translate(context),
     )
 
 
-def _answer(worker: _PortfolioWorker) -> _Answer:
+def _run_spacer(worker: _PortfolioWorker) -> _SpacerAnswer:
     """Run Spacer.  Called on a worker thread."""
     query = worker.query
     engine = z3.Fixedpoint(ctx=query.reachable.ctx)
@@ -150,15 +152,15 @@ def _answer(worker: _PortfolioWorker) -> _Answer:
     for head, body in query.rules:
         engine.rule(head, [body])
     try:
-        result = engine.query(query.wrong)
+        result = engine.query(query.bad)
         if result == z3.unsat:
-            return _Answer(invariant=_invariant(engine.get_answer(), query))
-        return _Answer(is_reached=result == z3.sat, says=str(engine.reason_unknown()))
+            return _SpacerAnswer(invariant=_extract_invariant(engine.get_answer(), query))
+        return _SpacerAnswer(is_reached=result == z3.sat, message=str(engine.reason_unknown()))
     except Z3Error as error:
-        return _Answer(says=str(error))
+        return _SpacerAnswer(message=str(error))
 
 
-def _invariant(answer: Term, query: Query) -> Term | None:
+def _extract_invariant(answer: Term, query: ChcQuery) -> Term | None:
     """Extract the relation's definition over `query.arguments`; `None` if it is missing."""
     stack = [answer]
     while stack:
@@ -174,15 +176,15 @@ def _invariant(answer: Term, query: Query) -> Term | None:
     return None
 
 
-def _first(
-    running: Mapping[Future[_Answer], _PortfolioWorker], query: Query, deadline: Deadline
+def _await_first_answer(
+    running: Mapping[Future[_SpacerAnswer], _PortfolioWorker], query: ChcQuery, deadline: Deadline
 ) -> ChcResult:
     """Return the first conclusive answer, or why there is none."""
     pending, message = set(running), ""
     while pending:
-        if deadline.is_over:
+        if deadline.has_expired:
             return Unknown(Reason.TIME, "")
-        seconds = min(deadline.milliseconds / 1000, _LONGEST_WAIT_S)
+        seconds = min(deadline.remaining_ms / 1000, _POLL_INTERVAL_S)
         done, pending = wait(pending, seconds, FIRST_COMPLETED)
         for each in done:
             answer, options = each.result(), running[each].options
@@ -190,11 +192,11 @@ def _first(
                 return Unsafe(options)
             if answer.invariant is not None:
                 return Safe(answer.invariant.translate(query.reachable.ctx), options)
-            message = answer.says
+            message = answer.message
     return Unknown(Reason.UNKNOWN, message)
 
 
-def stop(running: Mapping[Future[_Answer], _PortfolioWorker]) -> None:
+def interrupt_workers(running: Mapping[Future[_SpacerAnswer], _PortfolioWorker]) -> None:
     """Interrupt the remaining workers until they have all finished."""
     pending = set(running)
     while pending:

@@ -21,7 +21,7 @@ from modelcheck.ir.values import Atom, Value
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.terms import Term
 from modelcheck.symbolic.values.algebra import EncodingError
-from modelcheck.symbolic.values.flattening import keys
+from modelcheck.symbolic.values.flattening import key_domain
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -33,7 +33,7 @@ class SourceName:
 
     term: Term
     text: str
-    there: tuple[Term, ...] = ()
+    presence_bits: tuple[Term, ...] = ()
     members: tuple[str, ...] | None = None
     """For an enum: the source of each member, by index."""
     all_values_of: str | None = None
@@ -51,10 +51,10 @@ def source_names(system: TransitionSystem) -> SourceNames:
 
     Raises: `EncodingError` unless every field consists of integers, Booleans and enums.
     """
-    sources = [SourceName(term, name) for name, term in system.unknowns.items()]
-    terms = iter(system.now)
+    sources = [SourceName(term, name) for name, term in system.parameters.items()]
+    terms = iter(system.current)
     for each, type_ in zip(system.normal.module.fields, system.types, strict=True):
-        sources += _AccessPath(each.name, f"self.{each.name}", terms).said(type_)
+        sources += _AccessPath(each.name, f"self.{each.name}", terms).leaf_names(type_)
     return {each.term.get_id(): each for each in sources}
 
 
@@ -70,14 +70,14 @@ def _has_source_name(type_: Type) -> bool:
         case RecordType(fields=fields):
             return all(_has_source_name(inner_type) for _, inner_type in fields)
         case SetType(element):
-            return _is_key(element)
+            return _is_nameable_key(element)
         case MapType(key, value_type):
-            return _is_key(key) and _has_source_name(value_type)
+            return _is_nameable_key(key) and _has_source_name(value_type)
         case _:
             return False
 
 
-def _is_key(type_: Type) -> bool:
+def _is_nameable_key(type_: Type) -> bool:
     return isinstance(type_, BoolType | IntType | NoneType | EnumType)
 
 
@@ -88,49 +88,53 @@ class _AccessPath:
     field: str
     text: str
     terms: Iterator[Term]
-    there: tuple[Term, ...] = ()
-    table: str | None = None
+    presence_bits: tuple[Term, ...] = ()
+    parent_dict: str | None = None
 
-    def said(self, type_: Type) -> Iterator[SourceName]:
+    def leaf_names(self, type_: Type) -> Iterator[SourceName]:
         """Yield the source names of the leaves of `type_`, in flattening order."""
         match type_:
             case BoolType():
-                yield SourceName(next(self.terms), self.text, self.there)
+                yield SourceName(next(self.terms), self.text, self.presence_bits)
             case IntType():
                 term = next(self.terms)
-                yield SourceName(term, self.text, self.there, all_values_of=self.table)
+                yield SourceName(
+                    term, self.text, self.presence_bits, all_values_of=self.parent_dict
+                )
             case NoneType():
                 return
             case EnumType(name, members):
                 texts = tuple(f"{name}.{each}" for each in members)
-                yield SourceName(next(self.terms), self.text, self.there, texts)
+                yield SourceName(next(self.terms), self.text, self.presence_bits, texts)
             case RecordType(fields=fields):
                 for part, inner_type in fields:
-                    yield from replace(self, text=f"{self.text}.{part}", table=None).said(
-                        inner_type
-                    )
+                    yield from replace(
+                        self, text=f"{self.text}.{part}", parent_dict=None
+                    ).leaf_names(inner_type)
             case SetType(element):
-                for key in keys(element):
-                    yield self._membership(self._key(key, element))
+                for key in key_domain(element):
+                    yield self._membership_name(self._format_key(key, element))
             case MapType(inner_type, value_type):
-                for key in keys(inner_type):
-                    yield from self._entry(self._key(key, inner_type), value_type)
+                for key in key_domain(inner_type):
+                    yield from self._entry_names(self._format_key(key, inner_type), value_type)
             case _:
                 reason = f"values of {show_type(type_)}, which are not integers, Booleans and enums"
-                raise self._beyond(reason)
+                raise self._encoding_error(reason)
 
-    def _entry(self, key: str, value_type: Type) -> Iterator[SourceName]:
-        presence = self._membership(key)
+    def _entry_names(self, key: str, value_type: Type) -> Iterator[SourceName]:
+        presence = self._membership_name(key)
         yield presence
-        presence_bits = (*self.there, presence.term)
+        presence_bits = (*self.presence_bits, presence.term)
         text = f"{self.text}[{key}]"
-        yield from replace(self, text=text, there=presence_bits, table=self.text).said(value_type)
+        yield from replace(
+            self, text=text, presence_bits=presence_bits, parent_dict=self.text
+        ).leaf_names(value_type)
 
-    def _membership(self, key: str) -> SourceName:
+    def _membership_name(self, key: str) -> SourceName:
         text, negation = f"{key} in {self.text}", f"{key} not in {self.text}"
-        return SourceName(next(self.terms), text, self.there, negation=negation)
+        return SourceName(next(self.terms), text, self.presence_bits, negation=negation)
 
-    def _key(self, key: Value, inner_type: Type) -> str:
+    def _format_key(self, key: Value, inner_type: Type) -> str:
         match key:
             case Atom(type_name, name) if isinstance(inner_type, EnumType):
                 return f"{type_name}.{name}"
@@ -138,7 +142,7 @@ class _AccessPath:
                 return str(key)
             case _:
                 reason = f"keys of {show_type(inner_type)}, which have no names in the source"
-                raise self._beyond(reason)
+                raise self._encoding_error(reason)
 
-    def _beyond(self, reason: str) -> EncodingError:
+    def _encoding_error(self, reason: str) -> EncodingError:
         return EncodingError(f"the field `{self.field}` has {reason}")

@@ -39,52 +39,59 @@ class ActionPredicates:
                 each.inputs,
                 self.algebra.numbers,
             )
-            for each, matches in self._of(action, leading_args)
+            for each, matches in self._matching_transitions(action, leading_args)
         )
 
     def possible(self, action: str, leading_args: Sequence[Symbolic], *, is_after: bool) -> Formula:
         """Encode that `action` can change the current state, or the next one if `is_after`."""
         enabled = disj_all(
             expand_exists(
-                conj(matches, each.enabled, self.changes(each)), each.inputs, self.algebra.numbers
+                conj(matches, each.enabled, self.changes_state(each)),
+                each.inputs,
+                self.algebra.numbers,
             )
-            for each, matches in self._of(action, leading_args)
+            for each, matches in self._matching_transitions(action, leading_args)
         )
         if isinstance(enabled, bool) or not is_after:
             return enabled
-        return Substitution([(each.now, each.then) for each in self.variables])(enabled)
+        return Substitution([(each.current, each.primed) for each in self.variables])(enabled)
 
     def is_enabled(self, steps: Formula) -> Formula:
         """Encode that some non-stuttering step from the current state satisfies `steps`."""
         return disj_all(
             expand_exists(
-                conj(each.enabled, self.changes(each), self._after(each, steps)),
+                conj(each.enabled, self.changes_state(each), self._substitute_updates(each, steps)),
                 each.inputs,
                 self.algebra.numbers,
             )
             for each in self.transitions
         )
 
-    def changes(self, transition: Transition) -> Formula:
+    def changes_state(self, transition: Transition) -> Formula:
         """Encode that the transition changes the state."""
-        after = zip(self.variables, transition.after, strict=True)
-        return neg(conj_all(each.now == term for each, term in after if term is not None))
+        after = zip(self.variables, transition.updates, strict=True)
+        return neg(conj_all(each.current == term for each, term in after if term is not None))
 
-    def _after(self, transition: Transition, steps: Formula) -> Formula:
+    def _substitute_updates(self, transition: Transition, steps: Formula) -> Formula:
         """Replace the primed variables in `steps` by the transition's updates."""
         if isinstance(steps, bool):
             return steps
-        after = zip(self.variables, transition.after, strict=True)
-        pairs = [(each.then, each.now if term is None else term) for each, term in after]
+        after = zip(self.variables, transition.updates, strict=True)
+        pairs = [(each.primed, each.current if term is None else term) for each, term in after]
         return Substitution(pairs)(steps)
 
-    def _of(
+    def _matching_transitions(
         self, action: str, leading_args: Sequence[Symbolic]
     ) -> list[tuple[Transition, Formula]]:
         """Return each transition of `action` with the condition that its arguments match."""
         own = (each for each in self.transitions if each.action == action)
         equal = self.algebra.equal
         return [
-            (each, conj_all(equal(*pair) for pair in zip(each.given, leading_args, strict=False)))
+            (
+                each,
+                conj_all(
+                    equal(*pair) for pair in zip(each.symbolic_args, leading_args, strict=False)
+                ),
+            )
             for each in own
         ]

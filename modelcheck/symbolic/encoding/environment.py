@@ -38,17 +38,17 @@ class SideConditions:
     """
 
     prefix: str
-    faults: list[Formula] = field(default_factory=list[Formula])
-    limits: list[Formula] = field(default_factory=list[Formula])
+    error_conditions: list[Formula] = field(default_factory=list[Formula])
+    input_constraints: list[Formula] = field(default_factory=list[Formula])
     inputs: list[Input] = field(default_factory=list[Input])
     chosen: list[GuardedChoice] = field(default_factory=list[GuardedChoice])
 
     @property
-    def fault(self) -> Formula:
+    def error_condition(self) -> Formula:
         """The condition under which evaluation raises."""
-        return disj_all(self.faults)
+        return disj_all(self.error_conditions)
 
-    def bit(self, name_hint: str) -> Formula:
+    def fresh_bool(self, name_hint: str) -> Formula:
         """Declare a fresh Boolean input."""
         name = f"{self.prefix}{name_hint}#{len(self.inputs)}"
         term = z3.Bool(name)
@@ -78,50 +78,54 @@ class SymbolicEnv:
     constants: Mapping[str, Symbolic]
     """The symbolic constants; concrete ones have their values in the IR."""
     fields: Mapping[str, Symbolic]
-    notes: SideConditions
+    side_conditions: SideConditions
     before: Mapping[str, Symbolic] | None = None
     locals: Mapping[str, Symbolic] = field(default_factory=dict[str, Symbolic])
     path: Formula = True
-    asking: ActionOracle | None = None
+    oracle: ActionOracle | None = None
     """Available only while evaluating claims."""
 
     def assuming(self, test: Formula) -> SymbolicEnv:
         """Return the environment with `test` added to the path condition."""
-        return self if test is True else self._at(self.locals, conj(self.path, test))
+        return self if test is True else self._copy_with(self.locals, conj(self.path, test))
 
     def with_local(self, name: str, value: Symbolic) -> SymbolicEnv:
-        return self._at({**self.locals, name: value}, self.path)
+        return self._copy_with({**self.locals, name: value}, self.path)
 
     def with_locals(self, names: Sequence[str], values: Sequence[Symbolic]) -> SymbolicEnv:
         """Return the environment with each of `names` bound to its value."""
-        return self._at({**self.locals, **dict(zip(names, values, strict=True))}, self.path)
+        return self._copy_with({**self.locals, **dict(zip(names, values, strict=True))}, self.path)
 
-    def bound(self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool) -> SymbolicEnv:
+    def bind_targets(
+        self, targets: tuple[str, ...], element: Symbolic, *, unpack: bool
+    ) -> SymbolicEnv:
         """Return the environment with `targets` bound to `element`, unpacked if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
         return self.with_locals(targets, part_values(element, self.algebra))
 
-    def _at(self, local_values: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
-        shared = self.algebra, self.constants, self.fields, self.notes, self.before
-        return SymbolicEnv(*shared, local_values, path, self.asking)
+    def _copy_with(self, local_values: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
+        shared = self.algebra, self.constants, self.fields, self.side_conditions, self.before
+        return SymbolicEnv(*shared, local_values, path, self.oracle)
 
-    def raises(self, test: Formula) -> None:
+    def raise_if(self, test: Formula) -> None:
         """Record that CPython raises on this path if `test` is true."""
         fault = conj(self.path, test)
         if fault is not False:
-            self.notes.faults.append(fault)
+            self.side_conditions.error_conditions.append(fault)
 
-    def limit(self, test: Formula) -> None:
+    def constrain_choice(self, test: Formula) -> None:
         """Record that a choice made on this path satisfies `test`."""
-        limit = disj(neg(self.path), self.notes.fault, test)
+        limit = disj(neg(self.path), self.side_conditions.error_condition, test)
         if limit is not True:
-            self.notes.limits.append(limit)
+            self.side_conditions.input_constraints.append(limit)
 
     def fresh_int(self, name_hint: str, low: int | None, high: int | None) -> SymbolicInt:
         """Declare a fresh integer input within the bounds."""
-        name = f"{self.notes.prefix}{name_hint}#{len(self.notes.inputs)}"
-        term, number = self.algebra.numbers.variable(name, low, high)
-        self.notes.limits.append(self.algebra.numbers.within(term, low, high))
-        self.notes.inputs.append(Input(IntLeaf(name, low, high), term))
+        name = f"{self.side_conditions.prefix}{name_hint}#{len(self.side_conditions.inputs)}"
+        term, number = self.algebra.numbers.declare_variable(name, low, high)
+        self.side_conditions.input_constraints.append(
+            self.algebra.numbers.within_bounds(term, low, high)
+        )
+        self.side_conditions.inputs.append(Input(IntLeaf(name, low, high), term))
         return number

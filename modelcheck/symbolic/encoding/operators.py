@@ -23,36 +23,36 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.symbolic.encoding.environment import SymbolicEnv
-from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, total
+from modelcheck.symbolic.smt.integers import SymbolicInt, balanced_sum, concrete
 from modelcheck.symbolic.smt.terms import Formula, conj, disj_all, neg
 from modelcheck.symbolic.values.algebra import guarded_alternatives
 from modelcheck.symbolic.values.case_splitting import case_split
 from modelcheck.symbolic.values.types import (
-    Counts,
-    Interval,
-    Nothing,
-    Parts,
     Stream,
-    Struct,
     Symbolic,
+    SymbolicBag,
+    SymbolicBool,
     SymbolicEnum,
     SymbolicList,
     SymbolicMap,
+    SymbolicNone,
+    SymbolicRange,
+    SymbolicRecord,
     SymbolicSet,
-    Truth,
-    some_value,
+    SymbolicTuple,
+    placeholder_value,
 )
 
 
-def sum_of(value: Symbolic, env: SymbolicEnv) -> SymbolicInt:
+def encode_sum(value: Symbolic, env: SymbolicEnv) -> SymbolicInt:
     """Encode `sum(value)`."""
     algebra, zero = env.algebra, concrete(0)
     items = algebra.elements(value)
-    summands = [algebra.numbers.either(guard, algebra.number(item), zero) for guard, item in items]
-    return total(algebra.numbers, summands)
+    summands = [algebra.numbers.ite(guard, algebra.to_int(item), zero) for guard, item in items]
+    return balanced_sum(algebra.numbers, summands)
 
 
-def compare(op: Relation, left: Symbolic, right: Symbolic, env: SymbolicEnv) -> Formula:
+def encode_comparison(op: Relation, left: Symbolic, right: Symbolic, env: SymbolicEnv) -> Formula:
     """Encode `left op right`."""
     algebra = env.algebra
     match op:
@@ -85,15 +85,15 @@ def has_kind(value: Symbolic, type_: Type) -> bool:
     """Return whether a non-union value has the type tag of `type_`; contents are not checked."""
     match type_:
         case BoolType():
-            return isinstance(value, Truth)
+            return isinstance(value, SymbolicBool)
         case IntType():
-            return isinstance(value, SymbolicInt | Truth)
+            return isinstance(value, SymbolicInt | SymbolicBool)
         case NoneType():
-            return isinstance(value, Nothing)
+            return isinstance(value, SymbolicNone)
         case EnumType(name) | SortType(name):
             return isinstance(value, SymbolicEnum) and value.type_name == name
         case RecordType(name):
-            return isinstance(value, Struct) and value.type_name == name
+            return isinstance(value, SymbolicRecord) and value.type_name == name
         case UnionType(kinds):
             return any(has_kind(value, each) for each in kinds)
         case SetType():
@@ -101,11 +101,11 @@ def has_kind(value: Symbolic, type_: Type) -> bool:
         case MapType():
             return isinstance(value, SymbolicMap)
         case BagType():
-            return isinstance(value, Counts)
+            return isinstance(value, SymbolicBag)
         case ListType():
             return isinstance(value, SymbolicList)
         case TupleType() | IterableType():
-            return isinstance(value, Parts | Stream | Interval)
+            return isinstance(value, SymbolicTuple | Stream | SymbolicRange)
         case NeverType():
             return False
         case _:
@@ -119,12 +119,14 @@ def narrow(value: Symbolic, type_: Type, env: SymbolicEnv) -> Symbolic:
     ]
     if not matching:
         # A `None` here is on an infeasible path, so any value will do.
-        return some_value(type_) if isinstance(value, Nothing) else value
+        return placeholder_value(type_) if isinstance(value, SymbolicNone) else value
     *others, (_, last) = matching
-    return env.algebra.first(others, last)
+    return env.algebra.first_true_case(others, last)
 
 
-def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, env: SymbolicEnv) -> SymbolicInt:
+def encode_arithmetic(
+    op: ArithOp, left: SymbolicInt, right: SymbolicInt, env: SymbolicEnv
+) -> SymbolicInt:
     """Encode integer `left op right`, recording division by zero as an error."""
     numbers = env.algebra.numbers
     match op:
@@ -135,7 +137,7 @@ def arith(op: ArithOp, left: SymbolicInt, right: SymbolicInt, env: SymbolicEnv) 
         case ArithOp.MUL:
             return numbers.times(left, right)
         case ArithOp.FLOORDIV | ArithOp.MOD:
-            env.raises(numbers.equal(right, concrete(0)))
+            env.raise_if(numbers.equal(right, concrete(0)))
             divide = numbers.floordiv if op is ArithOp.FLOORDIV else numbers.mod
             return divide(left, right)
         case _:
@@ -151,21 +153,23 @@ def unwrap_or(
 ) -> Symbolic:
     """Return `value` if `present`, else `default`; with no default, absence is an error."""
     if default is None:
-        env.raises(neg(present))
-        return some_value(type_) if value is None else value
+        env.raise_if(neg(present))
+        return placeholder_value(type_) if value is None else value
     return default if value is None else env.algebra.ite(present, value, default)
 
 
-def range_of(
+def encode_range(
     start: SymbolicInt, stop: SymbolicInt, step: SymbolicInt, env: SymbolicEnv
 ) -> Symbolic:
     """Encode `range(start, stop, step)`, recording a zero step as an error."""
     algebra = env.algebra
-    env.raises(algebra.numbers.equal(step, concrete(0)))
-    if step.known == 1:
-        if start.known is not None and stop.known is not None:
-            return Stream(tuple((True, concrete(n)) for n in range(start.known, stop.known)))
-        return Interval(start, stop)
+    env.raise_if(algebra.numbers.equal(step, concrete(0)))
+    if step.concrete_value == 1:
+        if start.concrete_value is not None and stop.concrete_value is not None:
+            return Stream(
+                tuple((True, concrete(n)) for n in range(start.concrete_value, stop.concrete_value))
+            )
+        return SymbolicRange(start, stop)
     ranges = [
         (conj(first, last, stride), range(low, high, by))
         for first, low in case_split(start, algebra)

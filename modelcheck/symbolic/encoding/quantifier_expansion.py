@@ -12,7 +12,7 @@ from modelcheck.symbolic.smt.terms import (
     Formula,
     Term,
     disj_all,
-    fold_constant,
+    fold_bool_constant,
     subterms_with_op,
     z3,
 )
@@ -41,11 +41,13 @@ def expand_exists(formula: Formula, inputs: tuple[Input, ...], numbers: IntEncod
     disjuncts: list[Formula] = []
     for item in product(*values):
         pairs = [(variable.term, value) for variable, value in zip(relevant, item, strict=True)]
-        disjuncts.append(fold_constant(_simplified(z3.substitute(formula, *pairs))))
+        disjuncts.append(
+            fold_bool_constant(_simplify_deterministically(z3.substitute(formula, *pairs)))
+        )
     return disj_all(disjuncts)
 
 
-def _simplified(term: Term) -> Term:
+def _simplify_deterministically(term: Term) -> Term:
     """Simplify without sorting operands, which z3 orders by creation time.
 
     Certificates are compared as text, so the result must not depend on earlier terms.
@@ -62,7 +64,7 @@ def domain_of(variable: Input, numbers: IntEncoding) -> list[Term]:
         message = f"all values of {leaf.name}"
         raise EncodingError(message)
     integers = range(leaf.low, leaf.high + 1)
-    return [numbers.constant(concrete(value), leaf.low, leaf.high) for value in integers]
+    return [numbers.to_variable_sort(concrete(value), leaf.low, leaf.high) for value in integers]
 
 
 def free_constant_ids(*terms: Formula) -> set[int]:

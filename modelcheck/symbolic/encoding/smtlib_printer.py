@@ -19,31 +19,33 @@ from modelcheck.symbolic.smt.smtlib import sanitise_symbols
 from modelcheck.symbolic.smt.terms import Formula, Term, as_term
 
 
-def show_system(system: TransitionSystem) -> str:
+def format_system(system: TransitionSystem) -> str:
     """Format a system as SMT-LIB 2, with one section per formula."""
-    return "\n".join(_lines(system))
+    return "\n".join(_format_system_lines(system))
 
 
-def _lines(system: TransitionSystem) -> Iterator[str]:
+def _format_system_lines(system: TransitionSystem) -> Iterator[str]:
     yield "; state"
     for each in system.variables:
-        yield from _declaration([each.now, each.then])
-    yield from _section("domain", (), system.domain)
-    yield from _section("start", system.start.inputs, system.init)
+        yield from _format_declarations([each.current, each.primed])
+    yield from _format_definition("domain", (), system.domain)
+    yield from _format_definition("start", system.init_transition.inputs, system.init)
     for step in system.transitions:
-        yield from _section(f"step {step.action}", step.inputs, system.action_relation(step))
-        yield from _section(f"error in {step.action}", (), step.raises)
+        yield from _format_definition(
+            f"step {step.action}", step.inputs, system.action_relation(step)
+        )
+        yield from _format_definition(f"error in {step.action}", (), step.raises)
     for claim in system.claims:
-        yield from _section(f"claim {claim.claim.name}", (), claim.everywhere)
+        yield from _format_definition(f"claim {claim.claim.name}", (), claim.holds_for_all_bindings)
 
 
-def _section(name: str, inputs: tuple[Input, ...], formula: Formula) -> Iterator[str]:
+def _format_definition(name: str, inputs: tuple[Input, ...], formula: Formula) -> Iterator[str]:
     yield f"; {name}"
-    yield from _declaration([each.term for each in inputs])
+    yield from _format_declarations([each.term for each in inputs])
     (term,) = sanitise_symbols([as_term(formula)])
     yield f"(define-fun |{name}| () Bool\n  {term.sexpr()})"
 
 
-def _declaration(constants: list[Term]) -> Iterator[str]:
+def _format_declarations(constants: list[Term]) -> Iterator[str]:
     for each in sanitise_symbols(constants):
         yield each.decl().sexpr()

@@ -24,7 +24,7 @@ _MAX_SUCCESSORS: Final = 16
 def sample_states(normal: NormalModule) -> Iterator[State]:
     """Yield the states of a few deterministic random walks, without stuttering."""
     random = Random(0)  # noqa: S311  # not for security
-    starts = _states(normal_initial_states(normal))
+    starts = _first_states(normal_initial_states(normal))
     single_action_specs = [replace(normal, actions=(each,)) for each in normal.actions]
     for _ in range(_WALKS if starts else 0):
         state = random.choice(starts)
@@ -32,7 +32,7 @@ def sample_states(normal: NormalModule) -> Iterator[State]:
             yield state
             # Lazy: the first enabled action wins, and the others are not evaluated.
             successors_by_action = (
-                [each for each in _states(normal_successors(spec, state)) if each != state]
+                [each for each in _first_states(normal_successors(spec, state)) if each != state]
                 for spec in random.sample(single_action_specs, len(single_action_specs))
             )
             successors = next(filter(None, successors_by_action), None)
@@ -41,6 +41,6 @@ def sample_states(normal: NormalModule) -> Iterator[State]:
             state = random.choice(successors)
 
 
-def _states(steps: Iterator[Step]) -> list[State]:
+def _first_states(steps: Iterator[Step]) -> list[State]:
     first_steps = islice(steps, _MAX_SUCCESSORS)
     return [each.state for each in first_steps if each.state is not None and each.error is None]

@@ -48,8 +48,8 @@ class Variable:
     """A state variable: a leaf, with its current and next-state z3 constants."""
 
     leaf: Leaf
-    now: Term
-    then: Term
+    current: Term
+    primed: Term
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -61,7 +61,7 @@ class Transition:
 
     action: str | None
     enabled: Formula
-    after: tuple[Term | None, ...]
+    updates: tuple[Term | None, ...]
     """The next-state term of each variable; `None` if it is unchanged."""
     raises: Formula
     inputs: tuple[Input, ...]
@@ -69,28 +69,30 @@ class Transition:
     """The name, type and z3 variables of each free parameter."""
     binding: Binding = ()
     """The parameter values, if the transition is specialised to one binding."""
-    chosen: tuple[GuardedChoice, ...] = ()
+    choices: tuple[GuardedChoice, ...] = ()
     """The nondeterministic choices, in evaluation order."""
-    given: tuple[Symbolic, ...] = ()
+    symbolic_args: tuple[Symbolic, ...] = ()
     """The symbolic value of each parameter."""
 
     @property
     def writes(self) -> frozenset[int]:
         """The indexes of the variables that may change."""
-        return frozenset(index for index, term in enumerate(self.after) if term is not None)
+        return frozenset(index for index, term in enumerate(self.updates) if term is not None)
 
 
 def transition_formula(variables: tuple[Variable, ...], transition: Transition) -> Formula:
     """Encode the transition as a relation between the current and primed variables."""
-    after = zip(variables, transition.after, strict=True)
+    after = zip(variables, transition.updates, strict=True)
     return conj(
         transition.enabled,
-        conj_all(equal(each.then, each.now if term is None else term) for each, term in after),
+        conj_all(
+            equal(each.primed, each.current if term is None else term) for each, term in after
+        ),
     )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Instance:
+class ClaimInstance:
     """A claim for one binding of its parameters: when it holds, and when it raises."""
 
     binding: Binding
@@ -99,19 +101,19 @@ class Instance:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class ClaimTerms:
+class EncodedClaim:
     """A claim encoded for all bindings.  A step claim also uses the primed variables."""
 
     claim: Claim
-    instances: tuple[Instance, ...]
+    instances: tuple[ClaimInstance, ...]
 
     @property
-    def everywhere(self) -> Formula:
+    def holds_for_all_bindings(self) -> Formula:
         """The claim holds for every binding, and raises for none."""
         return conj_all(conj(each.holds, neg(each.raises)) for each in self.instances)
 
     @property
-    def raising(self) -> tuple[tuple[Binding, Formula], ...]:
+    def error_cases(self) -> tuple[tuple[Binding, Formula], ...]:
         """For each binding, the condition under which it is evaluated and raises.
 
         Evaluation stops at the first binding that violates a claim or reaches a cover.
@@ -136,72 +138,80 @@ class TransitionSystem:
     """The field types; integer bounds are erased if there are symbolic parameters."""
     variables: tuple[Variable, ...]
     domain: Formula
-    start: Transition
+    init_transition: Transition
     transitions: tuple[Transition, ...]
-    claims: tuple[ClaimTerms, ...]
-    unknowns: Mapping[str, Term]
+    claims: tuple[EncodedClaim, ...]
+    parameters: Mapping[str, Term]
     """The symbolic parameters, by name."""
-    bounded: tuple[tuple[str, Formula], ...]
+    bounds_invariants: tuple[tuple[str, Formula], ...]
     """With symbolic parameters: the bounds invariant of each field that has integers."""
-    whole: tuple[tuple[str, Formula], ...]
+    totality_invariants: tuple[tuple[str, Formula], ...]
     """The totality invariant (every key is present) of each level of dicts in each field."""
     constants: Mapping[str, Symbolic]
     """The symbolic parameters and the constants derived from them."""
 
-    def of_constants(self, condition: Expr) -> Formula:
+    def encode_constant_condition(self, condition: Expr) -> Formula:
         """Encode a condition that reads only constants."""
         return evaluate_bool(
             condition, SymbolicEnv(self.algebra, self.constants, {}, SideConditions(""))
         )
 
-    def of_kind(self, kind: ClaimKind) -> tuple[ClaimTerms, ...]:
+    def claims_of_kind(self, kind: ClaimKind) -> tuple[EncodedClaim, ...]:
         """Return the claims of `kind`, in source order."""
         return tuple(each for each in self.claims if each.claim.kind is kind)
 
-    def named(self, name: str) -> ClaimTerms:
+    def claim_named(self, name: str) -> EncodedClaim:
         """Return the claim `name`; raise `KeyError` if there is none."""
         return {each.claim.name: each for each in self.claims}[name]
 
     @cached_property
     def assumption(self) -> Formula:
         """The conjunction of the spec's assumptions."""
-        return conj_all(each.everywhere for each in self.of_kind(ClaimKind.ASSUME))
+        return conj_all(
+            each.holds_for_all_bindings for each in self.claims_of_kind(ClaimKind.ASSUME)
+        )
 
     @cached_property
     def constraint(self) -> Formula:
         """The conjunction of the state constraints."""
-        constraints = self.of_kind(ClaimKind.CONSTRAINT)
-        return conj_all(each.everywhere for each in constraints if not each.claim.over_steps)
+        constraints = self.claims_of_kind(ClaimKind.CONSTRAINT)
+        return conj_all(
+            each.holds_for_all_bindings for each in constraints if not each.claim.over_steps
+        )
 
     @cached_property
-    def keeps_step(self) -> Formula:
+    def step_constraint(self) -> Formula:
         """The step satisfies the step constraints, or stutters."""
-        constraints = self.of_kind(ClaimKind.CONSTRAINT)
-        allowed = conj_all(each.everywhere for each in constraints if each.claim.over_steps)
-        return allowed if allowed is True else disj(allowed, neg(self.changes))
+        constraints = self.claims_of_kind(ClaimKind.CONSTRAINT)
+        allowed = conj_all(
+            each.holds_for_all_bindings for each in constraints if each.claim.over_steps
+        )
+        return allowed if allowed is True else disj(allowed, neg(self.changes_state))
 
     @cached_property
-    def changes(self) -> Formula:
+    def changes_state(self) -> Formula:
         """The current and primed states differ."""
-        return neg(conj_all(equal(each.now, each.then) for each in self.variables))
+        return neg(conj_all(equal(each.current, each.primed) for each in self.variables))
 
     @cached_property
     def init(self) -> Formula:
         """The initial-state predicate."""
-        pairs = zip(self.now, self.start.after, strict=True)
-        return conj(self.start.enabled, conj_all(equal(now, after) for now, after in pairs))
+        pairs = zip(self.current, self.init_transition.updates, strict=True)
+        return conj(
+            self.init_transition.enabled, conj_all(equal(now, after) for now, after in pairs)
+        )
 
     @cached_property
-    def chosen(self) -> Term:
+    def selector(self) -> Term:
         """The selector variable: the index of the transition that a step takes."""
-        return self._number("the step")
+        return self._declare_selector("the step")
 
     @cached_property
-    def chosen_next(self) -> Term:
+    def next_selector(self) -> Term:
         """The selector variable of the following step."""
-        return self._number("the step'")
+        return self._declare_selector("the step'")
 
-    def _number(self, name: str) -> Term:
+    def _declare_selector(self, name: str) -> Term:
         return z3.BitVec(name, max(1, len(self.transitions).bit_length()))
 
     def action_relation(self, transition: Transition) -> Formula:
@@ -211,20 +221,21 @@ class TransitionSystem:
     @cached_property
     def step(self) -> Formula:
         """The next-state relation: a step of the selected transition."""
-        pairs = [(self.chosen == index, each) for index, each in enumerate(self.transitions)]
+        pairs = [(self.selector == index, each) for index, each in enumerate(self.transitions)]
         conjuncts = [implies(test, each.enabled) for test, each in pairs]
         for variable_index, leaf in enumerate(self.variables):
-            writers = [(test, each.after[variable_index]) for test, each in pairs]
+            writers = [(test, each.updates[variable_index]) for test, each in pairs]
             changes = [(test, term) for test, term in writers if term is not None]
-            conjuncts += [implies(test, equal(leaf.then, term)) for test, term in changes]
-            conjuncts.append(disj(equal(leaf.then, leaf.now), *(test for test, _ in changes)))
+            conjuncts += [implies(test, equal(leaf.primed, term)) for test, term in changes]
+            conjuncts.append(disj(equal(leaf.primed, leaf.current), *(test for test, _ in changes)))
         return conj(disj_all(test for test, _ in pairs), *conjuncts)
 
     @cached_property
     def raises(self) -> Formula:
         """The selected transition raises an evaluation error in the current state."""
         return disj_all(
-            conj(self.chosen == number, each.raises) for number, each in enumerate(self.transitions)
+            conj(self.selector == number, each.raises)
+            for number, each in enumerate(self.transitions)
         )
 
     @cached_property
@@ -240,11 +251,11 @@ class TransitionSystem:
         )
 
     @cached_property
-    def now(self) -> tuple[Term, ...]:
+    def current(self) -> tuple[Term, ...]:
         """The current-state variables."""
-        return tuple(each.now for each in self.variables)
+        return tuple(each.current for each in self.variables)
 
     @cached_property
     def primed(self) -> tuple[Term, ...]:
         """The next-state variables."""
-        return tuple(each.then for each in self.variables)
+        return tuple(each.primed for each in self.variables)

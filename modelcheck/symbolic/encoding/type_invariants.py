@@ -14,11 +14,11 @@ from modelcheck.ir.types import INT, IntType, MapType, RecordType, Type
 from modelcheck.semantics.results.proof import TOTALITY_LEMMA_PREFIX
 from modelcheck.symbolic.encoding.environment import SymbolicEnv
 from modelcheck.symbolic.encoding.expressions import evaluate_int
-from modelcheck.symbolic.smt.integers import SymbolicInt, at_most, concrete
+from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, less_or_equal
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, neg
 from modelcheck.symbolic.values.algebra import EncodingError
-from modelcheck.symbolic.values.flattening import keys
-from modelcheck.symbolic.values.types import Struct, Symbolic, SymbolicMap
+from modelcheck.symbolic.values.flattening import key_domain
+from modelcheck.symbolic.values.types import Symbolic, SymbolicMap, SymbolicRecord
 
 
 def erase_int_bounds(type_: Type) -> Type:
@@ -51,8 +51,8 @@ def bounds_invariant(
                 lower = None if low is None else concrete(low)
                 upper = None if high is None else concrete(high)
             return conj(
-                True if lower is None else at_most(numbers, lower, value),
-                True if upper is None else at_most(numbers, value, upper),
+                True if lower is None else less_or_equal(numbers, lower, value),
+                True if upper is None else less_or_equal(numbers, value, upper),
             )
         case MapType(value=inner_type), SymbolicMap(entries):
             inner = declared.of if isinstance(declared, MapBounds) else None
@@ -60,20 +60,20 @@ def bounds_invariant(
                 disj(neg(present), bounds_invariant(inner_type, inner, each, env))
                 for present, each in entries.values()
             )
-        case RecordType(fields=fields), Struct(parts=parts):
+        case RecordType(fields=fields), SymbolicRecord(parts=parts):
             named = dict(declared.fields) if isinstance(declared, RecordBounds) else {}
             return conj_all(
                 bounds_invariant(inner_type, named.get(name), part, env)
                 for (name, inner_type), part in zip(fields, parts, strict=True)
             )
         case _:
-            if _has_integers(type_):
+            if _has_bounded_integers(type_):
                 message = "integers elsewhere than in a field, a dict or a record"
                 raise EncodingError(message)
             return True
 
 
-def _has_integers(type_: Type) -> bool:
+def _has_bounded_integers(type_: Type) -> bool:
     return erase_int_bounds(type_) != type_
 
 
@@ -82,15 +82,19 @@ def totality_invariants(type_: Type, value: Symbolic, name: str) -> Iterator[tup
     level: list[tuple[Formula, Symbolic]] = [(True, value)]
     while isinstance(type_, MapType):
         maps = [(guard, each) for guard, each in level if isinstance(each, SymbolicMap)]
-        all_keys = keys(type_.key)
+        all_keys = key_domain(type_.key)
         is_total = conj_all(
             disj(
                 neg(guard),
-                conj_all(table.of[key][0] if key in table.of else False for key in all_keys),
+                conj_all(
+                    table.entries[key][0] if key in table.entries else False for key in all_keys
+                ),
             )
             for guard, table in maps
         )
         if is_total is not True:
             yield f"{TOTALITY_LEMMA_PREFIX}{name}", is_total
-        level = [table.of[key] for _, table in maps for key in all_keys if key in table.of]
+        level = [
+            table.entries[key] for _, table in maps for key in all_keys if key in table.entries
+        ]
         type_, name = type_.value, f"{name}[..]"

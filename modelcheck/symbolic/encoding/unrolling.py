@@ -8,7 +8,7 @@ from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Binding, State, Step, Trace
 from modelcheck.symbolic.encoding.transition_system import Transition, TransitionSystem
 from modelcheck.symbolic.smt.terms import Formula, Substitution, Term, conj, is_true_in, z3
-from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, Leaf, decode
+from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, Leaf, decode_leaves
 from modelcheck.symbolic.values.model_evaluation import ModelEvaluator
 
 
@@ -16,7 +16,7 @@ from modelcheck.symbolic.values.model_evaluation import ModelEvaluator
 class _TimeFrame:
     """The renaming of a system's variables for one position of a trace."""
 
-    renamed: Substitution
+    rename: Substitution
     by_id: dict[int, Term]
 
 
@@ -25,66 +25,72 @@ class Unrolling:
     """Instantiates a system's formulas at the time frames of a trace."""
 
     system: TransitionSystem
-    _renamings: dict[int, _TimeFrame] = field(default_factory=dict[int, _TimeFrame])
+    _frames: dict[int, _TimeFrame] = field(default_factory=dict[int, _TimeFrame])
     _states: dict[int, tuple[Term, ...]] = field(default_factory=dict[int, tuple[Term, ...]])
-    _made: dict[tuple[int, int], tuple[Term, Term]] = field(
+    _cache: dict[tuple[int, int], tuple[Term, Term]] = field(
         default_factory=dict[tuple[int, int], tuple[Term, Term]]
     )
     """A cache by z3 id and frame.  It holds on to the formula so that the id is not reused."""
 
-    def at(self, formula: Formula, frame: int) -> Formula:
+    def at_frame(self, formula: Formula, frame: int) -> Formula:
         """Instantiate `formula` for the step that leaves state `frame`."""
         if isinstance(formula, bool):
             return formula
         key = formula.get_id(), frame
-        if key not in self._made:
-            self._made[key] = formula, self._renaming(frame).renamed(formula)
-        return self._made[key][1]
+        if key not in self._cache:
+            self._cache[key] = formula, self._time_frame(frame).rename(formula)
+        return self._cache[key][1]
 
-    def within(self, length: int) -> Formula:
+    def constraints_at(self, length: int) -> Formula:
         """Encode that step and state `length` satisfy the constraints.
 
         Requires: the constraints are already asserted for the earlier frames.
         """
         system = self.system
-        last = self.at(system.keeps_step, length - 1) if length else True
-        return conj(self.at(system.constraint, length), last)
+        last = self.at_frame(system.step_constraint, length - 1) if length else True
+        return conj(self.at_frame(system.constraint, length), last)
 
     def variable_at(self, constant: Term, frame: int) -> Term:
         """Return the copy of a system variable in `frame`."""
-        return self._renaming(frame).by_id[constant.get_id()]
+        return self._time_frame(frame).by_id[constant.get_id()]
 
-    def trace(self, model: Term, length: int, error: str | None = None) -> Trace:
+    def decode_trace(self, model: Term, length: int, error: str | None = None) -> Trace:
         """Decode a trace of `length` steps from `model`; with `error`, the last step raises."""
         steps: list[Step] = []
-        initial = None, (), self._choices(model, self.system.start, 0)
+        initial = None, (), self._decode_choices(model, self.system.init_transition, 0)
         for frame in range(length + 1):
-            action, arguments, choices = self._taken(model, frame - 1) if frame else initial
+            action, arguments, choices = (
+                self._decode_selected_step(model, frame - 1) if frame else initial
+            )
             if frame == length and error is not None:
                 steps.append(Step(action, arguments, (), None, error))
             else:
-                steps.append(Step(action, arguments, choices, self.state(model, frame)))
+                steps.append(Step(action, arguments, choices, self.decode_state(model, frame)))
         return Trace(tuple(steps))
 
-    def state(self, model: Term, frame: int) -> State:
+    def decode_state(self, model: Term, frame: int) -> State:
         """Decode state `frame` from `model`."""
         system = self.system
-        terms = [self.variable_at(each.now, frame) for each in system.variables]
+        terms = [self.variable_at(each.current, frame) for each in system.variables]
         leaves = [each.leaf for each in system.variables]
-        parts = iter([self._read(model, *pair) for pair in zip(leaves, terms, strict=True)])
-        return tuple(decode(type_, parts, self._atom) for type_ in system.types)
+        parts = iter([self._decode_leaf(model, *pair) for pair in zip(leaves, terms, strict=True)])
+        return tuple(decode_leaves(type_, parts, self._decode_atom) for type_ in system.types)
 
-    def _taken(self, model: Term, frame: int) -> tuple[str | None, Binding, tuple[Value, ...]]:
-        chosen = self.variable_at(self.system.chosen, frame)
+    def _decode_selected_step(
+        self, model: Term, frame: int
+    ) -> tuple[str | None, Binding, tuple[Value, ...]]:
+        chosen = self.variable_at(self.system.selector, frame)
         number = int(model.eval(chosen, model_completion=True).as_long())
         transition = self.system.transitions[number]
-        return *self.decode_step(model, transition, frame), self._choices(model, transition, frame)
+        return *self.decode_step(model, transition, frame), self._decode_choices(
+            model, transition, frame
+        )
 
-    def _choices(self, model: Term, transition: Transition, frame: int) -> tuple[Value, ...]:
+    def _decode_choices(self, model: Term, transition: Transition, frame: int) -> tuple[Value, ...]:
         """Decode the nondeterministic choices of a step, in evaluation order."""
 
         def read_bool(formula: Formula) -> bool:
-            return is_true_in(model, self.at(formula, frame))
+            return is_true_in(model, self.at_frame(formula, frame))
 
         def read_int(term: Term) -> int:
             value = model.eval(self.term_at(term, frame), model_completion=True)
@@ -93,12 +99,12 @@ class Unrolling:
 
         evaluator = ModelEvaluator(self.system.algebra, read_bool, read_int)
         return tuple(
-            evaluator.value(each.value) for each in transition.chosen if read_bool(each.path)
+            evaluator.evaluate(each.value) for each in transition.choices if read_bool(each.path)
         )
 
     def term_at(self, term: Term, frame: int) -> Term:
         """Instantiate a non-Boolean term for the step that leaves state `frame`."""
-        return self._renaming(frame).renamed(term)
+        return self._time_frame(frame).rename(term)
 
     def decode_step(
         self, model: Term, transition: Transition, frame: int
@@ -108,11 +114,11 @@ class Unrolling:
         arguments: list[tuple[str, Value]] = []
         for name, type_, terms in transition.arguments:
             pairs = [(by_term[term.get_id()], self.variable_at(term, frame)) for term in terms]
-            parts = iter([self._read(model, leaf, term) for leaf, term in pairs])
-            arguments.append((name, decode(type_, parts, self._atom)))
+            parts = iter([self._decode_leaf(model, leaf, term) for leaf, term in pairs])
+            arguments.append((name, decode_leaves(type_, parts, self._decode_atom)))
         return transition.action, (*transition.binding, *arguments)
 
-    def _read(self, model: Term, leaf: Leaf, term: Term) -> bool | int:
+    def _decode_leaf(self, model: Term, leaf: Leaf, term: Term) -> bool | int:
         value = model.eval(term, model_completion=True)
         match leaf:
             case BoolLeaf():
@@ -120,30 +126,34 @@ class Unrolling:
             case IntLeaf(low=low, high=high):
                 if low is not None and low == high:
                     return low
-                return self.system.algebra.numbers.read(value, low)
+                return self.system.algebra.numbers.decode(value, low)
 
-    def _atom(self, name: str, index: int) -> Value:
+    def _decode_atom(self, name: str, index: int) -> Value:
         return self.system.algebra.atoms[name][index]
 
-    def _renaming(self, frame: int) -> _TimeFrame:
-        if frame not in self._renamings:
+    def _time_frame(self, frame: int) -> _TimeFrame:
+        if frame not in self._frames:
             system = self.system
-            chosen = system.chosen
-            pairs = [(chosen, _renamed(chosen, frame))]
-            pairs.append((system.chosen_next, _renamed(chosen, frame + 1)))
-            pairs += zip(system.now, self._state(frame), strict=True)
-            pairs += zip(system.primed, self._state(frame + 1), strict=True)
-            for transition in (system.start, *system.transitions):
-                pairs += [(each.term, _renamed(each.term, frame)) for each in transition.inputs]
+            chosen = system.selector
+            pairs = [(chosen, _copy_for_frame(chosen, frame))]
+            pairs.append((system.next_selector, _copy_for_frame(chosen, frame + 1)))
+            pairs += zip(system.current, self._state_variables_at(frame), strict=True)
+            pairs += zip(system.primed, self._state_variables_at(frame + 1), strict=True)
+            for transition in (system.init_transition, *system.transitions):
+                pairs += [
+                    (each.term, _copy_for_frame(each.term, frame)) for each in transition.inputs
+                ]
             by_id = {constant.get_id(): copy for constant, copy in pairs}
-            self._renamings[frame] = _TimeFrame(Substitution(pairs), by_id)
-        return self._renamings[frame]
+            self._frames[frame] = _TimeFrame(Substitution(pairs), by_id)
+        return self._frames[frame]
 
-    def _state(self, frame: int) -> tuple[Term, ...]:
+    def _state_variables_at(self, frame: int) -> tuple[Term, ...]:
         if frame not in self._states:
-            self._states[frame] = tuple(_renamed(each, frame) for each in self.system.now)
+            self._states[frame] = tuple(
+                _copy_for_frame(each, frame) for each in self.system.current
+            )
         return self._states[frame]
 
 
-def _renamed(term: Term, frame: int) -> Term:
+def _copy_for_frame(term: Term, frame: int) -> Term:
     return z3.Const(f"{term.decl().name()}@{frame}", term.sort())

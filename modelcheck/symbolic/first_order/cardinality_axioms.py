@@ -20,7 +20,13 @@ from typing import Final
 
 from modelcheck.semantics.results.certificate import CardinalityAxiom
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
-from modelcheck.symbolic.first_order.signature import SIZE, applied, exists, forall, size_of
+from modelcheck.symbolic.first_order.signature import (
+    CARDINALITY_PREFIX,
+    apply_uninterpreted,
+    exists,
+    forall,
+    sort_size_constant,
+)
 from modelcheck.symbolic.smt.terms import (
     Formula,
     Substitution,
@@ -42,17 +48,17 @@ class CountedSet:
     size: Term
     sort: Term
     name: str
-    of: tuple[Term, ...]
+    arguments: tuple[Term, ...]
     definition: Formula
     """The axiom that defines the membership predicate."""
 
-    def has(self, element: Term) -> Term:
+    def contains(self, element: Term) -> Term:
         """Encode that `element` is a member."""
-        return applied(f"in {self.name}", (*self.of, element), z3.BoolSort())
+        return apply_uninterpreted(f"in {self.name}", (*self.arguments, element), z3.BoolSort())
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Law:
+class AxiomInstance:
     """A ground axiom instance, and the general axioms that imply it."""
 
     formula: Formula
@@ -61,18 +67,22 @@ class Law:
 
 def is_cardinality(term: Term) -> bool:
     """Return whether `term` is the size term of a set."""
-    return bool(z3.is_int(term)) and z3.is_app(term) and term.decl().name().startswith(SIZE)
+    return (
+        bool(z3.is_int(term))
+        and z3.is_app(term)
+        and term.decl().name().startswith(CARDINALITY_PREFIX)
+    )
 
 
 def set_of_cardinality(definitions: Mapping[str, CardinalityDefinition], term: Term) -> CountedSet:
     """Return the set whose cardinality is `term`."""
     definition, terms = definitions[term.decl().name()], tuple(term.children())
-    pairs = tuple(zip(definition.places, terms, strict=True))
-    has = applied(f"in {definition.name}", (*terms, definition.element), z3.BoolSort())
+    pairs = tuple(zip(definition.formals, terms, strict=True))
+    has = apply_uninterpreted(f"in {definition.name}", (*terms, definition.element), z3.BoolSort())
     membership = (
-        definition.said
-        if isinstance(definition.said, bool)
-        else Substitution(pairs)(definition.said)
+        definition.membership
+        if isinstance(definition.membership, bool)
+        else Substitution(pairs)(definition.membership)
     )
     return CountedSet(
         term,
@@ -97,12 +107,12 @@ def violated_axioms(
     elements: Mapping[str, Sequence[Term]],
     model: Term,
     first_schema: int,
-) -> list[Law]:
+) -> list[AxiomInstance]:
     """Return some axiom instances over `sets` that `model` violates.
 
     `first_schema` selects the schema that is tried first, which diversifies restarts.
     """
-    violated: list[Law] = []
+    violated: list[AxiomInstance] = []
     for name in elements:
         element_terms: dict[str, Term] = {}
         for each in elements.get(name, ()):
@@ -111,16 +121,19 @@ def violated_axioms(
         for each in sets:
             if str(each.sort) == name:
                 members = frozenset(
-                    at for at, e in element_terms.items() if is_true_in(model, each.has(e))
+                    at for at, e in element_terms.items() if is_true_in(model, each.contains(e))
                 )
                 size = model.eval(each.size, model_completion=True).as_long()
                 model_sets.setdefault((size, members), _SetInModel(each, size, members))
-        size = size_of(name)
+        size = sort_size_constant(name)
         universe_size = model.eval(size, model_completion=True).as_long()
-        violated += _of_elements(
+        violated += _distinct_element_axioms(
             list(model_sets.values()), element_terms, elements[name], size, universe_size
         )
-        schemas = (*_KINDS[first_schema % len(_KINDS) :], *_KINDS[: first_schema % len(_KINDS)])
+        schemas = (
+            *_SCHEMAS[first_schema % len(_SCHEMAS) :],
+            *_SCHEMAS[: first_schema % len(_SCHEMAS)],
+        )
         sort_model = _SortModel(list(model_sets.values()), element_terms, size, universe_size)
         # One at a time: adding it may also repair the others.
         instances = (instance for schema in schemas for instance in schema(sort_model))
@@ -130,13 +143,13 @@ def violated_axioms(
     return violated
 
 
-def _of_elements(
+def _distinct_element_axioms(
     model_sets: Sequence[_SetInModel],
     element_terms: Mapping[str, Term],
     terms: Sequence[Term],
     size: Term,
     universe_size: int,
-) -> Iterator[Law]:
+) -> Iterator[AxiomInstance]:
     """Yield violated instances of: a set is at least as large as its distinct named members."""
 
     def axioms(inside: tuple[str, ...], outside: tuple[str, ...]) -> tuple[CardinalityAxiom, ...]:
@@ -144,18 +157,20 @@ def _of_elements(
         return tuple(CardinalityAxiom("distinct", sort, inside, outside, n) for n in counts)
 
     if len(element_terms) > universe_size:
-        yield Law(size >= _number(terms, [True] * len(terms)), axioms((), ()))
+        yield AxiomInstance(size >= _count_distinct(terms, [True] * len(terms)), axioms((), ()))
     for each in model_sets:
         if each.size < len(each.members) or universe_size - each.size < len(element_terms) - len(
             each.members
         ):
-            members = [each.set.has(term) for term in terms]
+            members = [each.set.contains(term) for term in terms]
             others, name = [neg(has) for has in members], (each.set.name,)
-            yield Law(each.set.size >= _number(terms, members), axioms(name, ()))
-            yield Law(size - each.set.size >= _number(terms, others), axioms((), name))
+            yield AxiomInstance(each.set.size >= _count_distinct(terms, members), axioms(name, ()))
+            yield AxiomInstance(
+                size - each.set.size >= _count_distinct(terms, others), axioms((), name)
+            )
 
 
-def _number(terms: Sequence[Term], tests: Sequence[Formula]) -> Term:
+def _count_distinct(terms: Sequence[Term], tests: Sequence[Formula]) -> Term:
     """Encode the number of distinct values among the `terms` whose test is true."""
     ones = (
         conj(test, *(term != right for right in terms[:at]))
@@ -164,7 +179,7 @@ def _number(terms: Sequence[Term], tests: Sequence[Formula]) -> Term:
     return z3.Sum([z3.If(as_term(each), 1, 0) for each in ones])
 
 
-def _differ(terms: Sequence[Term]) -> Formula:
+def _all_distinct(terms: Sequence[Term]) -> Formula:
     return z3.Distinct(*terms) if len(terms) > 1 else True
 
 
@@ -172,83 +187,89 @@ def _differ(terms: Sequence[Term]) -> Formula:
 class _SortModel:
     """A candidate model restricted to one sort: its sets and a term for each element."""
 
-    seen: Sequence[_SetInModel]
-    here: Mapping[str, Term]
+    sets: Sequence[_SetInModel]
+    element_terms: Mapping[str, Term]
     size: Term
-    all: int
+    universe_size: int
 
-    def named(self, members: frozenset[str]) -> list[Term]:
-        return [self.here[at] for at in sorted(members)]
+    def terms_for(self, members: frozenset[str]) -> list[Term]:
+        return [self.element_terms[at] for at in sorted(members)]
 
 
-def _of_one(sort_model: _SortModel) -> Iterator[Law]:
+def _witness_axioms(sort_model: _SortModel) -> Iterator[AxiomInstance]:
     """Yield witness axioms for nonempty sets, or complements, with no named element."""
-    for each in sort_model.seen:
+    for each in sort_model.sets:
         if each.size > 0 and not each.members:
-            yield _law(each.set.size > 0, [], [each.set], [])
-        if each.size < sort_model.all and each.members == frozenset(sort_model.here):
-            yield _law(each.set.size < sort_model.size, [], [], [each.set])
+            yield _make_axiom_instance(each.set.size > 0, [], [each.set], [])
+        if each.size < sort_model.universe_size and each.members == frozenset(
+            sort_model.element_terms
+        ):
+            yield _make_axiom_instance(each.set.size < sort_model.size, [], [], [each.set])
 
 
-def _pigeonhole_axioms(sort_model: _SortModel) -> Iterator[Law]:
+def _pigeonhole_axioms(sort_model: _SortModel) -> Iterator[AxiomInstance]:
     """Yield axioms for two sets that must overlap, or must leave an element uncovered."""
     size = sort_model.size
-    for left, right in combinations(sort_model.seen, 2):
+    for left, right in combinations(sort_model.sets, 2):
         a, b = left.set, right.set
         both = left.members & right.members
-        neither = frozenset(sort_model.here) - left.members - right.members
-        if left.size + right.size > sort_model.all + len(both):
+        neither = frozenset(sort_model.element_terms) - left.members - right.members
+        if left.size + right.size > sort_model.universe_size + len(both):
             premise = a.size + b.size > size + len(both)
-            yield _law(premise, sort_model.named(both), [a, b], [])
-        if left.size + right.size + len(neither) < sort_model.all:
+            yield _make_axiom_instance(premise, sort_model.terms_for(both), [a, b], [])
+        if left.size + right.size + len(neither) < sort_model.universe_size:
             premise = a.size + b.size + len(neither) < size
-            yield _law(premise, sort_model.named(neither), [], [a, b])
+            yield _make_axiom_instance(premise, sort_model.terms_for(neither), [], [a, b])
 
 
-def _of_larger(sort_model: _SortModel) -> Iterator[Law]:
+def _difference_axioms(sort_model: _SortModel) -> Iterator[AxiomInstance]:
     """Yield axioms for two sets of which one is at least as large as the other."""
-    for left, right in permutations(sort_model.seen, 2):
+    for left, right in permutations(sort_model.sets, 2):
         a, b = left.set, right.set
         only, others = left.members - right.members, right.members - left.members
         if left.size > right.size + len(only):
-            yield _law(a.size > b.size + len(only), sort_model.named(only), [a], [b])
+            yield _make_axiom_instance(
+                a.size > b.size + len(only), sort_model.terms_for(only), [a], [b]
+            )
         elif left.size >= right.size and len(others) > len(only):
             # If |A| >= |B|, then |A - B| >= |B - A|.
-            more = sort_model.named(others)
-            premise = conj(_differ(more), conj_all(conj(b.has(e), neg(a.has(e))) for e in more))
+            more = sort_model.terms_for(others)
+            premise = conj(
+                _all_distinct(more), conj_all(conj(b.contains(e), neg(a.contains(e))) for e in more)
+            )
             premise = conj(a.size >= b.size, premise)
-            yield _law(premise, sort_model.named(only), [a], [b], "exchange")
+            yield _make_axiom_instance(premise, sort_model.terms_for(only), [a], [b], "exchange")
 
 
-def _of_three(sort_model: _SortModel) -> Iterator[Law]:
+def _three_set_axioms(sort_model: _SortModel) -> Iterator[AxiomInstance]:
     """Yield the axioms that relate three sets."""
-    for left, right, third in permutations(sort_model.seen, 3):
+    for left, right, third in permutations(sort_model.sets, 3):
         a, b, c = left.set, right.set, third.set
         both, only = left.members & right.members, left.members - right.members - third.members
-        if left.size + right.size > sort_model.all + third.size and both <= third.members:
+        if left.size + right.size > sort_model.universe_size + third.size and both <= third.members:
             premise = a.size + b.size > sort_model.size + c.size
-            yield _law(premise, [], [a, b], [c])
+            yield _make_axiom_instance(premise, [], [a, b], [c])
         if left.size > right.size + third.size and not only:
-            yield _law(a.size > b.size + c.size, [], [a], [b, c])
+            yield _make_axiom_instance(a.size > b.size + c.size, [], [a], [b, c])
 
 
-_KINDS: Final = (_pigeonhole_axioms, _of_larger, _of_three, _of_one)
+_SCHEMAS: Final = (_pigeonhole_axioms, _difference_axioms, _three_set_axioms, _witness_axioms)
 
 
-def _law(
+def _make_axiom_instance(
     premise: Formula,
     besides: Sequence[Term],
     in_: Sequence[CountedSet],
     out: Sequence[CountedSet],
     schema: str = "bonferroni",
-) -> Law:
+) -> AxiomInstance:
     """Return the axiom instance that `premise` implies `_exists_other_element`."""
     inside, outside = (tuple(each.name for each in sets) for sets in (in_, out))
     axiom = CardinalityAxiom(schema, str((*in_, *out)[0].sort), inside, outside, len(besides) + 1)
-    return Law(implies(premise, _another(besides, in_, out)), (axiom,))
+    return AxiomInstance(implies(premise, _exists_other_element(besides, in_, out)), (axiom,))
 
 
-def _another(
+def _exists_other_element(
     besides: Sequence[Term], in_: Sequence[CountedSet], out: Sequence[CountedSet]
 ) -> Formula:
     """Encode that an element other than `besides` is in all of `in_` and none of `out`."""
@@ -256,7 +277,7 @@ def _another(
     witness = z3.FreshConst(sort, str(sort).lower())
     return exists(
         (witness,),
-        *(each.has(witness) for each in in_),
-        *(neg(each.has(witness)) for each in out),
+        *(each.contains(witness) for each in in_),
+        *(neg(each.contains(witness)) for each in out),
         *(witness != each for each in besides),
     )

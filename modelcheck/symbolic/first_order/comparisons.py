@@ -12,8 +12,8 @@ from modelcheck.symbolic.first_order.type_predicates import has_kind
 from modelcheck.symbolic.first_order.values import (
     SetPredicate,
     Value,
-    cases,
-    options,
+    guarded_alternatives,
+    merge_cases,
 )
 from modelcheck.symbolic.smt.terms import Formula, conj, disj, disj_all, neg
 
@@ -32,7 +32,7 @@ def swap_relation(op: Relation) -> Relation:
     return _SWAPPED_RELATION[op]
 
 
-def compare(op: Relation, left: Value, right: Value, signature: Signature) -> Formula:
+def encode_comparison(op: Relation, left: Value, right: Value, signature: Signature) -> Formula:
     """Encode `left op right`."""
     match op:
         case Relation.EQ:
@@ -40,35 +40,43 @@ def compare(op: Relation, left: Value, right: Value, signature: Signature) -> Fo
         case Relation.NE:
             return neg(signature.equal(left, right))
         case Relation.LT:
-            return _less(left, right, signature)
+            return _encode_less(left, right, signature)
         case Relation.LE:
-            return _at_most(left, right, signature)
+            return _encode_less_or_equal(left, right, signature)
         case Relation.GT:
-            return _less(right, left, signature)
+            return _encode_less(right, left, signature)
         case Relation.GE:
-            return _at_most(right, left, signature)
+            return _encode_less_or_equal(right, left, signature)
 
 
-def _less(left: Value, right: Value, signature: Signature) -> Formula:
+def _encode_less(left: Value, right: Value, signature: Signature) -> Formula:
     if isinstance(left, SetPredicate):
-        return conj(_at_most(left, right, signature), neg(signature.equal(left, right)))
+        return conj(
+            _encode_less_or_equal(left, right, signature), neg(signature.equal(left, right))
+        )
     return signature.less(left, right)
 
 
-def _at_most(left: Value, right: Value, signature: Signature) -> Formula:
+def _encode_less_or_equal(left: Value, right: Value, signature: Signature) -> Formula:
     if isinstance(left, SetPredicate) and isinstance(right, SetPredicate):
-        return signature.all_of((left.of,), lambda e: guarded_by(left.has(e), right.has(e)))
+        return signature.forall_values(
+            (left.element_type,), lambda e: guarded_by(left.contains(e), right.contains(e))
+        )
     return disj(signature.less(left, right), signature.equal(left, right))
 
 
 def is_instance(value: Value, kinds: tuple[Type, ...]) -> Formula:
     """Encode `isinstance(value, kinds)`."""
     return disj_all(
-        guard for guard, each in options(value) if any(has_kind(each, type_) for type_ in kinds)
+        guard
+        for guard, each in guarded_alternatives(value)
+        if any(has_kind(each, type_) for type_ in kinds)
     )
 
 
 def narrow(value: Value, type_: Type) -> Value:
     """Restrict a union value to its members of type `type_`."""
-    matching = [(guard, each) for guard, each in options(value) if has_kind(each, type_)]
-    return cases(matching) if matching else value
+    matching = [
+        (guard, each) for guard, each in guarded_alternatives(value) if has_kind(each, type_)
+    ]
+    return merge_cases(matching) if matching else value

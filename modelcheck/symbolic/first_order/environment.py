@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from modelcheck.symbolic.first_order.signature import Signature, applied, exists, forall
+from modelcheck.symbolic.first_order.signature import Signature, apply_uninterpreted, exists, forall
 from modelcheck.symbolic.first_order.values import UNDEFINED, Struct, Value
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, disj, disj_all, neg
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -19,9 +19,9 @@ class CardinalityDefinition:
     """
 
     name: str
-    places: tuple[Term, ...]
+    formals: tuple[Term, ...]
     element: Term
-    said: Formula
+    membership: Formula
 
 
 @dataclass(eq=False)
@@ -33,64 +33,66 @@ class SideConditions:
     occurs, so they must be satisfiable in every state: a contradiction would prove everything.
     """
 
-    faults: list[Formula] = field(default_factory=list[Formula])
-    limits: list[Formula] = field(default_factory=list[Formula])
+    error_conditions: list[Formula] = field(default_factory=list[Formula])
+    guards: list[Formula] = field(default_factory=list[Formula])
     definitions: list[Formula] = field(default_factory=list[Formula])
     possible: list[Formula] = field(default_factory=list[Formula])
     """For each choice, the condition that it has an option."""
-    counted: dict[str, CardinalityDefinition] = field(
+    cardinalities: dict[str, CardinalityDefinition] = field(
         default_factory=dict[str, CardinalityDefinition]
     )
 
     @property
-    def fault(self) -> Formula:
+    def error_condition(self) -> Formula:
         """The condition under which evaluation raises."""
-        return disj_all(self.faults)
+        return disj_all(self.error_conditions)
 
 
 @dataclass(frozen=True, slots=True)
 class FirstOrderEnv:
     """An immutable environment under the binders `bound` and the path condition `path`."""
 
-    world: Signature
+    signature: Signature
     constants: Mapping[str, Value]
     """The symbolic constants; concrete ones have their values in the IR."""
     fields: Mapping[str, Value]
-    notes: SideConditions
+    side_conditions: SideConditions
     before: Mapping[str, Value] | None = None
     locals: Mapping[str, Value] = field(default_factory=dict[str, Value])
     path: Formula = True
     bound: tuple[Term, ...] = ()
     free: tuple[Term, ...] = ()
     """The z3 constants for the action's parameters."""
-    guesses: bool = False
+    may_abstract: bool = False
     """Whether unencodable Booleans and integers may be arbitrary; sound only for error checks."""
-    limits_before_loop: tuple[Formula, ...] | None = None
+    guards_before_loop: tuple[Formula, ...] | None = None
     """The guards noted before the outermost enclosing comprehension; `None` outside of one."""
     is_lazy: bool = False
     """Whether this is inside a generator expression, whose consumer may stop early."""
 
     def fresh_term(self, sort: Term) -> Term:
         """Return a fresh uninterpreted function applied to the bound variables."""
-        return applied(self.world.unique("anything"), self.bound, sort)
+        return apply_uninterpreted(self.signature.fresh_name("anything"), self.bound, sort)
 
     def assuming(self, test: Formula) -> FirstOrderEnv:
         """Return the environment with `test` added to the path condition."""
         return self if test is True else replace(self, path=conj(self.path, test))
 
-    def within(self, bound: Sequence[Term]) -> FirstOrderEnv:
+    def with_binders(self, bound: Sequence[Term]) -> FirstOrderEnv:
         """Return the environment under further bound variables."""
         return replace(self, bound=(*self.bound, *bound)) if bound else self
 
     def in_loop(self, *, is_lazy: bool) -> FirstOrderEnv:
         """Return the environment of a comprehension's iterations, whose order is unknown."""
-        return replace(self, limits_before_loop=self._passed, is_lazy=self.is_lazy or is_lazy)
+        return replace(
+            self, guards_before_loop=self._dominating_guards, is_lazy=self.is_lazy or is_lazy
+        )
 
     @property
-    def _passed(self) -> tuple[Formula, ...]:
+    def _dominating_guards(self) -> tuple[Formula, ...]:
         """The guards that hold whenever CPython gets here, in any iteration order."""
-        before = self.limits_before_loop
-        return tuple(self.notes.limits) if before is None else before
+        before = self.guards_before_loop
+        return tuple(self.side_conditions.guards) if before is None else before
 
     def with_local(self, name: str, value: Value) -> FirstOrderEnv:
         return replace(self, locals={**self.locals, name: value})
@@ -99,7 +101,9 @@ class FirstOrderEnv:
         """Return the environment with each of `names` bound to its value."""
         return replace(self, locals={**self.locals, **dict(zip(names, values, strict=True))})
 
-    def assigned(self, targets: tuple[str, ...], element: Value, *, unpack: bool) -> FirstOrderEnv:
+    def bind_targets(
+        self, targets: tuple[str, ...], element: Value, *, unpack: bool
+    ) -> FirstOrderEnv:
         """Return the environment with `targets` bound to `element`, unpacked if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
@@ -109,26 +113,28 @@ class FirstOrderEnv:
             raise EncodingError("unpacking a union of records")  # noqa: EM101, TRY003  # short
         return self.with_locals(targets, element.parts)
 
-    def raises(self, test: Formula) -> None:
+    def raise_if(self, test: Formula) -> None:
         """Record that CPython raises on this path if `test` is true."""
         # A choice without options averts the error only if it is certainly made first.
-        self.notes.faults.append(conj(*self._passed, exists(self.bound, self.path, test)))
+        self.side_conditions.error_conditions.append(
+            conj(*self._dominating_guards, exists(self.bound, self.path, test))
+        )
 
-    def chooses(self, test: Formula, possible: Formula) -> None:
+    def constrain_choice(self, test: Formula, possible: Formula) -> None:
         """Record that a choice made here satisfies `test`, and that there is no step otherwise.
 
         Requires: where `possible` holds, some value of the choice satisfies `test`.
         """
-        self.notes.possible.append(forall(self.bound, self.path, possible))
-        if self.limits_before_loop is not None:
-            self.define(guarded_by(possible, test))
+        self.side_conditions.possible.append(forall(self.bound, self.path, possible))
+        if self.guards_before_loop is not None:
+            self.add_definition(guarded_by(possible, test))
         # A short circuit may skip the choice, so its lack of options must not disable the step.
         if not self.is_lazy:
-            self.notes.limits.append(forall(self.bound, self.path, test))
+            self.side_conditions.guards.append(forall(self.bound, self.path, test))
 
-    def define(self, test: Formula) -> None:
+    def add_definition(self, test: Formula) -> None:
         """Record a side axiom, which some value of a fresh term must satisfy in every state."""
-        self.notes.definitions.append(forall(self.bound, True, test))
+        self.side_conditions.definitions.append(forall(self.bound, True, test))
 
 
 def guarded_by(test: Formula, formula: Formula) -> Formula:

@@ -77,16 +77,16 @@ from modelcheck.symbolic.first_order.type_predicates import has_type, widen_boun
 from modelcheck.symbolic.first_order.values import (
     UNDEFINED,
     MapFunction,
-    Number,
     QuantifiedElement,
     SetPredicate,
     Stream,
     Struct,
-    Truth,
+    SymbolicBool,
+    SymbolicInt,
     Value,
-    cases,
+    guarded_alternatives,
     ite_value,
-    options,
+    merge_cases,
     substitute,
 )
 from modelcheck.symbolic.smt.terms import (
@@ -112,7 +112,7 @@ def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a cas
     Requires: `expr` is well typed and in normal form.
     Raises: `EncodingError` if it is not encodable.
     """
-    signature = env.world
+    signature = env.signature
     match expr:
         case Literal(value, type_):
             return signature.lift(value, type_)
@@ -126,19 +126,19 @@ def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a cas
             return SetPredicate(source, lambda e: has_type(e, source))
         case MakeRecord(values, type_):
             names = tuple(name for name, _ in type_.fields)
-            return Struct(type_.name, names, _all(values, env))
+            return Struct(type_.name, names, _evaluate_all(values, env))
         case MakeTuple(items):
-            return _tuple(_all(items, env))
+            return _make_tuple(_evaluate_all(items, env))
         case Attribute(operand, name):
-            return _part(evaluate(operand, env), name)
+            return _project_field(evaluate(operand, env), name)
         case TupleItem(operand, index):
-            return _part(evaluate(operand, env), str(index))
+            return _project_field(evaluate(operand, env), str(index))
         case Not(operand):
-            return Truth(neg(evaluate_bool(operand, env)))
+            return SymbolicBool(neg(evaluate_bool(operand, env)))
         case And(operands):
-            return Truth(_and(operands, env))
+            return SymbolicBool(_evaluate_and(operands, env))
         case Or(operands):
-            return Truth(_or(operands, env))
+            return SymbolicBool(_evaluate_or(operands, env))
         case Conditional(test, then, otherwise):
             condition = evaluate_bool(test, env)
             if isinstance(condition, bool):
@@ -146,80 +146,86 @@ def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a cas
             chosen = evaluate(then, env.assuming(condition))
             return ite_value(condition, chosen, evaluate(otherwise, env.assuming(neg(condition))))
         case Compare(op, left, right):
-            return Truth(_compare(op, left, right, env))
+            return SymbolicBool(_evaluate_comparison(op, left, right, env))
         case Membership(element, container):
             wanted = evaluate(element, env)
-            return Truth(contains(iterated(container, env), wanted, signature))
+            return SymbolicBool(contains(evaluate_iterable(container, env), wanted, signature))
         case IsInstance(operand, kinds):
-            return Truth(comparisons.is_instance(evaluate(operand, env), kinds))
+            return SymbolicBool(comparisons.is_instance(evaluate(operand, env), kinds))
         case CoverageProbe(operand):
             return evaluate(operand, env)
         case Narrow(operand, type_):
             return comparisons.narrow(evaluate(operand, env), type_)
         case Arith(op, left, right):
-            return _arith(op, number(left, env), number(right, env))
+            return _encode_arithmetic(op, evaluate_int(left, env), evaluate_int(right, env))
         case Negate(operand):
-            return Number(-number(operand, env))
+            return SymbolicInt(-evaluate_int(operand, env))
         case SetBinary(op, left, right):
-            return _set_operation(op, evaluate_set(left, env), evaluate_set(right, env))
+            return _encode_set_operation(op, evaluate_set(left, env), evaluate_set(right, env))
         case Size(operand):
-            return Number(cardinality.cardinality(iterated(operand, env), env))
+            return SymbolicInt(cardinality.cardinality(evaluate_iterable(operand, env), env))
         case Sum(
             ListComprehension(Literal(value=1), (Generator(targets=(name,), unpack=False) as each,))
         ):
-            return Number(_number_of(each, name, env))
+            return SymbolicInt(_evaluate_count(each, name, env))
         case Lookup(operand, key):
             collection, key_value = evaluate_map(operand, env), evaluate(key, env)
-            env.raises(neg(collection.has(key_value)))
-            return collection.at(key_value)
+            env.raise_if(neg(collection.has_key(key_value)))
+            return collection.value_at(key_value)
         case GetOr(operand, key, default):
             collection, key_value = evaluate_map(operand, env), evaluate(key, env)
             return ite_value(
-                collection.has(key_value), collection.at(key_value), evaluate(default, env)
+                collection.has_key(key_value),
+                collection.value_at(key_value),
+                evaluate(default, env),
             )
         case SetLiteral(elements, type_):
-            return signature.set_of(_all(elements, env), type_.element)
+            return signature.make_set(_evaluate_all(elements, env), type_.element)
         case ListLiteral(elements):
-            return Stream(tuple(QuantifiedElement((), True, each) for each in _all(elements, env)))
+            return Stream(
+                tuple(QuantifiedElement((), True, each) for each in _evaluate_all(elements, env))
+            )
         case MapLiteral(items, type_):
             listed = [(evaluate(key, env), evaluate(value, env)) for key, value in items]
-            return signature.table_of(listed, type_.key)
+            return signature.make_map(listed, type_.key)
         case SetComprehension(element, generators, type_):
-            iterations = _elements(element, _turns(generators, env))
-            return _gathered(iterations, type_.element, signature)
+            iterations = _evaluate_elements(element, _translate_generators(generators, env))
+            return _elements_to_set(iterations, type_.element, signature)
         case ListComprehension(element, generators):
             is_lazy = isinstance(expr.type, IterableType)
-            return Stream(_elements(element, _turns(generators, env, is_lazy=is_lazy)))
+            return Stream(
+                _evaluate_elements(element, _translate_generators(generators, env, is_lazy=is_lazy))
+            )
         case MapComprehension(key, value, generators, type_):
-            return _map_of(key, value, generators, type_, env)
+            return _evaluate_map_comprehension(key, value, generators, type_, env)
         case Quantified(quantifier, body, generators):
-            return Truth(_quantified(quantifier, body, generators, env))
+            return SymbolicBool(_evaluate_quantifier(quantifier, body, generators, env))
         case MinMax(extremum, operand, default):
-            return _extreme(expr, extremum, operand, default, env)
+            return _evaluate_min_max(expr, extremum, operand, default, env)
         case UniqueElement(operand, default):
-            source = iterated(operand, env)
-            iterations = each_of(source, signature)
+            source = evaluate_iterable(operand, env)
+            iterations = quantified_elements(source, signature)
             is_ambiguous = disj_all(
-                exists((*first.bound, *second.bound), first.given, second.given, neg(is_same))
+                exists((*first.bound, *second.bound), first.guard, second.guard, neg(is_same))
                 for first in iterations
-                for second in (renamed(each, signature) for each in iterations)
+                for second in (rename_binders(each, signature) for each in iterations)
                 for is_same in [signature.equal(first.value, second.value)]
             )
-            env.raises(is_ambiguous)
+            env.raise_if(is_ambiguous)
             return _definite_description(expr, source, default, env, None)
         case Keys(operand):
             collection = evaluate_map(operand, env)
-            return SetPredicate(collection.key, collection.has)
+            return SetPredicate(collection.key_type, collection.has_key)
         case MapValues(operand):
             collection = evaluate_map(operand, env)
             return Stream(
                 tuple(
                     QuantifiedElement(
                         each.bound,
-                        conj(each.given, collection.has(each.value)),
-                        collection.at(each.value),
+                        conj(each.guard, collection.has_key(each.value)),
+                        collection.value_at(each.value),
                     )
-                    for each in signature.each(collection.key)
+                    for each in signature.all_values(collection.key_type)
                 )
             )
         case Items(operand):
@@ -228,58 +234,61 @@ def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a cas
                 tuple(
                     QuantifiedElement(
                         each.bound,
-                        conj(each.given, collection.has(each.value)),
-                        _tuple((each.value, collection.at(each.value))),
+                        conj(each.guard, collection.has_key(each.value)),
+                        _make_tuple((each.value, collection.value_at(each.value))),
                     )
-                    for each in signature.each(collection.key)
+                    for each in signature.all_values(collection.key_type)
                 )
             )
         case Range(start, stop, Literal(value=1)):
-            low, high = number(start, env), number(stop, env)
-            term = signature.fresh(z3.IntSort(), "number")
+            low, high = evaluate_int(start, env), evaluate_int(stop, env)
+            term = signature.fresh_constant(z3.IntSort(), "number")
             return Stream(
-                (QuantifiedElement((term,), conj(term >= low, term < high), Number(term)),)
+                (QuantifiedElement((term,), conj(term >= low, term < high), SymbolicInt(term)),)
             )
         case Convert(operand, SetType(element)):
-            return _as_set(iterated(operand, env), element, signature)
+            return _as_set(evaluate_iterable(operand, env), element, signature)
         case Convert(operand, MapType()):
             return evaluate_map(operand, env)
         case Store(operand, key, value, MapType()):
             collection, key_value = evaluate_map(operand, env), evaluate(key, env)
-            return _updated(
+            return _store_in_map(
                 collection,
                 key_value,
                 evaluate(value, env),
-                interval_join(collection.key, widen_bounds(key.type, [key_value])),
+                interval_join(collection.key_type, widen_bounds(key.type, [key_value])),
                 signature,
             )
         case Merge(left, right):
             left_map, right_map = evaluate_map(left, env), evaluate_map(right, env)
             return MapFunction(
-                interval_join(left_map.key, right_map.key),
-                lambda k: disj(left_map.has(k), right_map.has(k)),
-                lambda k: ite_value(right_map.has(k), right_map.at(k), left_map.at(k)),
+                interval_join(left_map.key_type, right_map.key_type),
+                lambda k: disj(left_map.has_key(k), right_map.has_key(k)),
+                lambda k: ite_value(
+                    right_map.has_key(k), right_map.value_at(k), left_map.value_at(k)
+                ),
             )
         case Removed(operand, key, SetType()):
             collection, removed = evaluate_set(operand, env), evaluate(key, env)
-            env.raises(neg(collection.has(removed)))
+            env.raise_if(neg(collection.contains(removed)))
             return SetPredicate(
-                collection.of, lambda e: conj(collection.has(e), neg(signature.equal(e, removed)))
+                collection.element_type,
+                lambda e: conj(collection.contains(e), neg(signature.equal(e, removed))),
             )
         case Removed(operand, key, MapType()):
             left_map, key_value = evaluate_map(operand, env), evaluate(key, env)
-            env.raises(neg(left_map.has(key_value)))
-            has = left_map.has
+            env.raise_if(neg(left_map.has_key(key_value)))
+            has = left_map.has_key
             return MapFunction(
-                left_map.key,
+                left_map.key_type,
                 lambda k: conj(has(k), neg(signature.equal(k, key_value))),
-                left_map.at,
+                left_map.value_at,
             )
         case OneOf(options_, type_):
-            return _one_of(options_, type_, env)
-        case Happened(_, arguments) | Possible(_, arguments) if env.guesses:
-            _all(arguments, env)
-            return Truth(env.fresh_term(z3.BoolSort()))
+            return _encode_choice(options_, type_, env)
+        case Happened(_, arguments) | Possible(_, arguments) if env.may_abstract:
+            _evaluate_all(arguments, env)
+            return SymbolicBool(env.fresh_term(z3.BoolSort()))
         case Let(name, value, body):
             return evaluate(body, env.with_local(name, evaluate(value, env)))
         case _:
@@ -291,17 +300,17 @@ def evaluate_bool(expr: Expr, env: FirstOrderEnv) -> Formula:
     value = evaluate(expr, env)
     if value is UNDEFINED:
         return False
-    if not isinstance(value, Truth):
+    if not isinstance(value, SymbolicBool):
         raise EncodingError(f"`{show_expr(expr)}` as a condition")  # noqa: EM102, TRY003  # short
     return value.formula
 
 
-def number(expr: Expr, env: FirstOrderEnv) -> Term:
+def evaluate_int(expr: Expr, env: FirstOrderEnv) -> Term:
     """Translate an integer expression; a constant becomes a Python `int`."""
     value = evaluate(expr, env)
     if value is UNDEFINED:
         return 0
-    if not isinstance(value, Number):
+    if not isinstance(value, SymbolicInt):
         raise EncodingError(f"`{show_expr(expr)}` as a number")  # noqa: EM102, TRY003  # short
     return value.value
 
@@ -320,16 +329,16 @@ def evaluate_map(expr: Expr, env: FirstOrderEnv) -> MapFunction:
     """Translate a dict expression to its domain predicate and value function."""
     value = evaluate(expr, env)
     if value is UNDEFINED:
-        return MapFunction(_EMPTY.of, _EMPTY.has, lambda _: UNDEFINED)
+        return MapFunction(_EMPTY.element_type, _EMPTY.contains, lambda _: UNDEFINED)
     if not isinstance(value, MapFunction):
         raise EncodingError(f"`{show_expr(expr)}` as a dict")  # noqa: EM102, TRY003  # short
     return value
 
 
-Iterated: TypeAlias = "SetPredicate | Stream"
+IterableValue: TypeAlias = "SetPredicate | Stream"
 
 
-def iterated(expr: Expr, env: FirstOrderEnv) -> Iterated:
+def evaluate_iterable(expr: Expr, env: FirstOrderEnv) -> IterableValue:
     """Translate an expression that is iterated over; a dict yields its keys."""
     match evaluate(expr, env):
         case SetPredicate() | Stream() as iterable:
@@ -342,70 +351,72 @@ def iterated(expr: Expr, env: FirstOrderEnv) -> Iterated:
             raise EncodingError(f"the elements of `{show_expr(expr)}`")  # noqa: EM102, TRY003  # short
 
 
-def each_of(iterable: Iterated, signature: Signature) -> tuple[QuantifiedElement, ...]:
+def quantified_elements(
+    iterable: IterableValue, signature: Signature
+) -> tuple[QuantifiedElement, ...]:
     """Return the elements of `iterable`, each with fresh bound variables."""
     if isinstance(iterable, Stream):
-        return tuple(renamed(each, signature) for each in iterable.rounds)
+        return tuple(rename_binders(each, signature) for each in iterable.elements)
     return tuple(
-        QuantifiedElement(each.bound, conj(each.given, iterable.has(each.value)), each.value)
-        for each in signature.each(iterable.of)
+        QuantifiedElement(each.bound, conj(each.guard, iterable.contains(each.value)), each.value)
+        for each in signature.all_values(iterable.element_type)
     )
 
 
-def renamed(element: QuantifiedElement, signature: Signature) -> QuantifiedElement:
+def rename_binders(element: QuantifiedElement, signature: Signature) -> QuantifiedElement:
     """Alpha-rename the bound variables of `element`."""
     if not element.bound:
         return element
-    fresh = tuple(signature.fresh(each.sort(), "each") for each in element.bound)
+    fresh = tuple(signature.fresh_constant(each.sort(), "each") for each in element.bound)
     into = Substitution(tuple(zip(element.bound, fresh, strict=True)))
-    guard = element.given
+    guard = element.guard
     return QuantifiedElement(
         fresh, guard if isinstance(guard, bool) else into(guard), substitute(element.value, into)
     )
 
 
-def contains(iterable: Iterated, wanted: Value, signature: Signature) -> Formula:
+def contains(iterable: IterableValue, wanted: Value, signature: Signature) -> Formula:
     """Encode `wanted in iterable`."""
     if isinstance(iterable, SetPredicate):
-        return iterable.has(wanted)
+        return iterable.contains(wanted)
     return disj_all(
-        exists(each.bound, each.given, signature.equal(each.value, wanted))
-        for each in each_of(iterable, signature)
+        exists(each.bound, each.guard, signature.equal(each.value, wanted))
+        for each in quantified_elements(iterable, signature)
     )
 
 
-def _all(expressions: Sequence[Expr], env: FirstOrderEnv) -> tuple[Value, ...]:
+def _evaluate_all(expressions: Sequence[Expr], env: FirstOrderEnv) -> tuple[Value, ...]:
     return tuple(evaluate(each, env) for each in expressions)
 
 
-def _tuple(items: tuple[Value, ...]) -> Struct:
+def _make_tuple(items: tuple[Value, ...]) -> Struct:
     return Struct(tuple_name(len(items)), tuple(map(str, range(len(items)))), items)
 
 
-def _part(value: Value, name: str) -> Value:
+def _project_field(value: Value, name: str) -> Value:
     """Project a record field, dropping the union members that lack it."""
-    return cases(
+    return merge_cases(
         (guard, each.parts[each.names.index(name)])
-        for guard, each in options(value)
+        for guard, each in guarded_alternatives(value)
         if isinstance(each, Struct) and name in each.names
     )
 
 
-def _and(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
+def _evaluate_and(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
     result: Formula = True
     for each in operands:
         result = conj(result, evaluate_bool(each, env.assuming(result)))
     return result
 
 
-def _or(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
+def _evaluate_or(operands: Sequence[Expr], env: FirstOrderEnv) -> Formula:
     result: Formula = False
     for each in operands:
         result = disj(result, evaluate_bool(each, env.assuming(neg(result))))
     return result
 
 
-def _compare(op: Relation, left: Expr, right: Expr, env: FirstOrderEnv) -> Formula:
+def _evaluate_comparison(op: Relation, left: Expr, right: Expr, env: FirstOrderEnv) -> Formula:
     for relation, size_side, other in (
         (op, left, right),
         (comparisons.swap_relation(op), right, left),
@@ -413,43 +424,50 @@ def _compare(op: Relation, left: Expr, right: Expr, env: FirstOrderEnv) -> Formu
         if isinstance(size_side, Size):
             operand = size_side.operand
             encoded = cardinality.compare_cardinality(
-                relation, lambda iterable=operand: iterated(iterable, env), other, env.world
+                relation,
+                lambda iterable=operand: evaluate_iterable(iterable, env),
+                other,
+                env.signature,
             )
             if encoded is not None:
                 return encoded
-    return comparisons.compare(op, evaluate(left, env), evaluate(right, env), env.world)
+    return comparisons.encode_comparison(
+        op, evaluate(left, env), evaluate(right, env), env.signature
+    )
 
 
-def _arith(op: ArithOp, left: Term, right: Term) -> Value:
+def _encode_arithmetic(op: ArithOp, left: Term, right: Term) -> Value:
     match op:
         case ArithOp.ADD:
-            return Number(left + right)
+            return SymbolicInt(left + right)
         case ArithOp.SUB:
-            return Number(left - right)
+            return SymbolicInt(left - right)
         case ArithOp.MUL if isinstance(left, int) or isinstance(right, int):
-            return Number(left * right)
+            return SymbolicInt(left * right)
         case ArithOp.FLOORDIV | ArithOp.MOD if isinstance(right, int) and right > 0:
             if isinstance(left, int):
-                return Number(left // right if op is ArithOp.FLOORDIV else left % right)
-            return Number(left / right if op is ArithOp.FLOORDIV else left % right)
+                return SymbolicInt(left // right if op is ArithOp.FLOORDIV else left % right)
+            return SymbolicInt(left / right if op is ArithOp.FLOORDIV else left % right)
         case _:
             raise EncodingError("non-linear arithmetic")  # noqa: EM101, TRY003  # short
 
 
-def _set_operation(op: SetOp, left: SetPredicate, right: SetPredicate) -> Value:
-    in_left, in_right = left.has, right.has
+def _encode_set_operation(op: SetOp, left: SetPredicate, right: SetPredicate) -> Value:
+    in_left, in_right = left.contains, right.contains
     match op:
         case SetOp.UNION:
             return SetPredicate(
-                interval_join(left.of, right.of), lambda e: disj(in_left(e), in_right(e))
+                interval_join(left.element_type, right.element_type),
+                lambda e: disj(in_left(e), in_right(e)),
             )
         case SetOp.INTERSECTION:
-            return SetPredicate(left.of, lambda e: conj(in_left(e), in_right(e)))
+            return SetPredicate(left.element_type, lambda e: conj(in_left(e), in_right(e)))
         case SetOp.DIFFERENCE:
-            return SetPredicate(left.of, lambda e: conj(in_left(e), neg(in_right(e))))
+            return SetPredicate(left.element_type, lambda e: conj(in_left(e), neg(in_right(e))))
         case SetOp.SYMMETRIC:
             return SetPredicate(
-                interval_join(left.of, right.of), lambda e: neg(iff(in_left(e), in_right(e)))
+                interval_join(left.element_type, right.element_type),
+                lambda e: neg(iff(in_left(e), in_right(e))),
             )
 
 
@@ -458,33 +476,39 @@ class _QuantifiedBody:
     """A comprehension body: its bound variables, guard and environment."""
 
     bound: tuple[Term, ...]
-    given: Formula
-    scope: FirstOrderEnv
+    guard: Formula
+    env: FirstOrderEnv
 
 
-def _turns(
+def _translate_generators(
     generators: Sequence[Generator], env: FirstOrderEnv, *, is_lazy: bool = False
 ) -> list[_QuantifiedBody]:
     first, *others = generators
-    iterable = iterated(first.iterable, env)  # eager, as in CPython's generator expressions
-    bodies = _longer(_QuantifiedBody((), True, env.in_loop(is_lazy=is_lazy)), first, iterable)
+    iterable = evaluate_iterable(
+        first.iterable, env
+    )  # eager, as in CPython's generator expressions
+    bodies = _extend_with_generator(
+        _QuantifiedBody((), True, env.in_loop(is_lazy=is_lazy)), first, iterable
+    )
     for each in others:
         bodies = [
             longer
             for body in bodies
-            for longer in _longer(body, each, iterated(each.iterable, body.scope))
+            for longer in _extend_with_generator(
+                body, each, evaluate_iterable(each.iterable, body.env)
+            )
         ]
     return bodies
 
 
-def _longer(
-    body: _QuantifiedBody, generator: Generator, iterable: Iterated
+def _extend_with_generator(
+    body: _QuantifiedBody, generator: Generator, iterable: IterableValue
 ) -> list[_QuantifiedBody]:
     bodies: list[_QuantifiedBody] = []
-    for each in each_of(iterable, body.scope.world):
-        env = body.scope.within(each.bound).assuming(each.given)
-        env = env.assigned(generator.targets, each.value, unpack=generator.unpack)
-        guard = conj(body.given, each.given)
+    for each in quantified_elements(iterable, body.env.signature):
+        env = body.env.with_binders(each.bound).assuming(each.guard)
+        env = env.bind_targets(generator.targets, each.value, unpack=generator.unpack)
+        guard = conj(body.guard, each.guard)
         for condition in generator.conditions:
             test = evaluate_bool(condition, env)
             env, guard = env.assuming(test), conj(guard, test)
@@ -493,61 +517,66 @@ def _longer(
     return bodies
 
 
-def _elements(element: Expr, bodies: Sequence[_QuantifiedBody]) -> tuple[QuantifiedElement, ...]:
+def _evaluate_elements(
+    element: Expr, bodies: Sequence[_QuantifiedBody]
+) -> tuple[QuantifiedElement, ...]:
     return tuple(
-        QuantifiedElement(each.bound, each.given, evaluate(element, each.scope)) for each in bodies
+        QuantifiedElement(each.bound, each.guard, evaluate(element, each.env)) for each in bodies
     )
 
 
-def _number_of(generator: Generator, name: str, env: FirstOrderEnv) -> Term:
+def _evaluate_count(generator: Generator, name: str, env: FirstOrderEnv) -> Term:
     """Translate `sum(1 for p in Process if ...)` to a set cardinality."""
-    iterable = iterated(generator.iterable, env)
+    iterable = evaluate_iterable(generator.iterable, env)
     if not isinstance(iterable, SetPredicate):
         raise EncodingError("a count over something other than a set")  # noqa: EM101, TRY003  # short
-    bodies = _turns((generator,), env)
+    bodies = _translate_generators((generator,), env)
     iterations = tuple(
-        QuantifiedElement(each.bound, each.given, each.scope.locals[name]) for each in bodies
+        QuantifiedElement(each.bound, each.guard, each.env.locals[name]) for each in bodies
     )
-    return cardinality.cardinality(_gathered(iterations, iterable.of, env.world), env)
+    return cardinality.cardinality(
+        _elements_to_set(iterations, iterable.element_type, env.signature), env
+    )
 
 
-def _gathered(
+def _elements_to_set(
     iterations: tuple[QuantifiedElement, ...], element_type: Type, signature: Signature
 ) -> SetPredicate:
     element_type = widen_bounds(element_type, [each.value for each in iterations])
     return SetPredicate(element_type, lambda e: contains(Stream(iterations), e, signature))
 
 
-def _as_set(iterable: Iterated, element: Type, signature: Signature) -> SetPredicate:
+def _as_set(iterable: IterableValue, element: Type, signature: Signature) -> SetPredicate:
     return (
         iterable
         if isinstance(iterable, SetPredicate)
-        else _gathered(iterable.rounds, element, signature)
+        else _elements_to_set(iterable.elements, element, signature)
     )
 
 
-def _quantified(
+def _evaluate_quantifier(
     quantifier: Quantifier, body: Expr, generators: Sequence[Generator], env: FirstOrderEnv
 ) -> Formula:
     bodies = [
-        (each, evaluate_bool(body, each.scope)) for each in _turns(generators, env, is_lazy=True)
+        (each, evaluate_bool(body, each.env))
+        for each in _translate_generators(generators, env, is_lazy=True)
     ]
     if quantifier is Quantifier.ALL:
-        return conj_all(forall(each.bound, each.given, test) for each, test in bodies)
-    return disj_all(exists(each.bound, each.given, test) for each, test in bodies)
+        return conj_all(forall(each.bound, each.guard, test) for each, test in bodies)
+    return disj_all(exists(each.bound, each.guard, test) for each, test in bodies)
 
 
-def _map_of(
+def _evaluate_map_comprehension(
     key: Expr, value: Expr, generators: Sequence[Generator], type_: MapType, env: FirstOrderEnv
 ) -> MapFunction:
     """Translate a dict comprehension in which each key determines its iteration."""
     iterations = [
-        (each, evaluate(key, each.scope), evaluate(value, each.scope))
-        for each in _turns(generators, env)
+        (each, evaluate(key, each.env), evaluate(value, each.env))
+        for each in _translate_generators(generators, env)
     ]
 
     keys = [key_pattern for _, key_pattern, _ in iterations]
-    if any(env.world.equal(*both) is not False for both in combinations(keys, 2)):
+    if any(env.signature.equal(*both) is not False for both in combinations(keys, 2)):
         raise EncodingError("a dict comprehension with possibly duplicate keys")  # noqa: EM101, TRY003  # short
 
     def lookup_cases(wanted: Value) -> list[tuple[Formula, Value]]:
@@ -555,78 +584,82 @@ def _map_of(
         for body, key_pattern, entry_value in iterations:
             for is_match, pairs in match_pattern(key_pattern, body.bound, wanted):
                 substitution = Substitution(pairs)
-                guard = body.given if isinstance(body.given, bool) else substitution(body.given)
+                guard = body.guard if isinstance(body.guard, bool) else substitution(body.guard)
                 matches.append((conj(is_match, guard), substitute(entry_value, substitution)))
         return matches
 
     return MapFunction(
         widen_bounds(type_.key, keys),
         lambda k: disj_all(guard for guard, _ in lookup_cases(k)),
-        lambda k: cases(lookup_cases(k)),
+        lambda k: merge_cases(lookup_cases(k)),
     )
 
 
-def _updated(
+def _store_in_map(
     mapping: MapFunction, new_key: Value, value: Value, key_type: Type, signature: Signature
 ) -> MapFunction:
     return MapFunction(
         key_type,
-        lambda k: disj(mapping.has(k), signature.equal(k, new_key)),
-        lambda k: ite_value(signature.equal(k, new_key), value, mapping.at(k)),
+        lambda k: disj(mapping.has_key(k), signature.equal(k, new_key)),
+        lambda k: ite_value(signature.equal(k, new_key), value, mapping.value_at(k)),
     )
 
 
-def _one_of(options_: Expr, type_: Type, env: FirstOrderEnv) -> Value:
+def _encode_choice(options_: Expr, type_: Type, env: FirstOrderEnv) -> Value:
     """Encode a choice as a fresh value constrained to be among the options."""
     if isinstance(options_, Subsets) and isinstance(type_, SetType):
-        return _subset(options_, type_.element, env)
-    result, is_option, is_nonempty = _arbitrary(iterated(options_, env), type_, "choice", env)
-    env.chooses(is_option, is_nonempty)
+        return _encode_subset_choice(options_, type_.element, env)
+    result, is_option, is_nonempty = _fresh_element(
+        evaluate_iterable(options_, env), type_, "choice", env
+    )
+    env.constrain_choice(is_option, is_nonempty)
     return result
 
 
-def _subset(subsets: Subsets, element: Type, env: FirstOrderEnv) -> SetPredicate:
+def _encode_subset_choice(subsets: Subsets, element: Type, env: FirstOrderEnv) -> SetPredicate:
     """Encode the choice of a subset as the intersection of the set with a fresh predicate."""
-    signature = env.world
-    superset = _as_set(iterated(subsets.operand, env), element, signature)
-    fresh = signature.predicate(superset.of, signature.unique("choice"), env.bound)
-    subset = SetPredicate(superset.of, lambda e: conj(superset.has(e), fresh.has(e)))
-    min_size, size = number(subsets.minimum, env), 0
+    signature = env.signature
+    superset = _as_set(evaluate_iterable(subsets.operand, env), element, signature)
+    fresh = signature.declare_set(superset.element_type, signature.fresh_name("choice"), env.bound)
+    subset = SetPredicate(
+        superset.element_type, lambda e: conj(superset.contains(e), fresh.contains(e))
+    )
+    min_size, size = evaluate_int(subsets.minimum, env), 0
     is_any = isinstance(min_size, int) and min_size <= 0 and subsets.maximum is None
     if not is_any:
         size = cardinality.cardinality(subset, env)
-    max_size = None if subsets.maximum is None else number(subsets.maximum, env)
+    max_size = None if subsets.maximum is None else evaluate_int(subsets.maximum, env)
     is_large_enough = is_any or cardinality.cardinality(superset, env) >= min_size
-    env.chooses(
+    env.constrain_choice(
         conj(size >= min_size, max_size is None or size <= max_size),
         conj(is_large_enough, max_size is None or conj(max_size >= min_size, max_size >= 0)),
     )
     return subset
 
 
-def _arbitrary(
-    iterable: Iterated, type_: Type, name_hint: str, env: FirstOrderEnv
+def _fresh_element(
+    iterable: IterableValue, type_: Type, name_hint: str, env: FirstOrderEnv
 ) -> tuple[Value, Formula, Formula]:
     """Return a fresh value, the formula that it is an element, and that one exists.
 
     Some value satisfies the first formula wherever the second holds, even after an error.
     """
-    signature = env.world
-    name, iterations = signature.unique(name_hint), each_of(iterable, signature)
-    is_nonempty = disj_all(exists(each.bound, each.given) for each in iterations)
+    signature = env.signature
+    name, iterations = signature.fresh_name(name_hint), quantified_elements(iterable, signature)
+    is_nonempty = disj_all(exists(each.bound, each.guard) for each in iterations)
     if isinstance(iterable, SetPredicate) and iterations:
-        result = signature.symbol(type_, name, env.bound)  # fewer terms than `pick` needs
-        return result, iterable.has(result), is_nonempty
-    return (*signature.pick(iterations, name, env.bound), is_nonempty)
+        result = signature.declare_value(type_, name, env.bound)  # fewer terms than `pick` needs
+        return result, iterable.contains(result), is_nonempty
+    return (*signature.pick_element(iterations, name, env.bound), is_nonempty)
 
 
-def _extreme(
+def _evaluate_min_max(
     expr: Expr, extremum: Extremum, operand: Expr, default: Expr | None, env: FirstOrderEnv
 ) -> Value:
-    signature, iterable = env.world, iterated(operand, env)
-    iterations = each_of(iterable, signature)
+    signature, iterable = env.signature, evaluate_iterable(operand, env)
+    iterations = quantified_elements(iterable, signature)
     is_least = extremum is Extremum.MIN
-    if iterations and all(not each.bound and each.given is True for each in iterations):
+    if iterations and all(not each.bound and each.guard is True for each in iterations):
         if default is not None:
             evaluate(default, env)  # it may raise, although it is not used
         (best, *rest) = (each.value for each in iterations)
@@ -639,30 +672,30 @@ def _extreme(
 
 def _definite_description(
     expr: Expr,
-    iterable: Iterated,
+    iterable: IterableValue,
     default: Expr | None,
     env: FirstOrderEnv,
     is_least: bool | None,  # `None` for the unique element
 ) -> Value:
     """Encode the least, greatest or unique element as a fresh term with a defining axiom."""
-    signature = env.world
-    witness, is_element, is_nonempty = _arbitrary(iterable, expr.type, "the", env)
+    signature = env.signature
+    witness, is_element, is_nonempty = _fresh_element(iterable, expr.type, "the", env)
     is_extreme: Formula = True
     if is_least is not None:
         is_extreme = conj_all(
             forall(
                 each.bound,
-                each.given,
+                each.guard,
                 neg(
                     signature.less(each.value, witness)
                     if is_least
                     else signature.less(witness, each.value)
                 ),
             )
-            for each in each_of(iterable, signature)
+            for each in quantified_elements(iterable, signature)
         )
-    env.define(guarded_by(is_nonempty, conj(is_element, is_extreme)))
+    env.add_definition(guarded_by(is_nonempty, conj(is_element, is_extreme)))
     if default is None:
-        env.raises(neg(is_nonempty))
+        env.raise_if(neg(is_nonempty))
         return witness
     return ite_value(is_nonempty, witness, evaluate(default, env))

@@ -17,9 +17,9 @@ from modelcheck.source.diagnostic import InternalError
 from modelcheck.symbolic.first_order.case_splitting import split_cases
 from modelcheck.symbolic.first_order.model_finding import ModelFinder, make_model_finder
 from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter, NnfFormula
-from modelcheck.symbolic.first_order.queries import Conditions, Query
+from modelcheck.symbolic.first_order.queries import Query, VerificationConditions
 from modelcheck.symbolic.induction.k_induction import EVALUATION
-from modelcheck.symbolic.smt.solver import Answer, Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Deadline, Sat, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula
 
 _DOMAIN: Final = "the types of the fields"
@@ -54,9 +54,9 @@ class _Core:
 
 _RESTART_SCHEDULE: Final = (30, 30, 40, 50, 60, 60, 90, 90, 200)
 """The iteration limit of each attempt; a search that diverges restarts in another order."""
-_SHORT: Final = (45, 45, 45, 45)
+_UNSPLIT_SCHEDULE: Final = (45, 45, 45, 45)
 """The restart schedule for a whole query, before it is split into cases."""
-_CONSISTENCY_ROUNDS: Final = 10
+_CONSISTENCY_ITERATIONS: Final = 10
 
 Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 
@@ -65,18 +65,18 @@ Outcome: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 class InductionProver:
     """Proves the claims of one spec by mutual induction."""
 
-    conditions: Conditions
-    clock: Deadline
-    reader: NnfConverter = field(default_factory=NnfConverter)
+    conditions: VerificationConditions
+    deadline: Deadline
+    converter: NnfConverter = field(default_factory=NnfConverter)
     cores: dict[str, dict[Query, _Core]] = field(default_factory=dict[str, "dict[Query, _Core]"])
     """For each claim, the queries that are discharged."""
-    way: int = 0
+    attempt: int = 0
     """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(
         default_factory=dict[str, "NotInductive | Unknown"]
     )
 
-    def outcomes(self) -> Mapping[str, Outcome]:
+    def prove_all(self) -> Mapping[str, Outcome]:
         """Return the outcome of every invariant and step invariant, and of `evaluation`.
 
         Raises: `CancelledError`; `KeyboardInterrupt`.
@@ -86,40 +86,45 @@ class InductionProver:
         self._prove_invariants()
         for name in conditions.queries:
             if name not in conditions.invariants:
-                self._prove(name)
+                self._prove_claim(name)
         if conditions.unencoded is not None:
             self.failures.setdefault(EVALUATION, Unknown(Reason.UNKNOWN, conditions.unencoded))
-        return {name: self.failures.get(name) or self._proved(name) for name in conditions.queries}
+        return {
+            name: self.failures.get(name) or self._summarise_proof(name)
+            for name in conditions.queries
+        }
 
-    def check_assumptions(self) -> Answer:
+    def check_assumptions(self) -> SolverAnswer:
         """Return whether some sizes satisfy all assumptions."""
-        return self._search((), self._assumed, 0).answer(_RESTART_SCHEDULE[0])
+        return self._make_finder((), self._assumptions, 0).solve(_RESTART_SCHEDULE[0])
 
     def check_consistency(self) -> None:
         """Raise `InternalError` if the side axioms are contradictory, which proves every claim."""
         for step, definitions in self.conditions.definitions.items():
-            axioms = self._search((self.conditions.domain, *definitions), {}, 0)
-            if isinstance(axioms.answer(_CONSISTENCY_ROUNDS), Unsat):
+            axioms = self._make_finder((self.conditions.domain, *definitions), {}, 0)
+            if isinstance(axioms.solve(_CONSISTENCY_ITERATIONS), Unsat):
                 message = f"the side axioms of the encoding of `{step}` are contradictory"
                 raise InternalError(message)
 
     @cached_property
-    def _assumed(self) -> Mapping[str, NnfFormula]:
-        return {name: self.reader.read(each) for name, each in self.conditions.assumptions.items()}
+    def _assumptions(self) -> Mapping[str, NnfFormula]:
+        return {
+            name: self.converter.convert(each) for name, each in self.conditions.assumptions.items()
+        }
 
     @cached_property
     def _hypotheses(self) -> Mapping[str, NnfFormula]:
         """The induction hypotheses, including invariants that later fail."""
-        conditions, read = self.conditions, self.reader.read
+        conditions, read = self.conditions, self.converter.convert
         invariants = {name: read(each) for name, each in conditions.invariants.items()}
-        return {_DOMAIN: read(conditions.domain), **self._assumed, **invariants}
+        return {_DOMAIN: read(conditions.domain), **self._assumptions, **invariants}
 
     def _prove_invariants(self) -> None:
         """Compute the largest mutually inductive set of invariants."""
         pending = [*self.conditions.invariants]
         while pending:
             name = pending.pop(0)
-            if name in self.failures or self._prove(name):
+            if name in self.failures or self._prove_claim(name):
                 continue
             for other, cores in self.cores.items():
                 stale = [query for query, core in cores.items() if name in core.names]
@@ -127,7 +132,7 @@ class InductionProver:
                     del cores[query]
                 pending += [other] if stale else []
 
-    def _prove(self, name: str) -> bool:
+    def _prove_claim(self, name: str) -> bool:
         """Discharge the remaining queries of a claim, up to the first that fails."""
         cores = self.cores[name]
         for query in self.conditions.queries[name]:
@@ -148,7 +153,7 @@ class InductionProver:
 
     def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
         """Solve a query directly, falling back to case splitting."""
-        unsplit = self._solve(query, query.failure, _SHORT)
+        unsplit = self._solve(query, query.failure, _UNSPLIT_SCHEDULE)
         if not isinstance(unsplit, Unknown):
             return unsplit
         union = _Core(frozenset())
@@ -163,31 +168,31 @@ class InductionProver:
         self, query: Query, failure: Formula, schedule: Sequence[int]
     ) -> _Core | NotInductive | Unknown:
         """Search for a model of `failure`, restarting after each limit in `schedule`."""
-        hypotheses = self._hypotheses if query.has_pre_state else self._assumed
+        hypotheses = self._hypotheses if query.has_pre_state else self._assumptions
         hypotheses = {name: each for name, each in hypotheses.items() if name not in self.failures}
         formulas = (*query.premise, failure)
-        finder = self._search(formulas, hypotheses, self.way)
-        answer = finder.answer(schedule[0])
+        finder = self._make_finder(formulas, hypotheses, self.attempt)
+        answer = finder.solve(schedule[0])
         for limit in schedule[1:]:
             if not isinstance(answer, Unknown) or answer.reason is not Reason.UNKNOWN:
                 break
-            self.way += 1
-            finder = self._search(formulas, hypotheses, self.way)
-            answer = finder.answer(limit)
+            self.attempt += 1
+            finder = self._make_finder(formulas, hypotheses, self.attempt)
+            answer = finder.solve(limit)
         if isinstance(answer, Unsat):
-            return _Core(finder.rests - {_DOMAIN}, frozenset(finder.axioms))
-        return answer if isinstance(answer, Unknown) else NotInductive(_sizes(finder, answer))
+            return _Core(finder.core_hypotheses - {_DOMAIN}, frozenset(finder.axioms))
+        return answer if isinstance(answer, Unknown) else NotInductive(_sort_sizes(finder, answer))
 
-    def _search(
+    def _make_finder(
         self, formulas: Sequence[Formula], hypotheses: Mapping[str, NnfFormula], attempt: int
     ) -> ModelFinder:
         conditions = self.conditions
         formulas = (*conditions.sort_axioms, *formulas)
         return make_model_finder(
-            formulas, hypotheses, conditions.counted, self.reader, self.clock, attempt
+            formulas, hypotheses, conditions.cardinalities, self.converter, self.deadline, attempt
         )
 
-    def _proved(self, name: str) -> ProvedForAllSizes:
+    def _summarise_proof(self, name: str) -> ProvedForAllSizes:
         """Collect the lemmas and assumptions that a proof uses, transitively."""
         conditions = self.conditions
         used: set[str] = set()
@@ -207,6 +212,6 @@ class InductionProver:
         )
 
 
-def _sizes(finder: ModelFinder, answer: Sat) -> Mapping[str, int]:
+def _sort_sizes(finder: ModelFinder, answer: Sat) -> Mapping[str, int]:
     """Return the size of each sort in the model."""
-    return {name: finder.size(name, answer.model) for name in finder.elements}
+    return {name: finder.sort_size(name, answer.model) for name in finder.elements}

@@ -37,8 +37,15 @@ from modelcheck.symbolic.first_order.negation_normal_form import (
     has_cardinalities,
     substitute,
 )
-from modelcheck.symbolic.first_order.signature import size_of
-from modelcheck.symbolic.smt.solver import Answer, Deadline, Sat, Unknown, Unsat, ask_once
+from modelcheck.symbolic.first_order.signature import sort_size_constant
+from modelcheck.symbolic.smt.solver import (
+    Deadline,
+    Sat,
+    SolverAnswer,
+    Unknown,
+    Unsat,
+    check_with_deadline,
+)
 from modelcheck.symbolic.smt.terms import (
     Formula,
     Substitution,
@@ -47,7 +54,7 @@ from modelcheck.symbolic.smt.terms import (
     conj_all,
     disj,
     disj_all,
-    fold_constant,
+    fold_bool_constant,
     is_true_in,
     neg,
     z3,
@@ -64,7 +71,7 @@ class _Universal:
     guard: Formula
     bound: tuple[Term, ...]
     body: NnfFormula
-    given: Pairs
+    substitution: Pairs
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -74,7 +81,7 @@ class _Existential:
     guard: Term
     bound: tuple[Term, ...]
     body: NnfFormula
-    given: Pairs
+    substitution: Pairs
     tried: int = 0
     """How many elements have already been offered as witnesses."""
 
@@ -83,87 +90,91 @@ class _Existential:
 class ModelFinder:
     """An incremental search for a finite model of quantified formulas."""
 
-    clock: Deadline
-    reader: NnfConverter
-    first: int
+    deadline: Deadline
+    converter: NnfConverter
+    first_schema: int
     """The cardinality axiom schema to try first."""
     solver: Term = field(default_factory=z3.SimpleSolver)
     elements: dict[str, list[Term]] = field(default_factory=dict[str, "list[Term]"])
-    _every: list[_Universal] = field(default_factory=list[_Universal])
-    _waiting: dict[int, _Existential] = field(default_factory=dict[int, _Existential])
+    _universals: list[_Universal] = field(default_factory=list[_Universal])
+    _pending_existentials: dict[int, _Existential] = field(default_factory=dict[int, _Existential])
     """The existentials that are still disabled, by the id of their guard."""
-    _places: dict[int, int] = field(default_factory=dict[int, int])
+    _element_indexes: dict[int, int] = field(default_factory=dict[int, int])
     """The insertion index of each element, by term id."""
-    _outside: dict[int, Term] = field(default_factory=dict[int, Term])
+    _outside_terms: dict[int, Term] = field(default_factory=dict[int, Term])
     """Ground terms that are not yet in the universe."""
-    _said: dict[tuple[int, bool], tuple[Formula, Term]] = field(
+    _quantifier_guards: dict[tuple[int, bool], tuple[Formula, Term]] = field(
         default_factory=dict[tuple[int, bool], "tuple[Term, Term]"]
     )
     """The guard literal of each quantified formula, by term id and polarity."""
-    _known: dict[int, Term] = field(default_factory=dict[int, Term])
-    counted: Mapping[str, CardinalityDefinition] = field(
+    _seen_terms: dict[int, Term] = field(default_factory=dict[int, Term])
+    cardinalities: Mapping[str, CardinalityDefinition] = field(
         default_factory=dict[str, "CardinalityDefinition"]
     )
-    known: dict[str, NnfFormula] = field(default_factory=dict[str, NnfFormula])
+    lazy_hypotheses: dict[str, NnfFormula] = field(default_factory=dict[str, NnfFormula])
     """Hypotheses that are asserted lazily, when a model violates them."""
-    used: dict[int, tuple[str, Term]] = field(default_factory=dict[int, "tuple[str, Term]"])
+    asserted_hypotheses: dict[int, tuple[str, Term]] = field(
+        default_factory=dict[int, "tuple[str, Term]"]
+    )
     """The name and assumption literal of each hypothesis asserted so far."""
-    rests: frozenset[str] = frozenset()
+    core_hypotheses: frozenset[str] = frozenset()
     """The hypotheses in the last unsat core."""
-    sizes: list[CountedSet] = field(default_factory=list[CountedSet])
+    counted_sets: list[CountedSet] = field(default_factory=list[CountedSet])
     axioms: set[CardinalityAxiom] = field(default_factory=set[CardinalityAxiom])
     """The axioms that imply everything asserted about cardinalities."""
 
-    def add(self, formula: NnfFormula, guard: Formula) -> None:
+    def assert_formula(self, formula: NnfFormula, guard: Formula) -> None:
         """Assert `guard => formula`."""
         match formula:
-            case Junction(parts, all=True):
+            case Junction(parts, is_conjunction=True):
                 for each in parts:
-                    self.add(each, guard)
-            case Quantified(bound, body, all=False) if guard is True:
-                self.add(substitute(body, self._enter(bound)), True)
-            case Quantified(bound, body, all=True, written=z3_formula) if guard is True:
-                existing = self._guard(z3_formula, is_all=True)
+                    self.assert_formula(each, guard)
+            case Quantified(bound, body, is_universal=False) if guard is True:
+                self.assert_formula(substitute(body, self._add_skolem_constants(bound)), True)
+            case Quantified(bound, body, is_universal=True, z3_formula=z3_formula) if guard is True:
+                existing = self._find_quantifier_guard(z3_formula, is_all=True)
                 if existing is not None:
-                    self._assert(True, existing)
+                    self._assert_guarded(True, existing)
                     return
-                self._said[z3_formula.get_id(), True] = (True, z3_formula)
-                self._exclude(z3_formula)
-                self._say(_Universal(True, bound, body, ()))
+                self._quantifier_guards[z3_formula.get_id(), True] = (True, z3_formula)
+                self._assert_polarities_exclusive(z3_formula)
+                self._add_universal(_Universal(True, bound, body, ()))
             case _:
-                self._assert(guard, self._grounded(formula, ()))
+                self._assert_guarded(guard, self._ground_formula(formula, ()))
 
-    def answer(self, max_iterations: int) -> Answer:
+    def solve(self, max_iterations: int) -> SolverAnswer:
         """Search for a model, for at most `max_iterations` refinement steps."""
         for _ in range(max_iterations):
-            self.clock.tick()
+            self.deadline.check_cancelled()
             # Allow no unnamed elements, then a few, then any number.
             for extra in (0, _MAX_ANONYMOUS_ELEMENTS, None):
-                size_limits = self._room(extra)
-                answer, core = self._asked(size_limits)
+                size_limits = self._size_limit_literals(extra)
+                answer, core = self._check_with_assumptions(size_limits)
                 if isinstance(answer, Unknown):
                     return answer
                 if isinstance(answer, Sat):
-                    if not self._learns(answer.model):
-                        if not self._is_closed(answer.model):
-                            self._enter_unnamed(answer.model)
+                    if not self._refine_from_model(answer.model):
+                        if not self._are_all_elements_named(answer.model):
+                            self._name_anonymous_elements(answer.model)
                             break
                         return answer
                     break
                 if not core:
                     return answer
                 if not any(guard.get_id() in core for guard in size_limits.values()):
-                    self._allow(list(core.values()))
+                    self._relax_core(list(core.values()))
                     break
         return Unknown(Reason.UNKNOWN, "the finite model search did not converge")
 
-    def _asked(self, size_limits: Mapping[str, Term]) -> tuple[Answer, Mapping[int, Term]]:
+    def _check_with_assumptions(
+        self, size_limits: Mapping[str, Term]
+    ) -> tuple[SolverAnswer, Mapping[int, Term]]:
         """Check under all assumption literals; if unsat, return the relaxable part of the core."""
-        disabled = [~each.guard for each in self._waiting.values()]
-        guards, guarded_terms = self._within()
-        hypotheses = [guard for _, guard in self.used.values()]
-        answer = ask_once(
-            self.solver, self.clock, *disabled, *guards, *hypotheses, *size_limits.values()
+        disabled = [~each.guard for each in self._pending_existentials.values()]
+        guards, guarded_terms = self._membership_literals()
+        hypotheses = [guard for _, guard in self.asserted_hypotheses.values()]
+        answer = check_with_deadline(
+            self.solver, self.deadline, *disabled, *guards, *hypotheses, *size_limits.values()
         )
         if not isinstance(answer, Unsat):
             return answer, {}
@@ -171,68 +182,86 @@ class ModelFinder:
             each.get_id(): guarded_terms.get(each.get_id(), each)
             for each in self.solver.unsat_core()
         }
-        self.rests = frozenset(self.used[each][0] for each in core if each in self.used)
-        return answer, {term_id: each for term_id, each in core.items() if term_id not in self.used}
+        self.core_hypotheses = frozenset(
+            self.asserted_hypotheses[each][0] for each in core if each in self.asserted_hypotheses
+        )
+        return answer, {
+            term_id: each
+            for term_id, each in core.items()
+            if term_id not in self.asserted_hypotheses
+        }
 
-    def _room(self, extra: int | None) -> Mapping[str, Term]:
+    def _size_limit_literals(self, extra: int | None) -> Mapping[str, Term]:
         """Return, per sort, a literal that allows at most `extra` unnamed elements."""
         literals: dict[str, Term] = {}
         if extra is None:
             return literals
         for name, terms in self.elements.items():
             guard = literals[name] = z3.FreshBool("enough")
-            self.solver.add(z3.Implies(guard, size_of(name) <= _count_distinct(terms) + extra))
+            self.solver.add(
+                z3.Implies(guard, sort_size_constant(name) <= _count_distinct(terms) + extra)
+            )
         return literals
 
-    def size(self, sort: str, model: Term) -> int:
+    def sort_size(self, sort: str, model: Term) -> int:
         """Return the size of `sort` in `model`."""
-        return int(model.eval(size_of(sort), model_completion=True).as_long())
+        return int(model.eval(sort_size_constant(sort), model_completion=True).as_long())
 
-    def _unnamed(self, model: Term) -> list[str]:
+    def _sorts_with_unnamed_elements(self, model: Term) -> list[str]:
         """Return the sorts that have more elements in `model` than there are terms for."""
         return [
             name
             for name, terms in self.elements.items()
-            if self.size(name, model)
+            if self.sort_size(name, model)
             > len({str(model.eval(each, model_completion=True)) for each in terms})
         ]
 
-    def _is_closed(self, model: Term) -> bool:
-        return not self._unnamed(model)
+    def _are_all_elements_named(self, model: Term) -> bool:
+        return not self._sorts_with_unnamed_elements(model)
 
-    def _enter_unnamed(self, model: Term) -> None:
+    def _name_anonymous_elements(self, model: Term) -> None:
         """Add a fresh constant for an unnamed element of each such sort."""
-        for name in self._unnamed(model):
+        for name in self._sorts_with_unnamed_elements(model):
             terms = [*self.elements[name]]
-            ((_, fresh),) = self._enter([z3.Const(name.lower(), z3.DeclareSort(name))])
+            ((_, fresh),) = self._add_skolem_constants(
+                [z3.Const(name.lower(), z3.DeclareSort(name))]
+            )
             # If there are unnamed elements, the new constant is one of them.
             is_another = conj_all(fresh != each for each in terms)
-            self._assert(True, disj(size_of(name) <= _count_distinct(terms), is_another))
+            self._assert_guarded(
+                True, disj(sort_size_constant(name) <= _count_distinct(terms), is_another)
+            )
             counts = range(2, len(terms) + 2)
             self.axioms.update(CardinalityAxiom("bonferroni", name, (), (), n) for n in counts)
 
-    def _learns(self, model: Term) -> bool:
+    def _refine_from_model(self, model: Term) -> bool:
         """Assert a hypothesis or axiom that `model` violates; return whether there was one."""
-        sorts = {str(b.sort()): b for each in self._every for b in each.bound}
-        sorts |= {str(each.sort): z3.Const("some", each.sort) for each in self.sizes}
+        sorts = {str(b.sort()): b for each in self._universals for b in each.bound}
+        sorts |= {str(each.sort): z3.Const("some", each.sort) for each in self.counted_sets}
         empty = [each for name, each in sorts.items() if name not in self.elements]
         if empty:  # sorts are nonempty, so instantiate on at least one element
-            self._enter(empty)
+            self._add_skolem_constants(empty)
             return True
-        violated = [name for name, each in self.known.items() if not self._is_true(each, model, ())]
+        violated = [
+            name
+            for name, each in self.lazy_hypotheses.items()
+            if not self._is_true(each, model, ())
+        ]
         if not violated:
-            instances = violated_axioms(self.sizes, self.elements, model, self.first)
+            instances = violated_axioms(self.counted_sets, self.elements, model, self.first_schema)
             for each in instances:
-                self.add(self.reader.read(each.formula), True)
+                self.assert_formula(self.converter.convert(each.formula), True)
                 self.axioms.update(each.axioms)
             if instances:
                 return True
             # A hypothesis about cardinalities not yet in the solver holds only by accident.
-            violated = [name for name, each in self.known.items() if has_cardinalities(each)]
+            violated = [
+                name for name, each in self.lazy_hypotheses.items() if has_cardinalities(each)
+            ]
         if violated:
             guard = z3.FreshBool("known")
-            self.used[guard.get_id()] = (violated[0], guard)
-            self.add(self.known.pop(violated[0]), guard)
+            self.asserted_hypotheses[guard.get_id()] = (violated[0], guard)
+            self.assert_formula(self.lazy_hypotheses.pop(violated[0]), guard)
         return bool(violated)
 
     def _is_true(self, node: NnfFormula, model: Term, pairs: Pairs) -> bool:
@@ -241,63 +270,72 @@ class ModelFinder:
             case QuantifierFree(formula):
                 ground = formula if isinstance(formula, bool) else Substitution(pairs)(formula)
                 return is_true_in(model, ground)
-            case Junction(parts, all=is_all):
+            case Junction(parts, is_conjunction=is_all):
                 truths = (self._is_true(each, model, pairs) for each in parts)
                 return all(truths) if is_all else any(truths)
-            case Quantified(bound, body, all=is_all):
+            case Quantified(bound, body, is_universal=is_all):
                 tuples = product(*(self.elements.get(str(each.sort()), ()) for each in bound))
                 substitutions = ((*pairs, *zip(bound, chosen, strict=True)) for chosen in tuples)
                 truths = (self._is_true(body, model, each) for each in substitutions)
                 return all(truths) if is_all else any(truths)
 
-    def _allow(self, core: Sequence[Term]) -> None:
+    def _relax_core(self, core: Sequence[Term]) -> None:
         """Relax an assumption in the unsat core, adding an element only as a last resort.
 
         `core` contains negated guards of existentials, and terms to add to the universe.
         """
-        element_count = self._size
-        waiting = [self._waiting[each.arg(0).get_id()] for each in core if z3.is_not(each)]
+        element_count = self._element_count
+        waiting = [
+            self._pending_existentials[each.arg(0).get_id()] for each in core if z3.is_not(each)
+        ]
         untried = [each for each in waiting if each.tried < element_count]
         if untried:
-            tried = [each for each in self._waiting.values() if 0 < each.tried < element_count]
+            tried = [
+                each
+                for each in self._pending_existentials.values()
+                if 0 < each.tried < element_count
+            ]
             for each in {id(each): each for each in (*untried, *tried)}.values():
-                self._try(each, element_count)
+                self._try_existing_witnesses(each, element_count)
             return
         first = min(core, key=lambda each: (each.arg(0) if z3.is_not(each) else each).get_id())
         if not z3.is_not(first):
             self._add_element(first)
             return
-        existential = self._waiting.pop(first.arg(0).get_id())
-        entered = self._enter(existential.bound)
-        self._assert(
-            existential.guard, self._grounded(existential.body, (*existential.given, *entered))
+        existential = self._pending_existentials.pop(first.arg(0).get_id())
+        entered = self._add_skolem_constants(existential.bound)
+        self._assert_guarded(
+            existential.guard,
+            self._ground_formula(existential.body, (*existential.substitution, *entered)),
         )
 
-    def _try(self, existential: _Existential, element_count: int) -> None:
+    def _try_existing_witnesses(self, existential: _Existential, element_count: int) -> None:
         """Offer the elements added since the last try as witnesses of `existential`."""
-        del self._waiting[existential.guard.get_id()]
+        del self._pending_existentials[existential.guard.get_id()]
         sorts = [str(each.sort()) for each in existential.bound]
         disjuncts: list[Formula] = []
         for chosen in product(*(self.elements.get(sort, []) for sort in sorts)):
-            if any(self._places[each.get_id()] >= existential.tried for each in chosen):
+            if any(self._element_indexes[each.get_id()] >= existential.tried for each in chosen):
                 pairs = zip(existential.bound, chosen, strict=True)
-                disjuncts.append(self._grounded(existential.body, (*existential.given, *pairs)))
+                disjuncts.append(
+                    self._ground_formula(existential.body, (*existential.substitution, *pairs))
+                )
         rest = z3.FreshBool("another")
-        self._assert(existential.guard, disj_all((*disjuncts, rest)))
-        self._wait(replace(existential, guard=rest, tried=element_count))
+        self._assert_guarded(existential.guard, disj_all((*disjuncts, rest)))
+        self._defer_existential(replace(existential, guard=rest, tried=element_count))
 
-    def _wait(self, existential: _Existential) -> None:
-        self._waiting[existential.guard.get_id()] = existential
+    def _defer_existential(self, existential: _Existential) -> None:
+        self._pending_existentials[existential.guard.get_id()] = existential
 
     @property
-    def _size(self) -> int:
+    def _element_count(self) -> int:
         return sum(map(len, self.elements.values()))
 
-    def _within(self) -> tuple[list[Term], Mapping[int, Term]]:
+    def _membership_literals(self) -> tuple[list[Term], Mapping[int, Term]]:
         """Return literals that each make an outside term equal an element, and their terms."""
         guards: list[Term] = []
         terms_by_guard: dict[int, Term] = {}
-        for term in self._outside.values():
+        for term in self._outside_terms.values():
             guard = z3.FreshBool("within")
             others = self.elements.get(str(term.sort()), [])
             self.solver.add(z3.Implies(guard, as_term(disj_all(term == each for each in others))))
@@ -305,7 +343,7 @@ class ModelFinder:
             terms_by_guard[guard.get_id()] = term
         return guards, terms_by_guard
 
-    def _enter(self, bound: Sequence[Term]) -> Pairs:
+    def _add_skolem_constants(self, bound: Sequence[Term]) -> Pairs:
         """Add a fresh Skolem constant to the universe for each of `bound`."""
         pairs: list[tuple[Term, Term]] = []
         for each in bound:
@@ -315,40 +353,40 @@ class ModelFinder:
         return tuple(pairs)
 
     def _add_element(self, term: Term) -> None:
-        if term.get_id() in self._known and term.get_id() not in self._outside:
+        if term.get_id() in self._seen_terms and term.get_id() not in self._outside_terms:
             return
-        self._known[term.get_id()] = term
-        self._outside.pop(term.get_id(), None)
-        self._places[term.get_id()] = self._size
+        self._seen_terms[term.get_id()] = term
+        self._outside_terms.pop(term.get_id(), None)
+        self._element_indexes[term.get_id()] = self._element_count
         sort = str(term.sort())
         self.elements.setdefault(sort, []).append(term)
-        for each in tuple(self._every):
+        for each in tuple(self._universals):
             if any(str(one.sort()) == sort for one in each.bound):
-                self._say_of(each, term)
+                self._instantiate_on_new_element(each, term)
 
-    def _say(self, universal: _Universal) -> None:
+    def _add_universal(self, universal: _Universal) -> None:
         """Register a universal formula and instantiate it on all current elements."""
-        self._every.append(universal)
+        self._universals.append(universal)
         for chosen in product(*(self.elements.get(str(b.sort()), ()) for b in universal.bound)):
-            self._instance(universal, chosen)
+            self._assert_instance(universal, chosen)
 
-    def _say_of(self, universal: _Universal, new: Term) -> None:
+    def _instantiate_on_new_element(self, universal: _Universal, new: Term) -> None:
         """Instantiate a universal formula on every tuple that contains `new`."""
         sorts = [str(each.sort()) for each in universal.bound]
         for chosen in product(*(self.elements.get(sort, []) for sort in sorts)):
             if any(each is new for each in chosen):
-                self._instance(universal, chosen)
+                self._assert_instance(universal, chosen)
 
-    def _instance(self, universal: _Universal, chosen: tuple[Term, ...]) -> None:
-        pairs = (*universal.given, *zip(universal.bound, chosen, strict=True))
-        self._assert(universal.guard, self._grounded(universal.body, pairs))
+    def _assert_instance(self, universal: _Universal, chosen: tuple[Term, ...]) -> None:
+        pairs = (*universal.substitution, *zip(universal.bound, chosen, strict=True))
+        self._assert_guarded(universal.guard, self._ground_formula(universal.body, pairs))
 
-    def _assert(self, guard: Formula, formula: Formula) -> None:
+    def _assert_guarded(self, guard: Formula, formula: Formula) -> None:
         implication = disj(neg(guard), formula)
         if implication is not True:
             self.solver.add(as_term(implication))
 
-    def _grounded(self, node: NnfFormula, pairs: Pairs) -> Formula:
+    def _ground_formula(self, node: NnfFormula, pairs: Pairs) -> Formula:
         """Substitute `pairs` and replace each quantified subformula by its guard literal."""
         match node:
             case QuantifierFree(formula, elements):
@@ -356,52 +394,52 @@ class ModelFinder:
                     return formula
                 substitution = Substitution(pairs)
                 for each in elements:
-                    self._meet(substitution(each))
-                return fold_constant(substitution(formula))
-            case Junction(parts, all=is_all):
+                    self._register_term(substitution(each))
+                return fold_bool_constant(substitution(formula))
+            case Junction(parts, is_conjunction=is_all):
                 operands: list[Formula] = []
                 for each in parts:
-                    formula = self._grounded(each, pairs)
+                    formula = self._ground_formula(each, pairs)
                     if formula is not is_all:
                         operands.append(formula)
                     if formula is (not is_all):
                         return formula
                 return conj_all(operands) if is_all else disj_all(operands)
-            case Quantified(bound, body, all=is_all, written=z3_formula):
+            case Quantified(bound, body, is_universal=is_all, z3_formula=z3_formula):
                 instantiated = Substitution(pairs)(z3_formula) if pairs else z3_formula
-                existing = self._guard(instantiated, is_all=is_all)
+                existing = self._find_quantifier_guard(instantiated, is_all=is_all)
                 if existing is not None:
                     return existing
                 guard = z3.FreshBool("said")
-                self._said[instantiated.get_id(), is_all] = (guard, instantiated)
-                self._exclude(instantiated)
+                self._quantifier_guards[instantiated.get_id(), is_all] = (guard, instantiated)
+                self._assert_polarities_exclusive(instantiated)
                 if is_all:
-                    self._say(_Universal(guard, bound, body, pairs))
+                    self._add_universal(_Universal(guard, bound, body, pairs))
                 else:
-                    self._wait(_Existential(guard, bound, body, pairs))
+                    self._defer_existential(_Existential(guard, bound, body, pairs))
                 return guard
 
-    def _guard(self, z3_formula: Term, *, is_all: bool) -> Formula | None:
+    def _find_quantifier_guard(self, z3_formula: Term, *, is_all: bool) -> Formula | None:
         """Return the guard literal of a quantified formula in this polarity, if it has one."""
-        entry = self._said.get((z3_formula.get_id(), is_all))
+        entry = self._quantifier_guards.get((z3_formula.get_id(), is_all))
         return None if entry is None else entry[0]
 
-    def _exclude(self, z3_formula: Term) -> None:
+    def _assert_polarities_exclusive(self, z3_formula: Term) -> None:
         """Assert that the guards of a formula and its negation are not both true."""
-        both = [self._guard(z3_formula, is_all=each) for each in (True, False)]
+        both = [self._find_quantifier_guard(z3_formula, is_all=each) for each in (True, False)]
         if None not in both:
-            self._assert(True, disj_all(neg(each) for each in both))
+            self._assert_guarded(True, disj_all(neg(each) for each in both))
 
-    def _meet(self, term: Term) -> None:
+    def _register_term(self, term: Term) -> None:
         """Register a ground term: a cardinality, or a possibly new element."""
-        if term.get_id() not in self._known:
-            self._known[term.get_id()] = term
+        if term.get_id() not in self._seen_terms:
+            self._seen_terms[term.get_id()] = term
             if is_cardinality(term):
-                counted_set = set_of_cardinality(self.counted, term)
-                self.sizes.append(counted_set)
-                self.add(self.reader.read(counted_set.definition), True)
+                counted_set = set_of_cardinality(self.cardinalities, term)
+                self.counted_sets.append(counted_set)
+                self.assert_formula(self.converter.convert(counted_set.definition), True)
             else:
-                self._outside[term.get_id()] = term
+                self._outside_terms[term.get_id()] = term
 
 
 def _count_distinct(terms: Sequence[Term]) -> Term:
@@ -424,9 +462,9 @@ def make_model_finder(
     """
     rotation = attempt % len(hypotheses) if hypotheses else 0
     items = [*hypotheses.items()]
-    finder = ModelFinder(deadline, converter, attempt, counted=cardinalities)
+    finder = ModelFinder(deadline, converter, attempt, cardinalities=cardinalities)
     # The order of the hypotheses steers the search.
-    finder.known = dict((*items[rotation:], *items[:rotation]))
+    finder.lazy_hypotheses = dict((*items[rotation:], *items[:rotation]))
     for each in formulas:
-        finder.add(converter.read(each), True)
+        finder.assert_formula(converter.convert(each), True)
     return finder

@@ -18,14 +18,16 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.symbolic.first_order.induction import Outcome, ProvedForAllSizes
 from modelcheck.symbolic.first_order.quantified_axioms import cardinality_axiom
-from modelcheck.symbolic.first_order.queries import Conditions, Query
+from modelcheck.symbolic.first_order.queries import Query, VerificationConditions
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.induction.obligations import InvalidCertificateError
 from modelcheck.symbolic.smt.cancellation import CancellationCheck
-from modelcheck.symbolic.smt.quantified_smtlib import quantified_script
+from modelcheck.symbolic.smt.quantified_smtlib import to_quantified_smtlib
 
 
-def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> list[InductionProof]:
+def proof_outline(
+    conditions: VerificationConditions, outcomes: Mapping[str, Outcome]
+) -> list[InductionProof]:
     """Return the inductions of the claims that are proved, with hints and without scripts."""
     proved = {name: each for name, each in outcomes.items() if isinstance(each, ProvedForAllSizes)}
     groups = [
@@ -37,7 +39,7 @@ def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> li
             claims,
             1,
             tuple(
-                Obligation(_name(claim, query), ExpectedStatus.UNSATISFIABLE, "", hints)
+                Obligation(_obligation_name(claim, query), ExpectedStatus.UNSATISFIABLE, "", hints)
                 for claim in claims
                 for query, hints in proved[claim].hints.items()
             ),
@@ -47,14 +49,18 @@ def proof_outline(conditions: Conditions, outcomes: Mapping[str, Outcome]) -> li
     ]
 
 
-def sizes_obligation(conditions: Conditions) -> Obligation:
+def sizes_obligation(conditions: VerificationConditions) -> Obligation:
     """Return the obligation that the assumptions are satisfiable."""
-    script = quantified_script([conditions.sizes], "some sizes satisfy all assumptions")
+    script = to_quantified_smtlib(
+        [conditions.size_constraints], "some sizes satisfy all assumptions"
+    )
     return Obligation("sizes", ExpectedStatus.SATISFIABLE, script)
 
 
-def with_scripts(
-    conditions: Conditions, outline: Iterable[InductionProof], check_cancelled: CancellationCheck
+def generate_scripts(
+    conditions: VerificationConditions,
+    outline: Iterable[InductionProof],
+    check_cancelled: CancellationCheck,
 ) -> tuple[InductionProof, ...]:
     """Return the inductions with every obligation that they need, whichever the outline lists.
 
@@ -76,17 +82,19 @@ def with_scripts(
                 if query.raiser in proved:
                     continue
                 check_cancelled()
-                used = hints.get(_name(claim, query.name), Hints())
+                used = hints.get(_obligation_name(claim, query.name), Hints())
                 if used.lemmas and not (query.has_pre_state and lemmas.issuperset(used.lemmas)):
                     raise InvalidCertificateError(claim)
-                obligations.append(_obligation(conditions, claim, query, used))
+                obligations.append(_build_obligation(conditions, claim, query, used))
         inductions.append(replace(induction, k=1, obligations=tuple(obligations)))
     return tuple(inductions)
 
 
-def _obligation(conditions: Conditions, claim: str, query: Query, hints: Hints) -> Obligation:
+def _build_obligation(
+    conditions: VerificationConditions, claim: str, query: Query, hints: Hints
+) -> Obligation:
     try:
-        axioms = [cardinality_axiom(each, conditions.counted) for each in hints.axioms]
+        axioms = [cardinality_axiom(each, conditions.cardinalities) for each in hints.axioms]
     except ValueError as error:
         raise InvalidCertificateError(claim) from error
     formulas = (
@@ -98,10 +106,10 @@ def _obligation(conditions: Conditions, claim: str, query: Query, hints: Hints) 
         *query.premise,
         query.failure,
     )
-    name = _name(claim, query.name)
-    script = quantified_script([False] if query.failure is False else formulas, name)
+    name = _obligation_name(claim, query.name)
+    script = to_quantified_smtlib([False] if query.failure is False else formulas, name)
     return Obligation(name, ExpectedStatus.UNSATISFIABLE, script, hints)
 
 
-def _name(claim: str, query: str) -> str:
+def _obligation_name(claim: str, query: str) -> str:
     return f"{claim}: {query}"

@@ -15,7 +15,12 @@ from itertools import combinations
 
 from modelcheck.semantics.results.certificate import CardinalityAxiom
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
-from modelcheck.symbolic.first_order.signature import applied, exists, forall, size_of
+from modelcheck.symbolic.first_order.signature import (
+    apply_uninterpreted,
+    exists,
+    forall,
+    sort_size_constant,
+)
 from modelcheck.symbolic.smt.terms import (
     Formula,
     Substitution,
@@ -29,23 +34,23 @@ from modelcheck.symbolic.smt.terms import (
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Set:
+class _ParameterisedSet:
     """A counted set, with variables for its parameters."""
 
-    counted: CardinalityDefinition
+    definition: CardinalityDefinition
     arguments: tuple[Term, ...]
 
     @property
     def size(self) -> Term:
-        return applied(self.counted.name, self.arguments, z3.IntSort())
+        return apply_uninterpreted(self.definition.name, self.arguments, z3.IntSort())
 
     def contains(self, element: Term) -> Formula:
-        definition = self.counted
+        definition = self.definition
         pairs = [
-            *zip(definition.places, self.arguments, strict=True),
+            *zip(definition.formals, self.arguments, strict=True),
             (definition.element, element),
         ]
-        return Substitution(pairs)(as_term(definition.said))
+        return Substitution(pairs)(as_term(definition.membership))
 
 
 def cardinality_axiom(
@@ -55,37 +60,45 @@ def cardinality_axiom(
 
     Raises: `ValueError` if it is not an instance of one of the three schemas.
     """
-    inside = [_set(name, axiom.sort, definitions) for name in axiom.inside]
-    outside = [_set(name, axiom.sort, definitions) for name in axiom.outside]
-    universe_size = size_of(axiom.sort)
+    inside = [_instantiate_set(name, axiom.sort, definitions) for name in axiom.inside]
+    outside = [_instantiate_set(name, axiom.sort, definitions) for name in axiom.outside]
+    universe_size = sort_size_constant(axiom.sort)
     bound = (
         universe_size
         - sum(universe_size - each.size for each in inside)
         - sum(each.size for each in outside)
     )
-    has_enough = _at_least(axiom, inside, outside)
+    has_enough = _encode_at_least_n_elements(axiom, inside, outside)
     match axiom.schema, inside, outside:
         case "bonferroni", _, _:
             body = implies(bound >= axiom.elements, has_enough)
         case "distinct", _, _ if len(inside) + len(outside) <= 1:  # then the bound is exact
             body = implies(has_enough, bound >= axiom.elements)
         case "exchange", [left], [right]:
-            premise = conj(left.size >= right.size, _at_least(axiom, outside, inside))
+            premise = conj(
+                left.size >= right.size, _encode_at_least_n_elements(axiom, outside, inside)
+            )
             body = implies(premise, has_enough)
         case _:
             raise ValueError(axiom)
     return forall([term for each in (*inside, *outside) for term in each.arguments], True, body)
 
 
-def _set(name: str, sort: str, definitions: Mapping[str, CardinalityDefinition]) -> _Set:
+def _instantiate_set(
+    name: str, sort: str, definitions: Mapping[str, CardinalityDefinition]
+) -> _ParameterisedSet:
     if name not in definitions or str(definitions[name].element.sort()) != sort:
         raise ValueError(name)
-    return _Set(
-        definitions[name], tuple(z3.FreshConst(each.sort()) for each in definitions[name].places)
+    return _ParameterisedSet(
+        definitions[name], tuple(z3.FreshConst(each.sort()) for each in definitions[name].formals)
     )
 
 
-def _at_least(axiom: CardinalityAxiom, inside: Sequence[_Set], outside: Sequence[_Set]) -> Formula:
+def _encode_at_least_n_elements(
+    axiom: CardinalityAxiom,
+    inside: Sequence[_ParameterisedSet],
+    outside: Sequence[_ParameterisedSet],
+) -> Formula:
     elements = [z3.FreshConst(z3.DeclareSort(axiom.sort)) for _ in range(axiom.elements)]
     return exists(
         elements,

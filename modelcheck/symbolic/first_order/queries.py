@@ -51,7 +51,7 @@ class Query:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Conditions:
+class VerificationConditions:
     """The queries that prove each claim and `evaluation`, and what they may assume."""
 
     spec: FirstOrderSystem
@@ -64,12 +64,12 @@ class Conditions:
     """Each invariant, in the pre-state."""
     definitions: Mapping[str, tuple[Formula, ...]]
     """By step, the side axioms that define its auxiliary terms and those of all claims."""
-    counted: Mapping[str, CardinalityDefinition]
+    cardinalities: Mapping[str, CardinalityDefinition]
     unencoded: str | None
     """What could not be encoded for `evaluation`, which then cannot be proved."""
 
     @property
-    def sizes(self) -> Formula:
+    def size_constraints(self) -> Formula:
         """The constraints on the sizes of sorts and on the integer parameters."""
         ground = (each for each in self.sort_axioms if not z3.is_quantifier(each))
         return conj(*ground, *self.assumptions.values())
@@ -77,86 +77,103 @@ class Conditions:
 
 def verification_conditions(
     spec: FirstOrderSystem, check_cancelled: CancellationCheck
-) -> Conditions:
+) -> VerificationConditions:
     """Encode all queries of a spec.
 
     Raises: `EncodingError` for a claim that cannot be encoded; whatever `check_cancelled` raises.
     """
-    return _Encoder(spec, check_cancelled).conditions()
+    return _QueryEncoder(spec, check_cancelled).encode_all()
 
 
 @dataclass(eq=False)
-class _Encoder:
+class _QueryEncoder:
     spec: FirstOrderSystem
-    tick: CancellationCheck
+    check_cancelled: CancellationCheck
     encoded: list[tuple[Transition | None, EncodedClaim]] = field(
         default_factory=list[tuple[Transition | None, EncodedClaim]]
     )
     unencoded: str | None = None
 
-    def conditions(self) -> Conditions:
+    def encode_all(self) -> VerificationConditions:
         spec = self.spec
-        steps = (spec.start, *spec.steps)
-        domain = spec.domain()
-        assumptions = self._in_pre_state(ClaimKind.ASSUME)
-        invariants = self._in_pre_state(ClaimKind.INVARIANT)
+        steps = (spec.init_transition, *spec.transitions)
+        domain = spec.type_invariant()
+        assumptions = self._encode_in_pre_state(ClaimKind.ASSUME)
+        invariants = self._encode_in_pre_state(ClaimKind.INVARIANT)
         queries: dict[str, tuple[Query, ...]] = {}
-        errors = [_query(f"{_label(each)} raises", each, (), each.raises) for each in steps]
+        errors = [
+            _make_query(f"{_step_label(each)} raises", each, (), each.raises) for each in steps
+        ]
         for claim in spec.normal.claims:
             if claim.kind not in _EVALUATED_KINDS:
                 continue
-            after = self._after_steps(claim)
+            after = self._encode_in_post_states(claim)
             if claim.kind.has_counterexamples:
                 queries[claim.name] = tuple(
-                    _query(_label(step), step, (step.enabled, each.defined), neg(each.holds))
+                    _make_query(
+                        _step_label(step), step, (step.enabled, each.side_axioms), neg(each.holds)
+                    )
                     for step, each in after
                 )
             errors += [
-                _query(
-                    f"{claim.name} raises after {_label(step)}",
+                _make_query(
+                    f"{claim.name} raises after {_step_label(step)}",
                     step,
-                    (step.enabled, each.defined),
+                    (step.enabled, each.side_axioms),
                     each.raises,
                     claim.name,
                 )
                 for step, each in after
                 if each.raises is not False
             ]
-        if spec.start.possible is False:
+        if spec.init_transition.possible is False:
             self.unencoded = self.unencoded or "whether there is an initial state of every size"
         else:
-            errors.append(_query("every size starts", spec.start, (), neg(spec.start.possible)))
+            errors.append(
+                _make_query(
+                    "every size starts",
+                    spec.init_transition,
+                    (),
+                    neg(spec.init_transition.possible),
+                )
+            )
         ordered = [*invariants, *(name for name in queries if name not in invariants)]
         parts = (*steps, *(each for _, each in self.encoded))
-        return Conditions(
+        return VerificationConditions(
             spec,
             {**{name: queries[name] for name in ordered}, EVALUATION: tuple(errors)},
-            tuple(spec.world.axioms()),  # last, because encoding finds the named elements
+            tuple(spec.signature.sort_axioms()),  # last, because encoding finds the named elements
             domain,
             assumptions,
             invariants,
-            {_label(each): self._definitions(each) for each in steps},
-            {name: each for part in parts for name, each in part.counted.items()},
+            {_step_label(each): self._side_axioms(each) for each in steps},
+            {name: each for part in parts for name, each in part.cardinalities.items()},
             self.unencoded,
         )
 
-    def _encode(self, claim: NormalClaim, step: Transition | None) -> EncodedClaim:
-        self.tick()
-        state = self.spec.now if step is None else step.after
+    def _encode_claim(self, claim: NormalClaim, step: Transition | None) -> EncodedClaim:
+        self.check_cancelled()
+        state = self.spec.pre_state if step is None else step.after
         only_raises = not (claim.kind.has_counterexamples or claim.kind is ClaimKind.ASSUME)
-        encoded = self.spec.claimed(claim, state, only_raises=only_raises)
+        encoded = self.spec.encode_claim(claim, state, only_raises=only_raises)
         self.encoded.append((step, encoded))
         return encoded
 
-    def _in_pre_state(self, kind: ClaimKind) -> dict[str, Formula]:
-        encoded = {each.name: self._encode(each, None) for each in self.spec.of_kind(kind)}
-        return {name: conj(each.holds, each.defined) for name, each in encoded.items()}
+    def _encode_in_pre_state(self, kind: ClaimKind) -> dict[str, Formula]:
+        encoded = {
+            each.name: self._encode_claim(each, None) for each in self.spec.claims_of_kind(kind)
+        }
+        return {name: conj(each.holds, each.side_axioms) for name, each in encoded.items()}
 
-    def _after_steps(self, claim: NormalClaim) -> list[tuple[Transition, EncodedClaim]]:
+    def _encode_in_post_states(self, claim: NormalClaim) -> list[tuple[Transition, EncodedClaim]]:
         spec = self.spec
-        steps = spec.steps if spec.claim(claim.name).over_steps else (spec.start, *spec.steps)
+        steps = (
+            spec.transitions
+            if spec.source_claim(claim.name).over_steps
+            else (spec.init_transition, *spec.transitions)
+        )
         try:
-            return [(each, self._encode(claim, each)) for each in steps]
+            return [(each, self._encode_claim(claim, each)) for each in steps]
         except EncodingError:
             if claim.kind.has_counterexamples:
                 raise
@@ -164,16 +181,16 @@ class _Encoder:
             self.unencoded = self.unencoded or f"whether `{claim.name}` raises"
             return []
 
-    def _definitions(self, step: Transition) -> tuple[Formula, ...]:
-        claims = (each.defined for after, each in self.encoded if after in {None, step})
+    def _side_axioms(self, step: Transition) -> tuple[Formula, ...]:
+        claims = (each.side_axioms for after, each in self.encoded if after in {None, step})
         return tuple(each for each in (step.axioms, *claims) if each is not True)
 
 
-def _label(step: Transition) -> str:
+def _step_label(step: Transition) -> str:
     return step.action or "@init"
 
 
-def _query(
+def _make_query(
     name: str,
     step: Transition,
     premise: tuple[Formula, ...],

@@ -29,18 +29,23 @@ from modelcheck.symbolic.first_order.environment import (
     SideConditions,
     guarded_by,
 )
-from modelcheck.symbolic.first_order.expressions import contains, evaluate, evaluate_bool, iterated
+from modelcheck.symbolic.first_order.expressions import (
+    contains,
+    evaluate,
+    evaluate_bool,
+    evaluate_iterable,
+)
 from modelcheck.symbolic.first_order.signature import Signature, forall
 from modelcheck.symbolic.first_order.type_predicates import has_kind, in_bounds
 from modelcheck.symbolic.first_order.values import (
-    Cases,
+    GuardedUnion,
     MapFunction,
-    Number,
     SetPredicate,
     Struct,
+    SymbolicInt,
     Value,
-    options,
-    spread,
+    guarded_alternatives,
+    split_into_shapes,
 )
 from modelcheck.symbolic.smt.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -66,7 +71,7 @@ class Transition:
     enabled: Formula
     raises: Formula
     after: SymbolicState
-    counted: Mapping[str, CardinalityDefinition]
+    cardinalities: Mapping[str, CardinalityDefinition]
     possible: Formula
     """A sufficient condition for the step to exist; `False` if none is known."""
     axioms: Formula
@@ -82,8 +87,8 @@ class EncodedClaim:
 
     holds: Formula
     raises: Formula
-    defined: Formula
-    counted: Mapping[str, CardinalityDefinition]
+    side_axioms: Formula
+    cardinalities: Mapping[str, CardinalityDefinition]
 
 
 @dataclass(frozen=True, eq=False)
@@ -91,22 +96,24 @@ class FirstOrderSystem:
     """A spec whose sorts may have any size."""
 
     normal: NormalModule
-    world: Signature
+    signature: Signature
     constants: Mapping[str, Value]
 
     @cached_property
     def fields(self) -> Mapping[str, Value]:
         """The uninterpreted value of each field in the pre-state."""
         module = self.normal.module
-        return {each.name: self.world.symbol(each.type, each.name) for each in module.fields}
+        return {
+            each.name: self.signature.declare_value(each.type, each.name) for each in module.fields
+        }
 
     @property
-    def now(self) -> SymbolicState:
+    def pre_state(self) -> SymbolicState:
         """The arbitrary pre-state."""
         return SymbolicState(self.fields, None)
 
     @staticmethod
-    def of(
+    def encode(
         normal: NormalModule,
         open_sorts: Mapping[str, SortType],
         integers: Sequence[str] = (),
@@ -125,7 +132,7 @@ class FirstOrderSystem:
         while True:
             signature = Signature(open_sorts, partial)
             constants: dict[str, Value] = {
-                name: Number(z3.Int(f"the constant {name}")) for name in integers
+                name: SymbolicInt(z3.Int(f"the constant {name}")) for name in integers
             }
             for name, expr in definitions:
                 constants[name] = evaluate(
@@ -134,7 +141,7 @@ class FirstOrderSystem:
             system = FirstOrderSystem(normal, signature, constants)
             lacking = {
                 name
-                for transition in (system.start, *system.steps)
+                for transition in (system.init_transition, *system.transitions)
                 for each in normal.module.fields
                 for name in partial_maps(
                     each.type, each.name, transition.after.fields[each.name], signature
@@ -144,36 +151,40 @@ class FirstOrderSystem:
                 return system
             partial |= lacking
 
-    def domain(self) -> Formula:
+    def type_invariant(self) -> Formula:
         """Encode the integer bounds of all fields in the pre-state."""
         module = self.normal.module
         return conj_all(
-            bounds_invariant(each.type, self.fields[each.name], self.world)
+            bounds_invariant(each.type, self.fields[each.name], self.signature)
             for each in module.fields
         )
 
     @cached_property
-    def start(self) -> Transition:
+    def init_transition(self) -> Transition:
         """The encoded `@init`."""
-        return self._taken(None, self.normal.init, {})
+        return self._encode_transition(None, self.normal.init, {})
 
     @cached_property
-    def steps(self) -> tuple[Transition, ...]:
+    def transitions(self) -> tuple[Transition, ...]:
         """The encoded actions."""
-        return tuple(self._taken(each.name, each, self.fields) for each in self.normal.actions)
+        return tuple(
+            self._encode_transition(each.name, each, self.fields) for each in self.normal.actions
+        )
 
-    def _taken(
+    def _encode_transition(
         self, name: str | None, step: GuardedCommand, fields: Mapping[str, Value]
     ) -> Transition:
         side_conditions = SideConditions()
-        env = FirstOrderEnv(self.world, self.constants, fields, side_conditions)
+        env = FirstOrderEnv(self.signature, self.constants, fields, side_conditions)
         for each in step.parameters:
-            argument = self.world.symbol(each.type, self.world.unique(each.name))
-            env = replace(env, free=(*env.free, *_constants(argument)))
+            argument = self.signature.declare_value(each.type, self.signature.fresh_name(each.name))
+            env = replace(env, free=(*env.free, *_leaf_constants(argument)))
             if each.domain is None:
-                side_conditions.limits.append(bounds_invariant(each.type, argument, self.world))
+                side_conditions.guards.append(bounds_invariant(each.type, argument, self.signature))
             else:  # the members of a domain need not be within the bounds of their type
-                env = env.assuming(contains(iterated(each.domain, env), argument, self.world))
+                env = env.assuming(
+                    contains(evaluate_iterable(each.domain, env), argument, self.signature)
+                )
             env = env.with_local(each.name, argument)
         for clause in step.clauses:
             match clause:
@@ -182,27 +193,30 @@ class FirstOrderSystem:
                 case Guard(test):
                     env = env.assuming(evaluate_bool(test, env))
                 case FailIf(test):
-                    env.raises(evaluate_bool(test, env))
+                    env.raise_if(evaluate_bool(test, env))
         changed = {name: evaluate(value, env) for name, value in step.updates}
         after = {**fields, **changed}
         types = {each.name: each.type for each in self.normal.module.fields}
         within_bounds = conj_all(
-            bounds_invariant(types[each], after[each], self.world) for each in changed
+            bounds_invariant(types[each], after[each], self.signature) for each in changed
         )
         defined = conj_all(side_conditions.definitions)
-        guards = conj(defined, *side_conditions.limits)
+        guards = conj(defined, *side_conditions.guards)
         is_unguarded = env.path is True
         return Transition(
             name,
             conj(guards, env.path),
-            disj(conj(defined, side_conditions.fault), conj(guards, env.path, neg(within_bounds))),
+            disj(
+                conj(defined, side_conditions.error_condition),
+                conj(guards, env.path, neg(within_bounds)),
+            ),
             SymbolicState(after, fields),
-            side_conditions.counted,
+            side_conditions.cardinalities,
             conj_all(side_conditions.possible) if is_unguarded else False,
             defined,
         )
 
-    def claimed(
+    def encode_claim(
         self, claim: NormalClaim, state: SymbolicState, *, only_raises: bool = False
     ) -> EncodedClaim:
         """Encode that a claim holds in `state`, without raising, for all its parameters.
@@ -210,40 +224,42 @@ class FirstOrderSystem:
         With `only_raises`, the resulting `holds` is meaningless.
         """
         side_conditions = SideConditions()
-        env = FirstOrderEnv(self.world, self.constants, state.fields, side_conditions, state.before)
-        env = replace(env, guesses=only_raises)
+        env = FirstOrderEnv(
+            self.signature, self.constants, state.fields, side_conditions, state.before
+        )
+        env = replace(env, may_abstract=only_raises)
         instances: list[Formula] = []
-        domains = [list(self.world.each(each.type)) for each in claim.parameters]
+        domains = [list(self.signature.all_values(each.type)) for each in claim.parameters]
         for chosen in product(*domains):
             bound = tuple(term for each in chosen for term in each.bound)
-            guard = conj_all(each.given for each in chosen)
+            guard = conj_all(each.guard for each in chosen)
             names = [each.name for each in claim.parameters]
-            inner = env.within(bound).assuming(guard)
+            inner = env.with_binders(bound).assuming(guard)
             inner = inner.with_locals(names, [each.value for each in chosen])
             instances.append(forall(bound, guard, evaluate_bool(claim.condition, inner)))
         # Errors are over-approximated.  That is sound for a claim that is proved before it is used,
         # but would strengthen an assumption.
-        excluded = False if claim.kind is ClaimKind.ASSUME else side_conditions.fault
+        excluded = False if claim.kind is ClaimKind.ASSUME else side_conditions.error_condition
         holds = conj(conj_all(instances), neg(excluded))
         return EncodedClaim(
             holds,
-            side_conditions.fault,
+            side_conditions.error_condition,
             conj_all(side_conditions.definitions),
-            side_conditions.counted,
+            side_conditions.cardinalities,
         )
 
-    def of_kind(self, kind: ClaimKind) -> tuple[NormalClaim, ...]:
+    def claims_of_kind(self, kind: ClaimKind) -> tuple[NormalClaim, ...]:
         """Return the claims of `kind`, in source order."""
         return tuple(each for each in self.normal.claims if each.kind is kind)
 
-    def claim(self, name: str) -> Claim:
+    def source_claim(self, name: str) -> Claim:
         """Return the claim `name` as it was before normalisation."""
         return {each.name: each for each in self.normal.module.claims}[name]
 
 
-def _constants(value: Value) -> tuple[Term, ...]:
+def _leaf_constants(value: Value) -> tuple[Term, ...]:
     """Return the z3 constants at the leaves of `value`."""
-    terms = (term for _, _, case_terms in spread(value) for term in case_terms)
+    terms = (term for _, _, case_terms in split_into_shapes(value) for term in case_terms)
     return tuple(each for each in terms if z3.is_const(each))
 
 
@@ -252,7 +268,7 @@ def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula
     if not has_integers(type_):
         return True
     match type_, value:
-        case IntType(), Number(number):
+        case IntType(), SymbolicInt(number):
             return in_bounds(type_, number)
         case RecordType(fields=fields), Struct(parts=parts):
             pairs = zip(fields, parts, strict=True)
@@ -260,16 +276,16 @@ def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula
         case UnionType(kinds), _:
             return conj_all(
                 guarded_by(guard, bounds_invariant(kind, each, signature))
-                for guard, each in options(value)
+                for guard, each in guarded_alternatives(value)
                 for kind in kinds
                 if has_kind(each, kind)
             )
         case SetType(element), SetPredicate(of, has):
-            return signature.all_of(
+            return signature.forall_values(
                 (of,), lambda e: guarded_by(has(e), bounds_invariant(element, e, signature))
             )
         case MapType(key, value_type), MapFunction(of, has, at):
-            return signature.all_of(
+            return signature.forall_values(
                 (of,),
                 lambda k: guarded_by(
                     has(k),
@@ -282,7 +298,7 @@ def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula
         case _:
             return conj_all(
                 guarded_by(guard, bounds_invariant(type_, each, signature))
-                for guard, each in options(value)
+                for guard, each in guarded_alternatives(value)
                 if each is not value
             )
 
@@ -290,16 +306,16 @@ def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula
 def partial_maps(type_: Type, name: str, value: Value, signature: Signature) -> Iterator[str]:
     """Yield the symbol names of the dicts in `value` that may lack a key."""
     match type_, value:
-        case _, Cases(of):
+        case _, GuardedUnion(of):
             for _, each in of:
                 yield from partial_maps(type_, name, each, signature)
         case MapType(key, value_type), MapFunction():
-            for each in signature.each(key):
-                if not _is_same(value.has(each.value), each.given):
+            for each in signature.all_values(key):
+                if not _is_syntactically_equal(value.has_key(each.value), each.guard):
                     yield name
-                for _, kind, _ in spread(each.value):
+                for _, kind, _ in split_into_shapes(each.value):
                     yield from partial_maps(
-                        value_type, f"{name}[{kind}]", value.at(each.value), signature
+                        value_type, f"{name}[{kind}]", value.value_at(each.value), signature
                     )
         case RecordType(fields=fields), Struct(parts=parts):
             for (part, of), each in zip(fields, parts, strict=True):
@@ -312,7 +328,7 @@ def partial_maps(type_: Type, name: str, value: Value, signature: Signature) -> 
             return
 
 
-def _is_same(left: Formula, right: Formula) -> bool:
+def _is_syntactically_equal(left: Formula, right: Formula) -> bool:
     return left is right or (not isinstance(left, bool) and as_term(right).eq(left))
 
 

@@ -19,17 +19,17 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.symbolic.first_order.values import (
-    Cases,
-    Element,
+    EnumMember,
+    GuardedUnion,
     MapFunction,
-    Member,
-    Nothing,
-    Number,
+    NoneValue,
     SetPredicate,
+    SortElement,
     Struct,
-    Truth,
+    SymbolicBool,
+    SymbolicInt,
     Value,
-    options,
+    guarded_alternatives,
 )
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, conj_all, disj_all
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -39,14 +39,14 @@ def has_kind(value: Value, type_: Type) -> bool:
     """Return whether a non-union value has the type tag of `type_`; contents are not checked."""
     match type_, value:
         case BoolType(), _:
-            return isinstance(value, Truth)
+            return isinstance(value, SymbolicBool)
         case IntType(), _:
-            return isinstance(value, Number | Truth)
+            return isinstance(value, SymbolicInt | SymbolicBool)
         case NoneType(), _:
-            return isinstance(value, Nothing)
-        case SortType(name), Element(term):
+            return isinstance(value, NoneValue)
+        case SortType(name), SortElement(term):
             return str(term.sort()) == name
-        case EnumType(name) | SortType(name), Member(type_name):
+        case EnumType(name) | SortType(name), EnumMember(type_name):
             return type_name == name
         case RecordType(name), Struct(type_name):
             return type_name == name
@@ -63,15 +63,15 @@ def has_kind(value: Value, type_: Type) -> bool:
 def has_type(value: Value, type_: Type) -> Formula:
     """Encode that `value` belongs to `type_`, including fields and integer bounds."""
     match type_, value:
-        case _, Cases(of):
+        case _, GuardedUnion(of):
             memberships = [(guard, has_type(each, type_)) for guard, each in of]
             is_always = all(is_member is True for _, is_member in memberships)
             return is_always or disj_all(conj(guard, is_member) for guard, is_member in memberships)
         case UnionType(kinds), _:
             return disj_all(has_type(value, each) for each in kinds)
-        case IntType(), Number(number):
+        case IntType(), SymbolicInt(number):
             return in_bounds(type_, number)
-        case IntType(), Truth():
+        case IntType(), SymbolicBool():
             raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
         case RecordType(name, fields), Struct(type_name, _, parts):
             if type_name != name:
@@ -86,10 +86,10 @@ def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
 
     An expression is typed with the bounds of its destination field, which its value may exceed.
     """
-    members = [each for value in values for _, each in options(value)]
+    members = [each for value in values for _, each in guarded_alternatives(value)]
     match type_:
         case IntType():
-            numbers = [each.value for each in members if isinstance(each, Number)]
+            numbers = [each.value for each in members if isinstance(each, SymbolicInt)]
             constants = [each for each in numbers if isinstance(each, int)]
             return (
                 IntType(min(constants), max(constants))

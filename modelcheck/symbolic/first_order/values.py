@@ -23,7 +23,7 @@ from modelcheck.symbolic.smt.terms import (
     conj,
     conj_all,
     disj_all,
-    fold_constant,
+    fold_bool_constant,
     iff,
     ite,
     ite_term,
@@ -34,21 +34,21 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Truth:
+class SymbolicBool:
     """A `bool`."""
 
     formula: Formula
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Element:
+class SortElement:
     """An element of a sort of any size."""
 
     term: Term
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
+class EnumMember:
     """An enum member, or an element of a sort of fixed size."""
 
     type_name: str
@@ -57,14 +57,14 @@ class Member:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Number:
+class SymbolicInt:
     """An integer: a Python `int` if concrete, else a z3 term."""
 
     value: int | Term
 
 
 @dataclass(frozen=True, slots=True)
-class Nothing:
+class NoneValue:
     """`None`."""
 
 
@@ -78,7 +78,7 @@ class Struct:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Cases:
+class GuardedUnion:
     """A guarded union: exactly one guard is true."""
 
     options: tuple[tuple[Formula, Value], ...]
@@ -88,17 +88,17 @@ class Cases:
 class SetPredicate:
     """A set, represented by a membership predicate over `element_type`."""
 
-    of: Type
-    has: Callable[[Value], Formula]
+    element_type: Type
+    contains: Callable[[Value], Formula]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class MapFunction:
     """A dict as a domain predicate and a function, unspecified outside the domain."""
 
-    key: Type
-    has: Callable[[Value], Formula]
-    at: Callable[[Value], Value]
+    key_type: Type
+    has_key: Callable[[Value], Formula]
+    value_at: Callable[[Value], Value]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -106,7 +106,7 @@ class QuantifiedElement:
     """The family of `value` for all values of `bound` that satisfy `guard`."""
 
     bound: tuple[Term, ...]
-    given: Formula
+    guard: Formula
     value: Value
 
 
@@ -114,44 +114,44 @@ class QuantifiedElement:
 class Stream:
     """An unordered iterable, also used for list literals."""
 
-    rounds: tuple[QuantifiedElement, ...]
+    elements: tuple[QuantifiedElement, ...]
 
 
 Value: TypeAlias = (
-    Truth
-    | Element
-    | Member
-    | Number
-    | Nothing
+    SymbolicBool
+    | SortElement
+    | EnumMember
+    | SymbolicInt
+    | NoneValue
     | Struct
-    | Cases
+    | GuardedUnion
     | SetPredicate
     | MapFunction
     | Stream
 )
 
-NOTHING: Final = Nothing()
-UNDEFINED: Final = Cases(())
+NONE_VALUE: Final = NoneValue()
+UNDEFINED: Final = GuardedUnion(())
 """The result of an operation that raises or is not reached; it vanishes from a case split."""
 
 
-def options(value: Value) -> tuple[tuple[Formula, Value], ...]:
+def guarded_alternatives(value: Value) -> tuple[tuple[Formula, Value], ...]:
     """Return the guarded non-union alternatives of `value`."""
     match value:
-        case Truth(bool(constant)):
-            return ((True, Truth(constant)),)
-        case Cases(alternatives):
+        case SymbolicBool(bool(constant)):
+            return ((True, SymbolicBool(constant)),)
+        case GuardedUnion(alternatives):
             return alternatives
         case _:
             return ((True, value),)
 
 
-def cases(branches: Iterable[tuple[Formula, Value]]) -> Value:
+def merge_cases(branches: Iterable[tuple[Formula, Value]]) -> Value:
     """Merge guarded values, exactly one of whose guards is true, into one value."""
     flat = [
         (conj(guard, inner), each)
         for guard, value in branches
-        for inner, each in options(value)
+        for inner, each in guarded_alternatives(value)
         if guard is not False and inner is not False
     ]
     if len(flat) == 1:
@@ -159,34 +159,34 @@ def cases(branches: Iterable[tuple[Formula, Value]]) -> Value:
     if not flat:
         return UNDEFINED
     first = flat[0][1]
-    if isinstance(first, Truth) and all(isinstance(each, Truth) for _, each in flat):
-        truths = ((guard, each) for guard, each in flat if isinstance(each, Truth))
-        return Truth(disj_all(conj(guard, each.formula) for guard, each in truths))
-    if not isinstance(first, Member | Nothing) and all(
-        type(each) is type(first) and _are_alike(each, first) for _, each in flat
+    if isinstance(first, SymbolicBool) and all(isinstance(each, SymbolicBool) for _, each in flat):
+        truths = ((guard, each) for guard, each in flat if isinstance(each, SymbolicBool))
+        return SymbolicBool(disj_all(conj(guard, each.formula) for guard, each in truths))
+    if not isinstance(first, EnumMember | NoneValue) and all(
+        type(each) is type(first) and _have_same_shape(each, first) for _, each in flat
     ):
         *others, (_, last) = flat
         for guard, each in reversed(others):
-            last = _chosen(guard, each, last)
+            last = _ite_same_kind(guard, each, last)
         return last
-    return Cases(_joined(flat))
+    return GuardedUnion(_merge_equal_constants(flat))
 
 
-def _joined(flat: list[tuple[Formula, Value]]) -> tuple[tuple[Formula, Value], ...]:
+def _merge_equal_constants(flat: list[tuple[Formula, Value]]) -> tuple[tuple[Formula, Value], ...]:
     """Merge the alternatives that are the same enum member or `None`."""
-    members: dict[Member | Nothing, list[Formula]] = {}
+    members: dict[EnumMember | NoneValue, list[Formula]] = {}
     rest: list[tuple[Formula, Value]] = []
     for guard, each in flat:
-        if isinstance(each, Member | Nothing):
+        if isinstance(each, EnumMember | NoneValue):
             members.setdefault(each, []).append(guard)
         else:
             rest.append((guard, each))
     return (*((disj_all(guards), each) for each, guards in members.items()), *rest)
 
 
-def _are_alike(value: Value, other: Value) -> bool:
+def _have_same_shape(value: Value, other: Value) -> bool:
     match [value, other]:
-        case Element(left), Element(right):
+        case SortElement(left), SortElement(right):
             return bool(left.sort() == right.sort())
         case Struct(left, names), Struct(right, others):
             return left == right and names == others
@@ -198,26 +198,26 @@ def ite_value(test: Formula, then: Value, otherwise: Value) -> Value:
     """Build the if-then-else of two values."""
     if isinstance(test, bool):
         return then if test else otherwise
-    return cases(((test, then), (neg(test), otherwise)))
+    return merge_cases(((test, then), (neg(test), otherwise)))
 
 
-def _chosen(test: Formula, then: Value, otherwise: Value) -> Value:
+def _ite_same_kind(test: Formula, then: Value, otherwise: Value) -> Value:
     """Build the if-then-else of two values of the same kind."""
     if isinstance(test, bool):
         return then if test else otherwise
     match [then, otherwise]:
-        case Truth(if_true), Truth(if_false):
-            return Truth(ite(test, if_true, if_false))
-        case Element(if_true), Element(if_false):
+        case SymbolicBool(if_true), SymbolicBool(if_false):
+            return SymbolicBool(ite(test, if_true, if_false))
+        case SortElement(if_true), SortElement(if_false):
             return (
                 then
                 if if_true.eq(if_false)
-                else Element(ite_term(test, if_true, if_false, _reference))
+                else SortElement(ite_term(test, if_true, if_false, _wrap_ast))
             )
-        case Number(if_true), Number(if_false):
+        case SymbolicInt(if_true), SymbolicInt(if_false):
             if isinstance(if_true, int) and isinstance(if_false, int) and if_true == if_false:
                 return then
-            return Number(z3.If(test, if_true, if_false))
+            return SymbolicInt(z3.If(test, if_true, if_false))
         case Struct(name, names, if_true), Struct(parts=if_false):
             pairs = zip(if_true, if_false, strict=True)
             return Struct(name, names, tuple(ite_value(test, *pair) for pair in pairs))
@@ -235,34 +235,34 @@ def _chosen(test: Formula, then: Value, otherwise: Value) -> Value:
             raise EncodingError("a conditional between two iterables")  # noqa: EM101, TRY003  # short
 
 
-def _reference(ast: object, context: object) -> Term:
+def _wrap_ast(ast: object, context: object) -> Term:
     return z3.z3._to_expr_ref(ast, context)  # noqa: SLF001  # as `z3.If` does
 
 
 def map_cases(value: Value, function: Callable[[Value], Value]) -> Value:
     """Apply `function` to each alternative of `value` and merge the results."""
-    return cases((guard, function(each)) for guard, each in options(value))
+    return merge_cases((guard, function(each)) for guard, each in guarded_alternatives(value))
 
 
 def substitute(value: Value, substitution: Substitution) -> Value:
     """Apply a z3 substitution to every term in `value`."""
 
     def formula(term: Formula) -> Formula:
-        return term if isinstance(term, bool) else fold_constant(substitution(term))
+        return term if isinstance(term, bool) else fold_bool_constant(substitution(term))
 
     match value:
-        case Truth(term):
-            return Truth(formula(term))
-        case Element(term):
-            return Element(substitution(term))
-        case Number(number):
-            return value if isinstance(number, int) else Number(substitution(number))
-        case Member() | Nothing():
+        case SymbolicBool(term):
+            return SymbolicBool(formula(term))
+        case SortElement(term):
+            return SortElement(substitution(term))
+        case SymbolicInt(number):
+            return value if isinstance(number, int) else SymbolicInt(substitution(number))
+        case EnumMember() | NoneValue():
             return value
         case Struct(name, names, parts):
             return Struct(name, names, tuple(substitute(each, substitution) for each in parts))
-        case Cases(contents):
-            return cases(
+        case GuardedUnion(contents):
+            return merge_cases(
                 (formula(guard), substitute(each, substitution)) for guard, each in contents
             )
         case SetPredicate(contents, has):
@@ -274,13 +274,13 @@ def substitute(value: Value, substitution: Substitution) -> Value:
         case Stream(elements):
             return Stream(
                 tuple(
-                    QuantifiedElement(r.bound, formula(r.given), substitute(r.value, substitution))
+                    QuantifiedElement(r.bound, formula(r.guard), substitute(r.value, substitution))
                     for r in elements
                 )
             )
 
 
-def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
+def split_into_shapes(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
     """Split `value` into shapes: yield each one's guard, name and argument terms.
 
     Sets and dicts declare one uninterpreted function per shape.
@@ -288,52 +288,52 @@ def spread(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, ...]]]:
     Raises: `EncodingError` if `value` contains a set or dict.
     """
     match value:
-        case Truth(bool(constant)):
+        case SymbolicBool(bool(constant)):
             yield True, str(constant), ()
-        case Truth(formula):
+        case SymbolicBool(formula):
             yield formula, "True", ()
             yield neg(formula), "False", ()
-        case Element(term):
+        case SortElement(term):
             yield True, str(term.sort()), (term,)
-        case Number(number):
+        case SymbolicInt(number):
             yield True, "#", (z3.IntVal(number) if isinstance(number, int) else number,)
-        case Member(of, name):
+        case EnumMember(of, name):
             yield True, f"{of}.{name}", ()
-        case Nothing():
+        case NoneValue():
             yield True, "None", ()
         case Struct(name, _, parts):
-            for chosen in product(*(list(spread(each)) for each in parts)):
+            for chosen in product(*(list(split_into_shapes(each)) for each in parts)):
                 guard = conj_all(each for each, _, _ in chosen)
                 kind = f"{name}({', '.join(each for _, each, _ in chosen)})"
                 yield guard, kind, tuple(term for _, _, terms in chosen for term in terms)
-        case Cases(of):
+        case GuardedUnion(of):
             for guard, each in of:
-                for inner, kind, terms in spread(each):
+                for inner, kind, terms in split_into_shapes(each):
                     yield conj(guard, inner), kind, terms
         case _:
             raise EncodingError("sets and dicts as keys, members or arguments")  # noqa: EM101, TRY003  # short
 
 
-def plainly_equal(value: Value, other: Value) -> Formula:
+def scalars_equal(value: Value, other: Value) -> Formula:
     """Encode the equality of two scalar, non-union values."""
     match [value, other]:
-        case Truth(left), Truth(right):
+        case SymbolicBool(left), SymbolicBool(right):
             return iff(left, right)
-        case Element(left), Element(right):
+        case SortElement(left), SortElement(right):
             if left.sort() != right.sort():
                 return False
             return True if left.eq(right) else left == right
-        case Number(left), Number(right):
+        case SymbolicInt(left), SymbolicInt(right):
             if isinstance(left, int) or isinstance(right, int):
                 return left == right
             return True if left.eq(right) else left == right
-        case Member(), Member():
+        case EnumMember(), EnumMember():
             return value == other
-        case Nothing(), Nothing():
+        case NoneValue(), NoneValue():
             return True
         case (Stream(), _) | (_, Stream()):
             raise EncodingError("lists")  # noqa: EM101  # short
-        case (Truth(), Number()) | (Number(), Truth()):
+        case (SymbolicBool(), SymbolicInt()) | (SymbolicInt(), SymbolicBool()):
             raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
         case _:
             return False

@@ -8,7 +8,7 @@ from dataclasses import replace
 from modelcheck.ir.expr import And, Arith, ArithOp, Compare, Expr, Literal, Relation
 from modelcheck.ir.types import INT
 
-_STRICT = {Relation.GT: Relation.GE, Relation.LT: Relation.LE}
+_NON_STRICT = {Relation.GT: Relation.GE, Relation.LT: Relation.LE}
 
 
 def weakenings(expr: Expr) -> Iterator[Expr]:
@@ -21,16 +21,16 @@ def weakenings(expr: Expr) -> Iterator[Expr]:
                         expr, operands=(*operands[:index], weakened, *operands[index + 1 :])
                     )
         case Compare(op=(Relation.GT | Relation.LT) as op):
-            yield replace(expr, op=_STRICT[op])
+            yield replace(expr, op=_NON_STRICT[op])
         case Compare(op=Relation.LE, right=right):
-            yield replace(expr, right=_offset(right, 1))
+            yield replace(expr, right=_add_offset(right, 1))
         case Compare(op=Relation.GE, right=right):
-            yield replace(expr, right=_offset(right, -1))
+            yield replace(expr, right=_add_offset(right, -1))
         case _:
             return
 
 
-def _offset(expr: Expr, amount: int) -> Expr:
+def _add_offset(expr: Expr, amount: int) -> Expr:
     if isinstance(expr, Literal) and isinstance(expr.value, int):
         return replace(expr, value=expr.value + amount)
     op = ArithOp.ADD if amount > 0 else ArithOp.SUB

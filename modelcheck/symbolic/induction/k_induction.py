@@ -22,7 +22,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.proof import BOUNDS_LEMMA_PREFIX
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
-from modelcheck.symbolic.encoding.transition_system import ClaimTerms, TransitionSystem
+from modelcheck.symbolic.encoding.transition_system import EncodedClaim, TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.induction.model_minimisation import (
     minimise_model,
@@ -31,7 +31,7 @@ from modelcheck.symbolic.induction.model_minimisation import (
 )
 from modelcheck.symbolic.induction.virtual_substitution import init_exists_condition
 from modelcheck.symbolic.smt.integers import BitVectorEncoding
-from modelcheck.symbolic.smt.solver import Answer, Deadline, Sat, Solver, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_all, is_true_in, neg
 from modelcheck.symbolic.values.algebra import EncodingError
 
@@ -74,11 +74,11 @@ class InductionFailure:
     k: int
     trace: Trace
     values: Mapping[str, int]
-    breaks: str | None = None
+    violated_lemma: str | None = None
     """The lemma that the step violates, if that is not the goal itself."""
 
 
-Proof: TypeAlias = Proved | Refuted | InductionFailure | Unknown
+ProofResult: TypeAlias = Proved | Refuted | InductionFailure | Unknown
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -86,34 +86,34 @@ class ProofContext:
     """A system, the assumptions on its parameters, and the invariants proved so far."""
 
     system: TransitionSystem
-    assumed: Formula
-    clock: Deadline
-    known: tuple[Goal, ...] = ()
-    unrolled: Unrolling | None = None
+    assumptions: Formula
+    deadline: Deadline
+    invariants: tuple[Goal, ...] = ()
+    shared_unrolling: Unrolling | None = None
     """An unrolling to reuse, so that contexts for one system share its cache."""
 
     @property
     def unrolling(self) -> Unrolling:
         """The shared unrolling, or a new one."""
-        return self.unrolled or Unrolling(self.system)
+        return self.shared_unrolling or Unrolling(self.system)
 
     @property
     def is_finite(self) -> bool:
         """Whether all integers are bit-vectors, so that a SAT solver decides the queries."""
         return isinstance(self.system.algebra.numbers, BitVectorEncoding)
 
-    def solver(self) -> Solver:
+    def make_solver(self) -> Solver:
         """Return a new solver with the assumptions asserted."""
-        solver = Solver(self.clock, finite=self.is_finite)
-        solver.add(self.assumed)
+        solver = Solver(self.deadline, finite=self.is_finite)
+        solver.add(self.assumptions)
         return solver
 
 
-def goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
+def claim_goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
     """Return the safety claims in `names`, or all of them, as goals.  Lemmas are excluded."""
     wanted = None if names is None else set(names)
     return tuple(
-        Goal(each.claim.name, each.everywhere, each.claim.over_steps)
+        Goal(each.claim.name, each.holds_for_all_bindings, each.claim.over_steps)
         for each in system.claims
         if each.claim.kind.has_counterexamples
         and not each.claim.lemma
@@ -121,49 +121,54 @@ def goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple
     )
 
 
-def lemmas(system: TransitionSystem) -> tuple[Goal, ...]:
+def candidate_lemmas(system: TransitionSystem) -> tuple[Goal, ...]:
     """Return the candidate lemmas: the built-in ones, then the spec's.
 
     The built-in lemmas are dict totality and, with symbolic parameters, integer bounds.
     """
-    declared = [each for each in system.of_kind(ClaimKind.INVARIANT) if each.claim.lemma]
+    declared = [each for each in system.claims_of_kind(ClaimKind.INVARIANT) if each.claim.lemma]
     built_in = [
-        *system.whole,
-        *((f"{BOUNDS_LEMMA_PREFIX}{name}", each) for name, each in system.bounded),
+        *system.totality_invariants,
+        *((f"{BOUNDS_LEMMA_PREFIX}{name}", each) for name, each in system.bounds_invariants),
     ]
     return (
         *(Goal(name, formula) for name, formula in built_in),
-        *(Goal(each.claim.name, each.everywhere) for each in declared),
+        *(Goal(each.claim.name, each.holds_for_all_bindings) for each in declared),
     )
 
 
 def no_error_goal(system: TransitionSystem) -> Goal:
     """Return the goal that no evaluation error occurs and all integers stay in bounds.
 
-    It covers actions, state and step claims, and `@final` in deadlocked states.  `prove` also
-    checks `@init` for this goal.
+    It covers actions, state and step claims, and `@final` in deadlocked states.
+    `prove_by_induction` also checks `@init` for this goal.
     """
-    bounds = conj_all(formula for _, formula in system.bounded)
+    bounds = conj_all(formula for _, formula in system.bounds_invariants)
     kinds = (ClaimKind.INVARIANT, ClaimKind.CONSTRAINT, ClaimKind.COVER)
-    states = [each for kind in kinds for each in system.of_kind(kind) if not each.claim.over_steps]
-    return Goal(EVALUATION, conj(neg(_raising(states)), neg(_raises_next(system)), bounds))
+    states = [
+        each for kind in kinds for each in system.claims_of_kind(kind) if not each.claim.over_steps
+    ]
+    return Goal(
+        EVALUATION,
+        conj(neg(_encode_claim_errors(states)), neg(_encode_outgoing_error(system)), bounds),
+    )
 
 
-def _raises_next(system: TransitionSystem) -> Formula:
+def _encode_outgoing_error(system: TransitionSystem) -> Formula:
     """Encode that an action, a step claim or a `@final` condition raises in the current state."""
-    over_steps = _raising(each for each in system.claims if each.claim.over_steps)
+    over_steps = _encode_claim_errors(each for each in system.claims if each.claim.over_steps)
     if over_steps is not False:
         # Avoid the bit-vector selector: a certificate for all sizes must use only integers.
         over_steps = conj(over_steps, disj_all(map(system.action_relation, system.transitions)))
-    final_errors = _raising(system.of_kind(ClaimKind.FINAL))
+    final_errors = _encode_claim_errors(system.claims_of_kind(ClaimKind.FINAL))
     if final_errors is not False:
         with suppress(EncodingError):  # else require that it raises in no state
             final_errors = conj(system.is_deadlocked, final_errors)
     return disj(disj_all(each.raises for each in system.transitions), over_steps, final_errors)
 
 
-def _raising(claims: Iterable[ClaimTerms]) -> Formula:
-    return disj_all(formula for each in claims for _, formula in each.raising)
+def _encode_claim_errors(claims: Iterable[EncodedClaim]) -> Formula:
+    return disj_all(formula for each in claims for _, formula in each.error_cases)
 
 
 def houdini(
@@ -177,30 +182,32 @@ def houdini(
     unrolling = context.unrolling
     for frame in (0, 1):
         while surviving:
-            answer = _broken(context, surviving, frame)
+            answer = _find_violation(context, surviving, frame)
             if isinstance(answer, Unknown):
                 return (), answer
             if isinstance(answer, Unsat):
                 break
             satisfied = [
-                each for each in surviving if _holds(answer, unrolling.at(each.formula, frame))
+                each
+                for each in surviving
+                if _holds_in_model(answer, unrolling.at_frame(each.formula, frame))
             ]
             surviving = tuple(satisfied)
     return surviving, None
 
 
-def _broken(context: ProofContext, goals: Sequence[Goal], steps: int) -> Answer:
+def _find_violation(context: ProofContext, goals: Sequence[Goal], steps: int) -> SolverAnswer:
     """Search for a violation in an initial state (`steps` is 0) or after one step (1).
 
     The step starts in a state where all goals hold.
     """
-    unrolling, solver = context.unrolling, context.solver()
+    unrolling, solver = context.unrolling, context.make_solver()
     if steps == 0:
-        solver.add(unrolling.at(context.system.init, 0))
+        solver.add(unrolling.at_frame(context.system.init, 0))
     else:
         _assert_step(solver, context, unrolling, 0)
-        solver.add(*(unrolling.at(each.formula, 0) for each in goals))
-    queries = [neg(unrolling.at(each.formula, steps)) for each in goals]
+        solver.add(*(unrolling.at_frame(each.formula, 0) for each in goals))
+    queries = [neg(unrolling.at_frame(each.formula, steps)) for each in goals]
     if not context.is_finite:
         queries = [disj_all(queries)]
     # A SAT solver is much faster on the separate queries than on their disjunction.
@@ -208,32 +215,32 @@ def _broken(context: ProofContext, goals: Sequence[Goal], steps: int) -> Answer:
     return next((each for each in answers if not isinstance(each, Unsat)), Unsat())
 
 
-def prove(context: ProofContext, goal: Goal, max_k: int) -> Proof:
+def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofResult:
     """Prove `goal` by k-induction for `k` up to `max_k`, assuming the known invariants.
 
     For each `k` the base case, of `k - 1` steps, is checked first.
     """
     system, unrolling = context.system, context.unrolling
-    base, step = context.solver(), context.solver()
+    base, step = context.make_solver(), context.make_solver()
     if goal.name == EVALUATION:
-        refuted = _refute_start(base, unrolling, context)
+        refuted = _check_init(base, unrolling, context)
         if refuted is not None:
             return refuted
-    base.add(unrolling.at(system.init, 0))
+    base.add(unrolling.at_frame(system.init, 0))
     for k in range(1, max_k + 1):
         frame = k - 1
-        refuted = _refute(base, unrolling, goal, frame, context)
+        refuted = _check_base_case(base, unrolling, goal, frame, context)
         if refuted is not None:
             return refuted
         _assert_step(step, context, unrolling, frame)
-        step.add(unrolling.at(goal.formula, frame))
+        step.add(unrolling.at_frame(goal.formula, frame))
         if goal.over_steps:
             # A step claim is proved for the step that follows the `k` assumed ones.
             _assert_step(base, context, unrolling, frame)
             _assert_step(step, context, unrolling, k)
-        answer = step.check(neg(unrolling.at(goal.formula, k)))
+        answer = step.check(neg(unrolling.at_frame(goal.formula, k)))
         if isinstance(answer, Unsat):
-            return Proved(k, tuple(each.name for each in context.known))
+            return Proved(k, tuple(each.name for each in context.invariants))
         if isinstance(answer, Unknown):
             return answer
         if k == max_k:
@@ -243,17 +250,21 @@ def prove(context: ProofContext, goal: Goal, max_k: int) -> Proof:
     else:
         message = "k is at least 1"
         raise ValueError(message)
-    step.add(neg(unrolling.at(goal.formula, max_k)))
+    step.add(neg(unrolling.at_frame(goal.formula, max_k)))
     if goal.name == EVALUATION:
-        raises = unrolling.at(system.raises, max_k)
+        raises = unrolling.at_frame(system.raises, max_k)
         raising = step.check(raises)
         if isinstance(raising, Sat):
             step.add(raises)
-            return _stuck(max_k, max_k + 1, step, unrolling, raising, "an evaluation error")
-    return _stuck(max_k, max_k + 1 if goal.over_steps else max_k, step, unrolling, answer)
+            return _build_induction_failure(
+                max_k, max_k + 1, step, unrolling, raising, "an evaluation error"
+            )
+    return _build_induction_failure(
+        max_k, max_k + 1 if goal.over_steps else max_k, step, unrolling, answer
+    )
 
 
-def _stuck(
+def _build_induction_failure(
     k: int,
     length: int,
     step: Solver,
@@ -266,7 +277,7 @@ def _stuck(
     With `error`, that step raises.
     """
     model = minimise_model(step, unrolling, length - 1, answer.model)
-    *_, before, last = unrolling.trace(model, length, error).steps
+    *_, before, last = unrolling.decode_trace(model, length, error).steps
     start = replace(before, action=None, arguments=())
     return InductionFailure(k, Trace((start, last)), parameter_values(model, unrolling.system))
 
@@ -276,39 +287,39 @@ def find_cti(context: ProofContext, goal: Goal, assumed: Iterable[Goal]) -> Indu
 
     Requires: `goal` is a state predicate.
     """
-    unrolling, step = context.unrolling, context.solver()
+    unrolling, step = context.unrolling, context.make_solver()
     _assert_step(step, context, unrolling, 0)
-    step.add(*(unrolling.at(each.formula, 0) for each in (goal, *assumed)))
-    violation = neg(unrolling.at(goal.formula, 1))
+    step.add(*(unrolling.at_frame(each.formula, 0) for each in (goal, *assumed)))
+    violation = neg(unrolling.at_frame(goal.formula, 1))
     answer = step.check(violation)
     if not isinstance(answer, Sat):
         return None
     step.add(violation)
-    return _stuck(1, 1, step, unrolling, answer)
+    return _build_induction_failure(1, 1, step, unrolling, answer)
 
 
-def refute(context: ProofContext, goal: Goal, max_length: int) -> Refuted | None:
+def find_counterexample(context: ProofContext, goal: Goal, max_length: int) -> Refuted | None:
     """Return a shortest counterexample of at most `max_length` steps, if there is one."""
-    unrolling, base = context.unrolling, context.solver()
-    base.add(unrolling.at(context.system.init, 0))
+    unrolling, base = context.unrolling, context.make_solver()
+    base.add(unrolling.at_frame(context.system.init, 0))
     for frame in range(max_length + 1):
-        if context.clock.is_over:
+        if context.deadline.has_expired:
             return None
-        result = _refute(base, unrolling, goal, frame, context)
+        result = _check_base_case(base, unrolling, goal, frame, context)
         if isinstance(result, Refuted):
             return result
         if result is not None and result.reason is not Reason.CONSTRAINT:
             return None
-        base.add(unrolling.at(context.system.step, frame))
+        base.add(unrolling.at_frame(context.system.step, frame))
     return None
 
 
-def _refute_start(
+def _check_init(
     base: Solver, unrolling: Unrolling, context: ProofContext
 ) -> Refuted | Unknown | None:
     """Search for an evaluation error in `@init`, or parameters with no initial state."""
     system = unrolling.system
-    match base.check(unrolling.at(system.start.raises, 0)):
+    match base.check(unrolling.at_frame(system.init_transition.raises, 0)):
         case Sat(model):
             error = Step(None, (), (), None, "an evaluation error")
             return Refuted(Trace((error,)), parameter_values(model, system))
@@ -319,17 +330,17 @@ def _refute_start(
     return find_size_without_init(context)
 
 
-def _refute(
+def _check_base_case(
     base: Solver, unrolling: Unrolling, goal: Goal, frame: int, context: ProofContext
 ) -> Refuted | Unknown | None:
     """Search for a trace from an initial state that violates `goal` at `frame`."""
-    system, at = context.system, unrolling.at
+    system, at = context.system, unrolling.at_frame
     violation = neg(goal.formula)
     length = frame + 1 if goal.over_steps else frame
     end = at(conj(system.step, violation) if goal.over_steps else violation, frame)
-    match base.check(end, _is_run(unrolling, goal, length)):
+    match base.check(end, _encode_trace_constraints(unrolling, goal, length)):
         case Sat(model):
-            return Refuted(unrolling.trace(model, length), parameter_values(model, system))
+            return Refuted(unrolling.decode_trace(model, length), parameter_values(model, system))
         case Unknown() as unknown:
             return unknown
         case Unsat():
@@ -345,21 +356,21 @@ def _refute(
             return None
 
 
-def _is_run(unrolling: Unrolling, goal: Goal, length: int) -> Formula:
+def _encode_trace_constraints(unrolling: Unrolling, goal: Goal, length: int) -> Formula:
     """Encode that states 0 to `length` satisfy the constraints and integer bounds.
 
     The last state may violate a constraint, and for `evaluation` also the bounds.
     """
-    system, at = unrolling.system, unrolling.at
-    bounds = conj_all(formula for _, formula in system.bounded)
+    system, at = unrolling.system, unrolling.at_frame
+    bounds = conj_all(formula for _, formula in system.bounds_invariants)
     last, last_is_allowed = length + 1, True
     if goal.name == EVALUATION:
         last, last_is_allowed = (
             length,
-            disj(unrolling.within(length), neg(at(_raises_next(system), length))),
+            disj(unrolling.constraints_at(length), neg(at(_encode_outgoing_error(system), length))),
         )
     return conj(
-        conj_all(unrolling.within(frame) for frame in range(length)),
+        conj_all(unrolling.constraints_at(frame) for frame in range(length)),
         last_is_allowed,
         conj_all(at(bounds, frame) for frame in range(last)),
     )
@@ -368,17 +379,17 @@ def _is_run(unrolling: Unrolling, goal: Goal, length: int) -> Formula:
 def _assert_step(solver: Solver, context: ProofContext, unrolling: Unrolling, frame: int) -> None:
     """Assert a step from state `frame`, and the known invariants in both of its states."""
     system = context.system
-    known = conj_all(each.formula for each in context.known if not each.over_steps)
-    solver.add(unrolling.at(conj(system.domain, known, system.step), frame))
-    solver.add(unrolling.at(conj(system.domain, known), frame + 1))
+    known = conj_all(each.formula for each in context.invariants if not each.over_steps)
+    solver.add(unrolling.at_frame(conj(system.domain, known, system.step), frame))
+    solver.add(unrolling.at_frame(conj(system.domain, known), frame + 1))
 
 
 def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
     """Search for parameter values with no initial state, where claims would be vacuous."""
     system = context.system
-    solver = context.solver()
-    if not system.unknowns:
-        return _missing(solver.check(system.init), {})
+    solver = context.make_solver()
+    if not system.parameters:
+        return _refute_if_no_init(solver.check(system.init), {})
     solver.add(neg(init_exists_condition(system)))
     sizes = solver.check()
     if isinstance(sizes, Unsat):
@@ -386,12 +397,12 @@ def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
     if isinstance(sizes, Unknown):
         return sizes
     values = parameter_values(minimise_parameters(solver, system, sizes.model), system)
-    fixed_parameters = conj_all(term == values[name] for name, term in system.unknowns.items())
-    result = _missing(context.solver().check(fixed_parameters, system.init), values)
+    fixed_parameters = conj_all(term == values[name] for name, term in system.parameters.items())
+    result = _refute_if_no_init(context.make_solver().check(fixed_parameters, system.init), values)
     return result or Unknown(Reason.UNKNOWN, "whether there is an initial state of every size")
 
 
-def _missing(answer: Answer, values: Mapping[str, int]) -> Refuted | Unknown | None:
+def _refute_if_no_init(answer: SolverAnswer, values: Mapping[str, int]) -> Refuted | Unknown | None:
     match answer:
         case Sat():
             return None
@@ -401,5 +412,5 @@ def _missing(answer: Answer, values: Mapping[str, int]) -> Refuted | Unknown | N
             return Refuted(Trace((NO_INITIAL_STATE,)), values)
 
 
-def _holds(answer: Sat, formula: Formula) -> bool:
+def _holds_in_model(answer: Sat, formula: Formula) -> bool:
     return is_true_in(answer.model, formula)

@@ -11,7 +11,7 @@ from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import Formula, Term, conj_all, is_true_in, neg, z3
 from modelcheck.symbolic.values.flattening import BoolLeaf
 
-SIZES: Final = ((0, 4), (0, 7), (0, 10), (-3, 4))
+SMALL_PARAMETER_RANGES: Final = ((0, 4), (0, 7), (0, 10), (-3, 4))
 """Ranges for the symbolic parameters, tried in order: small values are easier to read."""
 _MAX_QUERIES: Final = 400
 """The solver-call budget for minimising one model."""
@@ -19,10 +19,10 @@ _MAX_QUERIES: Final = 400
 
 def parameter_values(model: Term, system: TransitionSystem) -> dict[str, int]:
     """Return the values of the symbolic parameters in `model`."""
-    return _values(model, system.unknowns)
+    return _evaluate_terms(model, system.parameters)
 
 
-def _values(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
+def _evaluate_terms(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
     return {
         name: int(model.eval(term, model_completion=True).as_long()) for name, term in terms.items()
     }
@@ -30,7 +30,7 @@ def _values(model: Term, terms: Mapping[str, Term]) -> dict[str, int]:
 
 def parameter_range(system: TransitionSystem, low: int, high: int) -> Formula:
     """Encode that every symbolic parameter is between `low` and `high`."""
-    terms = system.unknowns.values()
+    terms = system.parameters.values()
     return conj_all(conj_all((each >= low, each <= high)) for each in terms)
 
 
@@ -41,12 +41,12 @@ def minimise_model(solver: Solver, unrolling: Unrolling, frame: int, model: Term
     """
     model = minimise_parameters(solver, unrolling.system, model)
     bits = [
-        unrolling.variable_at(each.now, frame)
+        unrolling.variable_at(each.current, frame)
         for each in unrolling.system.variables
         if isinstance(each.leaf, BoolLeaf)
     ]
-    true_bits = _true(bits, model)
-    _forbid(solver, bits, model)
+    true_bits = _true_bits(bits, model)
+    _freeze_false_bits(solver, bits, model)
     stack = [true_bits]
     for _ in range(_MAX_QUERIES):
         if not stack:
@@ -57,7 +57,7 @@ def minimise_model(solver: Solver, unrolling: Unrolling, frame: int, model: Term
         match solver.check(*map(neg, batch)):
             case Sat(smaller):
                 model = smaller
-                _forbid(solver, bits, model)
+                _freeze_false_bits(solver, bits, model)
             case Unknown():
                 break
             case _ if len(batch) > 1:
@@ -70,9 +70,9 @@ def minimise_model(solver: Solver, unrolling: Unrolling, frame: int, model: Term
 
 def minimise_parameters(solver: Solver, system: TransitionSystem, model: Term) -> Term:
     """Return a model with small parameters and assert their range, else return `model`."""
-    if not system.unknowns:
+    if not system.parameters:
         return model
-    for low, high in SIZES:
+    for low, high in SMALL_PARAMETER_RANGES:
         small = parameter_range(system, low, high)
         answer = solver.check(small)
         if isinstance(answer, Sat):
@@ -96,15 +96,15 @@ def smallest_values(
     distance = z3.Sum([z3.If(each < 0, -each, each) for each in terms.values()])
     best: dict[str, int] | None = None
     while isinstance(answer := solver.check(), Sat):
-        best = _values(answer.model, terms)
+        best = _evaluate_terms(answer.model, terms)
         solver.add(distance < sum(map(abs, best.values())))
     return best
 
 
-def _true(bits: list[Term], model: Term) -> list[Term]:
+def _true_bits(bits: list[Term], model: Term) -> list[Term]:
     return [each for each in bits if is_true_in(model, each)]
 
 
-def _forbid(solver: Solver, bits: list[Term], model: Term) -> None:
+def _freeze_false_bits(solver: Solver, bits: list[Term], model: Term) -> None:
     """Assert that the bits that are false in `model` stay false."""
     solver.add(*(neg(each) for each in bits if not is_true_in(model, each)))

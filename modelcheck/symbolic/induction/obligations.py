@@ -19,8 +19,8 @@ from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,
     ProofContext,
-    goals,
-    lemmas,
+    candidate_lemmas,
+    claim_goals,
     no_error_goal,
 )
 from modelcheck.symbolic.induction.virtual_substitution import init_exists_condition
@@ -45,7 +45,11 @@ def generate_obligations(
     """
     goals_by_name = {
         each.name: each
-        for each in (*lemmas(context.system), *goals(context.system), no_error_goal(context.system))
+        for each in (
+            *candidate_lemmas(context.system),
+            *claim_goals(context.system),
+            no_error_goal(context.system),
+        )
     }
     inductions: list[InductionProof] = []
     for each in outline:
@@ -57,19 +61,21 @@ def generate_obligations(
                 each,
                 obligations=_ObligationBuilder(
                     context, proved, each.k, check_cancelled
-                ).obligations(),
+                ).build_all(),
             )
         )
-        context = replace(context, known=(*context.known, *proved))
+        context = replace(context, invariants=(*context.invariants, *proved))
     return tuple(inductions)
 
 
-def assumptions_satisfiable(context: ProofContext) -> tuple[Obligation, ...]:
+def satisfiability_obligations(context: ProofContext) -> tuple[Obligation, ...]:
     """Return the obligation that the assumptions on symbolic parameters are satisfiable."""
-    if not context.system.unknowns:
+    if not context.system.parameters:
         return ()
     comment = "some sizes satisfy all assumptions"
-    return (Obligation("sizes", ExpectedStatus.SATISFIABLE, to_smtlib([context.assumed], comment)),)
+    return (
+        Obligation("sizes", ExpectedStatus.SATISFIABLE, to_smtlib([context.assumptions], comment)),
+    )
 
 
 def init_exists_obligation(context: ProofContext) -> Obligation:
@@ -78,10 +84,10 @@ def init_exists_obligation(context: ProofContext) -> Obligation:
     Without it, claims could hold vacuously at some sizes.
     """
     system, name = context.system, "every size starts"
-    if not system.unknowns:
-        init = Unrolling(system).at(system.init, 0)
+    if not system.parameters:
+        init = Unrolling(system).at_frame(system.init, 0)
         return Obligation(name, ExpectedStatus.SATISFIABLE, to_smtlib([init], "an initial state"))
-    without = [context.assumed, neg(init_exists_condition(system))]
+    without = [context.assumptions, neg(init_exists_condition(system))]
     text = to_smtlib(without, "a size of which there is no initial state")
     return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
@@ -90,69 +96,77 @@ def init_exists_obligation(context: ProofContext) -> Obligation:
 class _ObligationBuilder:
     """Builds the obligations of one induction."""
 
-    theory: ProofContext
+    context: ProofContext
     proved: list[Goal]
     k: int
-    tick: CancellationCheck
+    check_cancelled: CancellationCheck
 
     def __post_init__(self) -> None:
-        self.unrolling = Unrolling(self.theory.system)
+        self.unrolling = Unrolling(self.context.system)
         self.over_steps = any(each.over_steps for each in self.proved)
         self.goal = conj_all(each.formula for each in self.proved)
 
-    def obligations(self) -> tuple[Obligation, ...]:
-        return (*self._begins(), *(self._start(frame) for frame in range(self.k)), self._step())
+    def build_all(self) -> tuple[Obligation, ...]:
+        return (
+            *self._init_obligations(),
+            *(self._base_case_obligation(frame) for frame in range(self.k)),
+            self._inductive_step_obligation(),
+        )
 
-    def _begins(self) -> tuple[Obligation, ...]:
+    def _init_obligations(self) -> tuple[Obligation, ...]:
         """For `evaluation`, require that an initial state exists and `@init` does not raise."""
         if not any(each.name == EVALUATION for each in self.proved):
             return ()
-        init = [self.theory.assumed, self._at(self.system.init, 0)]
+        init = [self.context.assumptions, self._at_frame(self.system.init, 0)]
         script = to_smtlib(init, f"{EVALUATION}: an initial state")
-        raises = [self._at(self.system.start.raises, 0)]
+        raises = [self._at_frame(self.system.init_transition.raises, 0)]
         return (
             Obligation("some start", ExpectedStatus.SATISFIABLE, script),
-            self._question("no start raises", "a start that raises", raises),
+            self._make_unsat_obligation("no start raises", "a start that raises", raises),
         )
 
-    def _start(self, frame: int) -> Obligation:
+    def _base_case_obligation(self, frame: int) -> Obligation:
         """Build the base case at `frame`."""
-        path = [self._at(self.system.init, 0), *map(self._leads, range(frame))]
+        path = [self._at_frame(self.system.init, 0), *map(self._encode_step, range(frame))]
         if self.over_steps:
-            path.append(self._leads(frame))
+            path.append(self._encode_step(frame))
         length = frame + self.over_steps
         comment = f"a run of {length} {'step' if length == 1 else 'steps'} that breaks it"
-        return self._question(f"start {frame}", comment, [*path, neg(self._at(self.goal, frame))])
-
-    def _step(self) -> Obligation:
-        """Build the inductive step, which assumes the goal in `k` consecutive frames."""
-        last = self.k + self.over_steps
-        path = [*map(self._leads, range(last))]
-        hypotheses = [self._at(self.goal, frame) for frame in range(self.k)]
-        comment = f"a step that breaks it, after {self.k} in which it is true"
-        return self._question(
-            "step", comment, [*path, *hypotheses, neg(self._at(self.goal, self.k))]
+        return self._make_unsat_obligation(
+            f"start {frame}", comment, [*path, neg(self._at_frame(self.goal, frame))]
         )
 
-    def _question(self, name: str, comment: str, formulas: Iterable[Formula]) -> Obligation:
-        self.tick()
+    def _inductive_step_obligation(self) -> Obligation:
+        """Build the inductive step, which assumes the goal in `k` consecutive frames."""
+        last = self.k + self.over_steps
+        path = [*map(self._encode_step, range(last))]
+        hypotheses = [self._at_frame(self.goal, frame) for frame in range(self.k)]
+        comment = f"a step that breaks it, after {self.k} in which it is true"
+        return self._make_unsat_obligation(
+            "step", comment, [*path, *hypotheses, neg(self._at_frame(self.goal, self.k))]
+        )
+
+    def _make_unsat_obligation(
+        self, name: str, comment: str, formulas: Iterable[Formula]
+    ) -> Obligation:
+        self.check_cancelled()
         claims = ", ".join(each.name for each in self.proved)
-        text = to_smtlib([self.theory.assumed, *formulas], f"{claims}: {comment}")
+        text = to_smtlib([self.context.assumptions, *formulas], f"{claims}: {comment}")
         return Obligation(name, ExpectedStatus.UNSATISFIABLE, text)
 
-    def _leads(self, frame: int) -> Formula:
+    def _encode_step(self, frame: int) -> Formula:
         """Encode a step from state `frame`, and the known invariants in both of its states."""
         system = self.system
-        known = conj_all(each.formula for each in self.theory.known if not each.over_steps)
+        known = conj_all(each.formula for each in self.context.invariants if not each.over_steps)
         step = disj_all(map(system.action_relation, system.transitions))
         return conj(
-            self._at(conj(system.domain, known, step), frame),
-            self._at(conj(system.domain, known), frame + 1),
+            self._at_frame(conj(system.domain, known, step), frame),
+            self._at_frame(conj(system.domain, known), frame + 1),
         )
 
     @property
     def system(self) -> TransitionSystem:
-        return self.theory.system
+        return self.context.system
 
-    def _at(self, formula: Formula, frame: int) -> Formula:
-        return self.unrolling.at(formula, frame)
+    def _at_frame(self, formula: Formula, frame: int) -> Formula:
+        return self.unrolling.at_frame(formula, frame)

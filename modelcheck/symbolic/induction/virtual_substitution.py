@@ -22,8 +22,13 @@ from modelcheck.symbolic.encoding.quantifier_expansion import (
 )
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.integers import IntEncoding
-from modelcheck.symbolic.smt.linear_arithmetic import LinearTerm, atoms, constraint_of, number_sum
-from modelcheck.symbolic.smt.terms import Formula, Term, disj_all, fold_constant, z3
+from modelcheck.symbolic.smt.linear_arithmetic import (
+    LinearTerm,
+    constant_term,
+    formula_atoms,
+    to_linear_constraint,
+)
+from modelcheck.symbolic.smt.terms import Formula, Term, disj_all, fold_bool_constant, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 
 
@@ -32,8 +37,8 @@ def init_exists_condition(system: TransitionSystem) -> Formula:
 
     It is `False` if there are too many test points.
     """
-    disjuncts: list[Formula] = [system.start.enabled]
-    for each in system.start.inputs:
+    disjuncts: list[Formula] = [system.init_transition.enabled]
+    for each in system.init_transition.inputs:
         disjuncts = [
             substituted
             for disjunct in disjuncts
@@ -51,13 +56,13 @@ def _substitute_test_points(
     if isinstance(formula, bool) or variable.term.get_id() not in free_constant_ids(formula):
         yield formula
         return
-    for value in _values(formula, variable, numbers):
-        substituted = fold_constant(z3.substitute(formula, (variable.term, value)))
+    for value in _candidate_values(formula, variable, numbers):
+        substituted = fold_bool_constant(z3.substitute(formula, (variable.term, value)))
         if substituted is not False:
             yield substituted
 
 
-def _values(formula: Term, variable: Input, numbers: IntEncoding) -> list[Term]:
+def _candidate_values(formula: Term, variable: Input, numbers: IntEncoding) -> list[Term]:
     try:
         return domain_of(variable, numbers)
     except EncodingError:
@@ -67,21 +72,21 @@ def _values(formula: Term, variable: Input, numbers: IntEncoding) -> list[Term]:
 def _test_points(formula: Term, variable: Term) -> Iterator[Term]:
     """Yield the values of `variable` at and next to the boundary of each linear atom."""
     seen: set[tuple[frozenset[tuple[int, int]], int]] = set()
-    for atom in atoms(formula):
-        constraint = constraint_of(atom)
+    for atom in formula_atoms(formula):
+        constraint = to_linear_constraint(atom)
         if constraint is None:
             continue
-        _, coefficient = constraint.sum.parts.get(variable.get_id(), (variable, 0))
-        rest = constraint.sum.plus(LinearTerm({variable.get_id(): (variable, 1)}, 0), -coefficient)
-        parts = [term for term, _ in rest.parts.values()]
+        _, coefficient = constraint.lhs.summands.get(variable.get_id(), (variable, 0))
+        rest = constraint.lhs.plus(LinearTerm({variable.get_id(): (variable, 1)}, 0), -coefficient)
+        parts = [term for term, _ in rest.summands.values()]
         if abs(coefficient) != 1 or variable.get_id() in free_constant_ids(*parts):
             continue
         boundary = rest.scaled(-coefficient)
         for offset in (0, 1, -1):
-            near = boundary.plus(number_sum(offset))
+            near = boundary.plus(constant_term(offset))
             key = (
-                frozenset((term_id, times) for term_id, (_, times) in near.parts.items()),
-                near.number,
+                frozenset((term_id, times) for term_id, (_, times) in near.summands.items()),
+                near.constant,
             )
             if key not in seen:
                 seen.add(key)
@@ -93,7 +98,7 @@ def _canonical_term(total: LinearTerm) -> Term:
 
     Certificates are compared as text.
     """
-    term = z3.IntVal(total.number)
-    for each, coefficient in total.parts.values():
+    term = z3.IntVal(total.constant)
+    for each, coefficient in total.summands.values():
         term = term + coefficient * each
     return term

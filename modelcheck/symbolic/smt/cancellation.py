@@ -32,7 +32,7 @@ def never_cancel() -> None:
     """Do nothing: the `CancellationCheck` for work without limits."""
 
 
-def never() -> bool:
+def always_false() -> bool:
     """Return `False`: the default for a limit that cannot be reached."""
     return False
 
@@ -77,7 +77,7 @@ def memory_watchdog(max_bytes: int | None) -> Generator[Callable[[], bool]]:
 
 
 @contextmanager
-def translate_z3_errors(is_out_of_memory: Callable[[], bool] = never) -> Generator[None]:
+def translate_z3_errors(is_out_of_memory: Callable[[], bool] = always_false) -> Generator[None]:
     """Convert the z3 errors that stand for the memory limit or for Ctrl-C.
 
     Raises: `CancelledError` if the watchdog interrupted z3 while it built a term;

@@ -14,11 +14,11 @@ from modelcheck.symbolic.smt.terms import (
     Formula,
     Term,
     bv_value,
+    bv_width,
     conj,
     equal,
     ite_term,
     neg,
-    width_of,
     z3,
 )
 
@@ -42,7 +42,7 @@ class SymbolicInt:
     high: int | None
 
     @property
-    def known(self) -> int | None:
+    def concrete_value(self) -> int | None:
         """The value if it is concrete, else `None`."""
         return self.term if isinstance(self.term, int) else None
 
@@ -55,22 +55,24 @@ def concrete(value: int) -> SymbolicInt:
 class IntEncoding(Protocol):
     """An encoding of integers as z3 terms."""
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
+    def declare_variable(
+        self, name: str, low: int | None, high: int | None
+    ) -> tuple[Term, SymbolicInt]:
         """Declare a z3 variable; return it and its value.
 
         The caller must assert `within_bounds`, since the variable can take other values.
         """
         ...
 
-    def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
+    def within_bounds(self, constant: Term, low: int | None, high: int | None) -> Formula:
         """Encode that a variable declared with these bounds respects them."""
         ...
 
-    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
+    def to_variable_sort(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
         """Convert `number`, which is within the bounds, to the sort of such a variable."""
         ...
 
-    def read(self, value: Term, low: int | None) -> int:
+    def decode(self, value: Term, low: int | None) -> int:
         """Decode the model value of a variable with lower bound `low`."""
         ...
 
@@ -102,17 +104,17 @@ class IntEncoding(Protocol):
         """Encode `left == right`."""
         ...
 
-    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
+    def ite(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
         """Encode `then if test else otherwise`."""
         ...
 
 
-def at_most(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -> Formula:
+def less_or_equal(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -> Formula:
     """Encode `left <= right`."""
     return neg(numbers.less(right, left))
 
 
-def total(numbers: IntEncoding, summands: Sequence[SymbolicInt]) -> SymbolicInt:
+def balanced_sum(numbers: IntEncoding, summands: Sequence[SymbolicInt]) -> SymbolicInt:
     """Encode a sum as a balanced adder tree, which keeps most bit-vectors narrow."""
     level = list(summands) or [concrete(0)]
     while len(level) > 1:
@@ -122,17 +124,17 @@ def total(numbers: IntEncoding, summands: Sequence[SymbolicInt]) -> SymbolicInt:
     return level[0]
 
 
-def count(numbers: IntEncoding, formulas: Sequence[Formula]) -> SymbolicInt:
+def count_true(numbers: IntEncoding, formulas: Sequence[Formula]) -> SymbolicInt:
     """Encode the number of true formulas."""
-    return total(numbers, [truth_as_number(numbers, each) for each in formulas])
+    return balanced_sum(numbers, [bool_to_int(numbers, each) for each in formulas])
 
 
-def truth_as_number(numbers: IntEncoding, formula: Formula) -> SymbolicInt:
+def bool_to_int(numbers: IntEncoding, formula: Formula) -> SymbolicInt:
     """Encode `int(formula)`."""
-    return numbers.either(formula, concrete(1), concrete(0))
+    return numbers.ite(formula, concrete(1), concrete(0))
 
 
-def _decided(left: SymbolicInt, right: SymbolicInt) -> bool | None:
+def _less_by_bounds(left: SymbolicInt, right: SymbolicInt) -> bool | None:
     """Decide `left < right` from the intervals alone, or return `None`."""
     if left.high is not None and right.low is not None and left.high < right.low:
         return True
@@ -141,53 +143,57 @@ def _decided(left: SymbolicInt, right: SymbolicInt) -> bool | None:
     return None
 
 
-def _apart(left: SymbolicInt, right: SymbolicInt) -> bool:
-    return _decided(left, right) is True or _decided(right, left) is True
+def _are_intervals_disjoint(left: SymbolicInt, right: SymbolicInt) -> bool:
+    return _less_by_bounds(left, right) is True or _less_by_bounds(right, left) is True
 
 
-def _floor(left: int, right: int) -> int:
+def _floordiv_or_zero(left: int, right: int) -> int:
     return left // right if right else 0
 
 
-def _remainder(left: int, right: int) -> int:
+def _mod_or_zero(left: int, right: int) -> int:
     return left % right if right else 0
 
 
 class UnboundedIntEncoding:
     """Integers as z3's mathematical integers."""
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
+    def declare_variable(
+        self, name: str, low: int | None, high: int | None
+    ) -> tuple[Term, SymbolicInt]:
         """See `IntEncoding`."""
         constant = z3.Int(name)
         return constant, SymbolicInt(constant, low, high)
 
-    def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
+    def within_bounds(self, constant: Term, low: int | None, high: int | None) -> Formula:
         """See `IntEncoding`."""
         return conj(
             True if low is None else constant >= low, True if high is None else constant <= high
         )
 
-    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
+    def to_variable_sort(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
         """See `IntEncoding`."""
         return z3.IntVal(number.term) if isinstance(number.term, int) else number.term
 
-    def read(self, value: Term, low: int | None) -> int:  # only bit-vectors need `low`
+    def decode(self, value: Term, low: int | None) -> int:  # only bit-vectors need `low`
         """See `IntEncoding`."""
         return int(value.as_long())
 
     def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        return self._made(left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right))
+        return self._apply_binary_op(
+            left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right)
+        )
 
     def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        bounds = _sum_bounds(left, _negated(right))
-        return self._made(left, right, int.__sub__, lambda a, b: a - b, bounds)
+        bounds = _sum_bounds(left, _negate_bounds(right))
+        return self._apply_binary_op(left, right, int.__sub__, lambda a, b: a - b, bounds)
 
     def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
         bounds = _product_bounds(left, right)
-        return self._made(left, right, int.__mul__, lambda a, b: a * b, bounds)
+        return self._apply_binary_op(left, right, int.__mul__, lambda a, b: a * b, bounds)
 
     def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
@@ -197,44 +203,46 @@ class UnboundedIntEncoding:
                 return a / b if b > 0 else (-a) / (-b)
             return z3.If(b > 0, a / b, (-a) / (-b))
 
-        return self._made(left, right, _floor, divide, _quotient_bounds(left, right))
+        return self._apply_binary_op(
+            left, right, _floordiv_or_zero, divide, _quotient_bounds(left, right)
+        )
 
     def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        if left.known is not None and right.known is not None:
-            return concrete(_remainder(left.known, right.known))
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return concrete(_mod_or_zero(left.concrete_value, right.concrete_value))
         product = self.times(right, self.floordiv(left, right))
         return SymbolicInt(self.minus(left, product).term, *_remainder_bounds(right))
 
     def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """See `IntEncoding`."""
-        decided = _decided(left, right)
+        decided = _less_by_bounds(left, right)
         return left.term < right.term if decided is None else decided
 
     def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """See `IntEncoding`."""
-        if left.known is not None and right.known is not None:
-            return left.known == right.known
-        return False if _apart(left, right) else left.term == right.term
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return left.concrete_value == right.concrete_value
+        return False if _are_intervals_disjoint(left, right) else left.term == right.term
 
-    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
+    def ite(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
         if isinstance(test, bool):
             return then if test else otherwise
-        if then.known is not None and then.known == otherwise.known:
+        if then.concrete_value is not None and then.concrete_value == otherwise.concrete_value:
             return then
-        return SymbolicInt(z3.If(test, then.term, otherwise.term), *_hull(then, otherwise))
+        return SymbolicInt(z3.If(test, then.term, otherwise.term), *_interval_hull(then, otherwise))
 
     @staticmethod
-    def _made(
+    def _apply_binary_op(
         left: SymbolicInt,
         right: SymbolicInt,
         fold: Callable[[int, int], int],
         make: Callable[[Term, Term], Term],
         bounds: tuple[int | None, int | None],
     ) -> SymbolicInt:
-        if left.known is not None and right.known is not None:
-            return concrete(fold(left.known, right.known))
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return concrete(fold(left.concrete_value, right.concrete_value))
         return SymbolicInt(make(left.term, right.term), *bounds)
 
 
@@ -244,18 +252,20 @@ class BitVectorEncoding:
     Requires: every integer is bounded.
     """
 
-    def variable(self, name: str, low: int | None, high: int | None) -> tuple[Term, SymbolicInt]:
+    def declare_variable(
+        self, name: str, low: int | None, high: int | None
+    ) -> tuple[Term, SymbolicInt]:
         """See `IntEncoding`."""
-        lower, upper = _bounded(low, high)
+        lower, upper = _require_bounds(low, high)
         if lower == upper:
             return z3.BitVec(name, 1), concrete(lower)
-        constant = z3.BitVec(name, _constant_width(lower, upper))
+        constant = z3.BitVec(name, _variable_width(lower, upper))
         extended = z3.ZeroExt(1, constant) if lower >= 0 else constant
         return constant, SymbolicInt(extended, low, high)
 
-    def within(self, constant: Term, low: int | None, high: int | None) -> Formula:
+    def within_bounds(self, constant: Term, low: int | None, high: int | None) -> Formula:
         """See `IntEncoding`."""
-        lower, upper = _bounded(low, high)
+        lower, upper = _require_bounds(low, high)
         if lower == upper:
             return constant == 0
         if lower < 0:
@@ -264,85 +274,91 @@ class BitVectorEncoding:
         is_full = upper == (1 << constant.size()) - 1
         return above if is_full else conj(above, z3.ULE(constant, upper))
 
-    def constant(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
+    def to_variable_sort(self, number: SymbolicInt, low: int | None, high: int | None) -> Term:
         """See `IntEncoding`."""
-        lower, upper = _bounded(low, high)
-        width = _constant_width(lower, upper)
+        lower, upper = _require_bounds(low, high)
+        width = _variable_width(lower, upper)
         if lower == upper:
             return bv_value(0, 1)
         if isinstance(number.term, int):
             return bv_value(number.term, width)
-        return _resized(number.term, width)
+        return _resize(number.term, width)
 
-    def read(self, value: Term, low: int | None) -> int:
+    def decode(self, value: Term, low: int | None) -> int:
         """See `IntEncoding`."""
         return int(value.as_long() if low is None or low >= 0 else value.as_signed_long())
 
     def plus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        return self._made(left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right))
+        return self._apply_binary_op(
+            left, right, int.__add__, lambda a, b: a + b, _sum_bounds(left, right)
+        )
 
     def minus(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        bounds = _sum_bounds(left, _negated(right))
-        return self._made(left, right, int.__sub__, lambda a, b: a - b, bounds)
+        bounds = _sum_bounds(left, _negate_bounds(right))
+        return self._apply_binary_op(left, right, int.__sub__, lambda a, b: a - b, bounds)
 
     def times(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
         bounds = _product_bounds(left, right)
-        return self._made(left, right, int.__mul__, lambda a, b: a * b, bounds)
+        return self._apply_binary_op(left, right, int.__mul__, lambda a, b: a * b, bounds)
 
     def floordiv(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
 
         def divide(a: Term, b: Term) -> Term:
             quotient = a / b  # rounds towards zero
-            zero = bv_value(0, width_of(a))
+            zero = bv_value(0, bv_width(a))
             uneven = z3.And(z3.SRem(a, b) != zero, (a < zero) != (b < zero))
             return z3.If(uneven, quotient - 1, quotient)
 
         if left.low is not None and left.low >= 0 and right.low is not None and right.low > 0:
             bounds = _quotient_bounds(left, right)
-            return self._made(left, right, _floor, z3.UDiv, bounds)
-        return self._made(left, right, _floor, divide, _quotient_bounds(left, right))
+            return self._apply_binary_op(left, right, _floordiv_or_zero, z3.UDiv, bounds)
+        return self._apply_binary_op(
+            left, right, _floordiv_or_zero, divide, _quotient_bounds(left, right)
+        )
 
     def mod(self, left: SymbolicInt, right: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
-        if left.known is not None and right.known is not None:
-            return concrete(_remainder(left.known, right.known))
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return concrete(_mod_or_zero(left.concrete_value, right.concrete_value))
         product = self.times(right, self.floordiv(left, right))
         rest = self.minus(left, product)
         low, high = _remainder_bounds(right)
-        return SymbolicInt(_resized(rest.term, _width(*_bounded(low, high))), low, high)
+        return SymbolicInt(
+            _resize(rest.term, _signed_width(*_require_bounds(low, high))), low, high
+        )
 
     def less(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """See `IntEncoding`."""
-        decided = _decided(left, right)
+        decided = _less_by_bounds(left, right)
         if decided is not None:
             return decided
-        a, b = self._alike(left, right, *_hull(left, right))
+        a, b = self._to_common_width(left, right, *_interval_hull(left, right))
         return a < b
 
     def equal(self, left: SymbolicInt, right: SymbolicInt) -> Formula:
         """See `IntEncoding`."""
-        if left.known is not None and right.known is not None:
-            return left.known == right.known
-        if _apart(left, right):
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return left.concrete_value == right.concrete_value
+        if _are_intervals_disjoint(left, right):
             return False
-        a, b = self._alike(left, right, *_hull(left, right))
+        a, b = self._to_common_width(left, right, *_interval_hull(left, right))
         return equal(a, b)
 
-    def either(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
+    def ite(self, test: Formula, then: SymbolicInt, otherwise: SymbolicInt) -> SymbolicInt:
         """See `IntEncoding`."""
         if isinstance(test, bool):
             return then if test else otherwise
-        if then.known is not None and then.known == otherwise.known:
+        if then.concrete_value is not None and then.concrete_value == otherwise.concrete_value:
             return then
-        bounds = _hull(then, otherwise)
-        terms = self._alike(then, otherwise, *bounds)
+        bounds = _interval_hull(then, otherwise)
+        terms = self._to_common_width(then, otherwise, *bounds)
         return SymbolicInt(ite_term(test, *terms, z3.BitVecRef), *bounds)
 
-    def _made(
+    def _apply_binary_op(
         self,
         left: SymbolicInt,
         right: SymbolicInt,
@@ -350,46 +366,46 @@ class BitVectorEncoding:
         make: Callable[[Term, Term], Term],
         bounds: tuple[int | None, int | None],
     ) -> SymbolicInt:
-        if left.known is not None and right.known is not None:
-            return concrete(fold(left.known, right.known))
-        endpoints = [*_bounded(*bounds), *_bounded(*_hull(left, right))]
-        a, b = self._alike(left, right, min(endpoints), max(endpoints))
+        if left.concrete_value is not None and right.concrete_value is not None:
+            return concrete(fold(left.concrete_value, right.concrete_value))
+        endpoints = [*_require_bounds(*bounds), *_require_bounds(*_interval_hull(left, right))]
+        a, b = self._to_common_width(left, right, min(endpoints), max(endpoints))
         return SymbolicInt(make(a, b), *bounds)
 
     @staticmethod
-    def _alike(
+    def _to_common_width(
         left: SymbolicInt, right: SymbolicInt, low: int | None, high: int | None
     ) -> tuple[Term, Term]:
         """Return both operands as bit-vectors wide enough for `low` to `high`."""
-        width = _width(*_bounded(low, high))
-        return _sized(left, width), _sized(right, width)
+        width = _signed_width(*_require_bounds(low, high))
+        return _to_bit_vector(left, width), _to_bit_vector(right, width)
 
 
-def _sized(number: SymbolicInt, width: int) -> Term:
+def _to_bit_vector(number: SymbolicInt, width: int) -> Term:
     if isinstance(number.term, int):
         return bv_value(number.term, width)
-    return _resized(number.term, width)
+    return _resize(number.term, width)
 
 
-def _resized(term: Term, width: int) -> Term:
-    size = width_of(term)
+def _resize(term: Term, width: int) -> Term:
+    size = bv_width(term)
     if size < width:
         return z3.SignExt(width - size, term)
     if size == width:
         return term
-    if z3.is_app_of(term, z3.Z3_OP_ZERO_EXT) and width_of(term.arg(0)) == width:
+    if z3.is_app_of(term, z3.Z3_OP_ZERO_EXT) and bv_width(term.arg(0)) == width:
         return term.arg(0)
     return z3.Extract(width - 1, 0, term)
 
 
-def _bounded(low: int | None, high: int | None) -> tuple[int, int]:
+def _require_bounds(low: int | None, high: int | None) -> tuple[int, int]:
     if low is None or high is None:
         message = "an integer without bounds"
         raise TooWideError(message)
     return low, high
 
 
-def _width(low: int, high: int) -> int:
+def _signed_width(low: int, high: int) -> int:
     width = 1 + max(
         (low if low >= 0 else ~low).bit_length(), (high if high >= 0 else ~high).bit_length()
     )
@@ -399,11 +415,11 @@ def _width(low: int, high: int) -> int:
     return width
 
 
-def _constant_width(low: int, high: int) -> int:
-    return max(1, high.bit_length()) if low >= 0 else _width(low, high)
+def _variable_width(low: int, high: int) -> int:
+    return max(1, high.bit_length()) if low >= 0 else _signed_width(low, high)
 
 
-def _negated(number: SymbolicInt) -> SymbolicInt:
+def _negate_bounds(number: SymbolicInt) -> SymbolicInt:
     low = None if number.high is None else -number.high
     high = None if number.low is None else -number.low
     return SymbolicInt(number.term, low, high)
@@ -415,13 +431,13 @@ def _sum_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int 
     return low, high
 
 
-def _hull(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
+def _interval_hull(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
     low = None if left.low is None or right.low is None else min(left.low, right.low)
     high = None if left.high is None or right.high is None else max(left.high, right.high)
     return low, high
 
 
-def _corners(
+def _bounds_from_corners(
     left: SymbolicInt, right: SymbolicInt, make: Callable[[int, int], int]
 ) -> tuple[int | None, int | None]:
     if left.low is None or left.high is None or right.low is None or right.high is None:
@@ -431,7 +447,7 @@ def _corners(
 
 
 def _product_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
-    return _corners(left, right, int.__mul__)
+    return _bounds_from_corners(left, right, int.__mul__)
 
 
 def _quotient_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None, int | None]:
@@ -440,7 +456,7 @@ def _quotient_bounds(left: SymbolicInt, right: SymbolicInt) -> tuple[int | None,
     Division by zero is reported separately; its bit-vector result is arbitrary.
     """
     if right.low is not None and right.low > 0:
-        return _corners(left, right, _floor)
+        return _bounds_from_corners(left, right, _floordiv_or_zero)
     if left.low is None or left.high is None:
         return None, None
     upper = max(abs(left.low), abs(left.high)) + 1

@@ -31,10 +31,10 @@ def interruptible_check(solver: Term, timeout_ms: int, *assumptions: Term) -> Te
     `check` raises.
     """
     with latch_interrupts() as interrupts:
-        with interrupts.held(), _signal_wakeup(_RunningCheck(solver)):
+        with interrupts.deferred(), _signal_wakeup(_RunningCheck(solver)):
             solver.set(ctrl_c=False, timeout=timeout_ms)
             answer = solver.check(*assumptions)
-        interrupts.heed()
+        interrupts.raise_if_interrupted()
     return answer
 
 
@@ -52,7 +52,7 @@ class _RunningCheck:
                 self.solver.interrupt()
             return self.solver is not None
 
-    def end(self) -> None:
+    def finish(self) -> None:
         """Mark the call as finished and drop the solver reference."""
         with self.lock:
             self.solver = None
@@ -69,18 +69,20 @@ def _signal_wakeup(call: _RunningCheck) -> Generator[None]:
         os.set_blocking(write_fd, False)
     previous_fd = signal.set_wakeup_fd(write_fd, warn_on_full_buffer=False)
     try:
-        start_daemon_thread(_watch(read_fd, call))  # `Thread.start` would block on every query
+        start_daemon_thread(
+            _watch_for_sigint(read_fd, call)
+        )  # `Thread.start` would block on every query
     except RuntimeError:  # out of threads: Ctrl-C takes effect when z3 returns
         os.close(read_fd)
     try:
         yield
     finally:
-        call.end()
+        call.finish()
         signal.set_wakeup_fd(previous_fd)
         os.close(write_fd)
 
 
-def _watch(read_fd: int, call: _RunningCheck) -> Generator[None]:
+def _watch_for_sigint(read_fd: int, call: _RunningCheck) -> Generator[None]:
     """Wait for SIGINT or the end of the call, and on SIGINT interrupt z3 until it stops."""
     while (received := os.read(read_fd, 1)) not in {b"", bytes([signal.SIGINT])}:
         pass

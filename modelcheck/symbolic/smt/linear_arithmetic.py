@@ -13,30 +13,30 @@ from modelcheck.symbolic.smt.terms import Formula, Term, conj, neg, z3
 class LinearTerm:
     """A linear combination: each atomic term and its coefficient by id, plus a constant."""
 
-    parts: Mapping[int, tuple[Term, int]]
-    number: int
+    summands: Mapping[int, tuple[Term, int]]
+    constant: int
 
     def plus(self, other: LinearTerm, times: int = 1) -> LinearTerm:
         """Return `self + times * other`."""
-        parts = dict(self.parts)
-        for key, (term, coefficient) in other.parts.items():
+        parts = dict(self.summands)
+        for key, (term, coefficient) in other.summands.items():
             _, before = parts.get(key, (term, 0))
             parts[key] = (term, before + times * coefficient)
         nonzero = {key: each for key, each in parts.items() if each[1]}
-        return LinearTerm(nonzero, self.number + times * other.number)
+        return LinearTerm(nonzero, self.constant + times * other.constant)
 
     def scaled(self, factor: int) -> LinearTerm:
         """Return `factor * self`."""
-        return number_sum(0).plus(self, factor)
+        return constant_term(0).plus(self, factor)
 
     @property
     def term(self) -> Term:
         """The equivalent z3 term."""
-        terms = [coefficient * term for term, coefficient in self.parts.values()]
-        return z3.simplify(z3.Sum([z3.IntVal(self.number), *terms]))
+        terms = [coefficient * term for term, coefficient in self.summands.values()]
+        return z3.simplify(z3.Sum([z3.IntVal(self.constant), *terms]))
 
 
-def number_sum(number: int) -> LinearTerm:
+def constant_term(number: int) -> LinearTerm:
     """Return the linear term for a constant."""
     return LinearTerm({}, number)
 
@@ -44,29 +44,29 @@ def number_sum(number: int) -> LinearTerm:
 def linearise(term: Term) -> LinearTerm:
     """Convert a z3 term to a linear one, treating non-linear subterms as atomic."""
     if z3.is_int_value(term):
-        return number_sum(term.as_long())
+        return constant_term(term.as_long())
     parts = term.children()
     if z3.is_add(term):
-        return _added([linearise(each) for each in parts])
+        return _sum_terms([linearise(each) for each in parts])
     if z3.is_sub(term):
         first, *others = map(linearise, parts)
-        return first.plus(_added(others), -1)
+        return first.plus(_sum_terms(others), -1)
     if z3.is_app_of(term, z3.Z3_OP_UMINUS):
         return linearise(parts[0]).scaled(-1)
     if z3.is_mul(term):
         sums = [linearise(each) for each in parts]
-        numbers = [each for each in sums if not each.parts]
-        others = [each for each in sums if each.parts]
+        numbers = [each for each in sums if not each.summands]
+        others = [each for each in sums if each.summands]
         if len(others) <= 1:
-            result = others[0] if others else number_sum(1)
+            result = others[0] if others else constant_term(1)
             for each in numbers:
-                result = result.scaled(each.number)
+                result = result.scaled(each.constant)
             return result
     return LinearTerm({term.get_id(): (term, 1)}, 0)
 
 
-def _added(sums: list[LinearTerm]) -> LinearTerm:
-    total = number_sum(0)
+def _sum_terms(sums: list[LinearTerm]) -> LinearTerm:
+    total = constant_term(0)
     for each in sums:
         total = total.plus(each)
     return total
@@ -84,24 +84,24 @@ class ConstraintKind(Enum):
 class LinearConstraint:
     """A comparison of a linear term with zero."""
 
-    sum: LinearTerm
-    sign: ConstraintKind
+    lhs: LinearTerm
+    kind: ConstraintKind
 
     @property
     def negation(self) -> LinearConstraint:
         """The negated constraint."""
-        match self.sign:
+        match self.kind:
             case ConstraintKind.AT_LEAST_ZERO:
                 return LinearConstraint(
-                    number_sum(-1).plus(self.sum, -1), ConstraintKind.AT_LEAST_ZERO
+                    constant_term(-1).plus(self.lhs, -1), ConstraintKind.AT_LEAST_ZERO
                 )
             case ConstraintKind.ZERO:
-                return LinearConstraint(self.sum, ConstraintKind.NOT_ZERO)
+                return LinearConstraint(self.lhs, ConstraintKind.NOT_ZERO)
             case ConstraintKind.NOT_ZERO:
-                return LinearConstraint(self.sum, ConstraintKind.ZERO)
+                return LinearConstraint(self.lhs, ConstraintKind.ZERO)
 
 
-def constraint_of(atom: Term) -> LinearConstraint | None:
+def to_linear_constraint(atom: Term) -> LinearConstraint | None:
     """Normalise an atom, or return `None` if it is not an integer comparison."""
     if not z3.is_app(atom) or atom.num_args() != 2 or not z3.is_int(atom.arg(0)):  # noqa: PLR2004  # a binary operator
         return None
@@ -128,11 +128,11 @@ def eliminate_division(formula: Formula) -> Formula:
     """
     if isinstance(formula, bool):
         return formula
-    pairs = [(atom, _undivided(atom)) for atom in atoms(formula)]
+    pairs = [(atom, _eliminate_atom_division(atom)) for atom in formula_atoms(formula)]
     return z3.substitute(formula, *((atom, new) for atom, new in pairs if new is not None))
 
 
-def atoms(formula: Term) -> Iterator[Term]:
+def formula_atoms(formula: Term) -> Iterator[Term]:
     """Yield each distinct atom of `formula`."""
     seen: set[int] = set()
     stack = [formula]
@@ -147,19 +147,21 @@ def atoms(formula: Term) -> Iterator[Term]:
         stack.extend(term.children())
 
 
-def _undivided(atom: Term) -> Formula:
+def _eliminate_atom_division(atom: Term) -> Formula:
     """Rewrite an atom without its single division; `None` if it has another form."""
-    constraint = constraint_of(atom)
+    constraint = to_linear_constraint(atom)
     if constraint is None:
         return None
-    divided = [each for each in constraint.sum.parts.values() if _is_division(each[0])]
+    divided = [
+        each for each in constraint.lhs.summands.values() if _is_division_by_constant(each[0])
+    ]
     if len(divided) != 1 or abs(divided[0][1]) != 1:
         return None
     quotient, coefficient = divided[0]
-    rest = constraint.sum.plus(linearise(quotient), -coefficient)
-    above = _at_least_zero(quotient, coefficient, rest)
-    is_zero = conj(above, _at_least_zero(quotient, -coefficient, rest.scaled(-1)))
-    match constraint.sign:
+    rest = constraint.lhs.plus(linearise(quotient), -coefficient)
+    above = _quotient_at_least_zero(quotient, coefficient, rest)
+    is_zero = conj(above, _quotient_at_least_zero(quotient, -coefficient, rest.scaled(-1)))
+    match constraint.kind:
         case ConstraintKind.AT_LEAST_ZERO:
             return above
         case ConstraintKind.ZERO:
@@ -168,7 +170,7 @@ def _undivided(atom: Term) -> Formula:
             return neg(is_zero)
 
 
-def _at_least_zero(quotient: Term, coefficient: int, rest: LinearTerm) -> Formula:
+def _quotient_at_least_zero(quotient: Term, coefficient: int, rest: LinearTerm) -> Formula:
     """Encode `coefficient * (a // b) + rest >= 0` without division.
 
     Requires: `coefficient` is 1 or -1.
@@ -179,5 +181,5 @@ def _at_least_zero(quotient: Term, coefficient: int, rest: LinearTerm) -> Formul
     return rest.scaled(divisor).plus(dividend, -1).term >= 1 - divisor
 
 
-def _is_division(term: Term) -> bool:
+def _is_division_by_constant(term: Term) -> bool:
     return bool(z3.is_idiv(term) and z3.is_int_value(term.arg(1)) and term.arg(1).as_long() > 0)

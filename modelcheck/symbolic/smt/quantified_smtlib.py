@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.symbolic.smt.smtlib import check_script, legal_name
-from modelcheck.symbolic.smt.solver import Answer, Deadline, Unknown
+from modelcheck.symbolic.smt.smtlib import check_script, sanitise_name
+from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, Unknown
 from modelcheck.symbolic.smt.terms import Formula, Term, as_term, z3
 
 _OPERATORS: Final = {
@@ -42,19 +42,19 @@ _ASSOCIATIVE: Final = frozenset({"and", "or", "+", "*"})
 _RESTARTS_S: Final = (0.5, 0.5, 0.5, 0.5, 1, 1, 1, 1, 2, 2, 4, 4, 8, 16)
 
 
-def quantified_script(formulas: Iterable[Formula], comment: str) -> str:
+def to_quantified_smtlib(formulas: Iterable[Formula], comment: str) -> str:
     """Return a script that asks whether the formulas are jointly satisfiable.
 
     The text depends only on the structure of the formulas and on the names of their symbols.
     """
     printer = _Printer()
     terms = [as_term(each) for each in formulas if each is not True]
-    assertions = [f"(assert {printer.with_lets(each, 0)})" for each in terms]
+    assertions = [f"(assert {printer.print_with_lets(each, 0)})" for each in terms]
     logic = f"(set-logic {'UFLIA' if printer.is_linear else 'UFNIA'})"
     return "\n".join((f"; {comment}", logic, *printer.declarations, *assertions, "(check-sat)\n"))
 
 
-def decide_quantified(text: str, deadline: Deadline, context: Term) -> Answer:
+def check_quantified_script(text: str, deadline: Deadline, context: Term) -> SolverAnswer:
     """Answer a script as `check_script` does, with restarts, since it may be undecidable.
 
     The time that quantifier instantiation takes varies by orders of magnitude with the seed, and
@@ -62,14 +62,14 @@ def decide_quantified(text: str, deadline: Deadline, context: Term) -> Answer:
     """
     for seed, seconds in enumerate(_RESTARTS_S):
         attempt_deadline = replace(
-            deadline, deadline=deadline.now() + min(seconds, deadline.seconds)
+            deadline, expires_at=deadline.now() + min(seconds, deadline.remaining_s)
         )
         answer = check_script(
             text, attempt_deadline, context, random_seed=seed, ematching=seed % 2 == 0
         )
-        if not isinstance(answer, Unknown) or deadline.is_over:
+        if not isinstance(answer, Unknown) or deadline.has_expired:
             return answer
-    if deadline.deadline is None:
+    if deadline.expires_at is None:
         return Unknown(Reason.UNKNOWN, f"after {len(_RESTARTS_S)} attempts")
     return check_script(text, deadline, context)
 
@@ -79,7 +79,7 @@ class _Printer:
     declarations: dict[str, None] = field(default_factory=dict[str, None])
     is_linear: bool = True
 
-    def with_lets(self, root: Term, depth: int) -> str:
+    def print_with_lets(self, root: Term, depth: int) -> str:
         """Print a term under `depth` bound variables, with a `let` for each shared subterm."""
         uses: Counter[int] = Counter()
         order: list[Term] = []
@@ -95,7 +95,7 @@ class _Printer:
         texts: dict[int, str] = {}
         lets: list[str] = []
         for term in order:
-            text = self._node(term, [texts[each.get_id()] for each in _operands(term)], depth)
+            text = self._print_node(term, [texts[each.get_id()] for each in _operands(term)], depth)
             if uses[term.get_id()] > 1 and text.startswith("("):
                 name = f"?t{depth}_{len(lets)}"
                 lets.append(f"(let (({name} {text})) ")
@@ -103,30 +103,30 @@ class _Printer:
             texts[term.get_id()] = text
         return f"{''.join(lets)}{texts[root.get_id()]}{')' * len(lets)}"
 
-    def _node(self, term: Term, operands: list[str], depth: int) -> str:
+    def _print_node(self, term: Term, operands: list[str], depth: int) -> str:
         if z3.is_var(term):
             return f"?x{depth - 1 - z3.get_var_index(term)}"
         if z3.is_quantifier(term):
-            sorts = [self._sort(term.var_sort(index)) for index in range(term.num_vars())]
+            sorts = [self._print_sort(term.var_sort(index)) for index in range(term.num_vars())]
             bound = " ".join(f"(?x{depth + index} {sort})" for index, sort in enumerate(sorts))
-            body = self.with_lets(term.body(), depth + len(sorts))
+            body = self.print_with_lets(term.body(), depth + len(sorts))
             return f"({'forall' if term.is_forall() else 'exists'} ({bound}) {body})"
         if z3.is_int_value(term):
             value = term.as_long()
             return str(value) if value >= 0 else f"(- {-value})"
-        head = self._head(term)
+        head = self._print_function_symbol(term)
         if head in _ASSOCIATIVE and len(operands) == 1:
             return operands[0]
         return f"({head} {' '.join(operands)})" if operands else head
 
-    def _head(self, term: Term) -> str:
+    def _print_function_symbol(self, term: Term) -> str:
         function = term.decl()
         if function.kind() == z3.Z3_OP_UNINTERPRETED:
-            name = f"|{legal_name(function.name())}|"
+            name = f"|{sanitise_name(function.name())}|"
             domain = " ".join(
-                self._sort(function.domain(index)) for index in range(function.arity())
+                self._print_sort(function.domain(index)) for index in range(function.arity())
             )
-            result = self._sort(function.range())
+            result = self._print_sort(function.range())
             self.declarations[f"(declare-fun {name} ({domain}) {result})"] = None
             return name
         operator = _OPERATORS[function.kind()]
@@ -135,10 +135,10 @@ class _Printer:
         self.is_linear &= operator not in {"div", "mod"}
         return operator
 
-    def _sort(self, sort: Term) -> str:
+    def _print_sort(self, sort: Term) -> str:
         if sort.kind() != z3.Z3_UNINTERPRETED_SORT:
             return str(sort.name())
-        name = f"|{legal_name(sort.name())}|"
+        name = f"|{sanitise_name(sort.name())}|"
         self.declarations[f"(declare-sort {name} 0)"] = None
         return name
 

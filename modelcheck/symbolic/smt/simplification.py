@@ -15,7 +15,7 @@ from modelcheck.symbolic.smt.terms import (
     as_term,
     conj_all,
     disj_all,
-    fold_constant,
+    fold_bool_constant,
     neg,
     z3,
 )
@@ -42,34 +42,38 @@ def simplify_in_context(formula: Formula, solver: Solver) -> Formula:
 
 def to_nnf(formula: Formula) -> Formula:
     """Convert to negation normal form."""
-    return formula if isinstance(formula, bool) else _pushed(formula, positive=True)
+    return formula if isinstance(formula, bool) else _push_negations(formula, positive=True)
 
 
-def _pushed(term: Term, *, positive: bool) -> Formula:
+def _push_negations(term: Term, *, positive: bool) -> Formula:
     if z3.is_not(term):
-        return _pushed(term.arg(0), positive=not positive)
+        return _push_negations(term.arg(0), positive=not positive)
     if z3.is_implies(term):
-        operands = [_pushed(term.arg(0), positive=not positive)]
-        operands.append(_pushed(term.arg(1), positive=positive))
+        operands = [_push_negations(term.arg(0), positive=not positive)]
+        operands.append(_push_negations(term.arg(1), positive=positive))
         return disj_all(operands) if positive else conj_all(operands)
     if z3.is_and(term) or z3.is_or(term):
-        operands = [_pushed(each, positive=positive) for each in term.children()]
+        operands = [_push_negations(each, positive=positive) for each in term.children()]
         return conj_all(operands) if z3.is_and(term) == positive else disj_all(operands)
-    return fold_constant(term) if positive else neg(fold_constant(term))
+    return fold_bool_constant(term) if positive else neg(fold_bool_constant(term))
 
 
-def junction_operands(formula: Formula, *, of_and: bool) -> list[Formula]:
+def junction_operands(formula: Formula, *, conjunction: bool) -> list[Formula]:
     """Flatten a nested conjunction or disjunction to its operands."""
-    is_junction = z3.is_and if of_and else z3.is_or
+    is_junction = z3.is_and if conjunction else z3.is_or
     if isinstance(formula, bool) or not is_junction(formula):
         return [formula]
-    return [part for each in formula.children() for part in junction_operands(each, of_and=of_and)]
+    return [
+        part
+        for each in formula.children()
+        for part in junction_operands(each, conjunction=conjunction)
+    ]
 
 
 def _drop_one_operand(formula: Formula) -> Iterator[Formula]:
     """Yield `formula` with each operand removed in turn, outermost first."""
     for conjunction, join in ((True, conj_all), (False, disj_all)):
-        operands = junction_operands(formula, of_and=conjunction)
+        operands = junction_operands(formula, conjunction=conjunction)
         if len(operands) == 1:
             continue
         for index in range(len(operands)):

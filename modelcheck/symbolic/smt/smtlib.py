@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from modelcheck.symbolic.smt.solver import Answer, Deadline, ask_once
+from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, check_with_deadline
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, subterms_with_op, z3
 
 _SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
@@ -28,17 +28,17 @@ def to_smtlib(formulas: Iterable[Formula], comment: str) -> str:
     """Return a script that asks whether the formulas are jointly satisfiable."""
     terms = [as_term(each) for each in formulas if each is not True]
     nodes = [*subterms_with_op(_LOGIC_OPERATORS, terms)]
-    quotients = [each for each in nodes if _is_quotient(each)]
+    quotients = [each for each in nodes if _is_division_by_constant(each)]
     named = [(each, z3.Int(f"quotient {n}@")) for n, each in enumerate(quotients, start=1)]
-    pairs = [*_renamings(nodes), *named]
+    pairs = [*_symbol_renamings(nodes), *named]
     solver = z3.Solver()
-    solver.add(*(_replaced(each, pairs) for each in terms))
+    solver.add(*(_substitute(each, pairs) for each in terms))
     # Linear arithmetic has no division, so define each quotient by two inequalities.
     for each, quotient in named:
-        dividend, divisor = _replaced(each.arg(0), pairs), each.arg(1)
+        dividend, divisor = _substitute(each.arg(0), pairs), each.arg(1)
         product = divisor * quotient
         solver.add(product <= dividend, dividend < product + divisor)
-    return f"; {comment}\n(set-logic {_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
+    return f"; {comment}\n(set-logic {_infer_logic(nodes)})\n{solver.sexpr()}(check-sat)\n"
 
 
 def fresh_context() -> Term:
@@ -46,7 +46,7 @@ def fresh_context() -> Term:
     return z3.Context()
 
 
-def check_script(text: str, deadline: Deadline, context: Term, **options: int) -> Answer:
+def check_script(text: str, deadline: Deadline, context: Term, **options: int) -> SolverAnswer:
     """Check a script with a new solver in `context`, which comes from `fresh_context`.
 
     Raises: `ValueError` if the text does not parse.
@@ -57,16 +57,16 @@ def check_script(text: str, deadline: Deadline, context: Term, **options: int) -
         solver.from_string(text)
     except Z3Error as error:
         raise ValueError(str(error)) from error
-    return ask_once(solver, deadline)
+    return check_with_deadline(solver, deadline)
 
 
 def sanitise_symbols(terms: list[Term]) -> list[Term]:
     """Rename the constants whose names are reserved or illegal in SMT-LIB."""
-    pairs = _renamings(subterms_with_op({z3.Z3_OP_UNINTERPRETED}, terms))
-    return [_replaced(each, pairs) for each in terms]
+    pairs = _symbol_renamings(subterms_with_op({z3.Z3_OP_UNINTERPRETED}, terms))
+    return [_substitute(each, pairs) for each in terms]
 
 
-def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
+def _symbol_renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
     """Return each constant that needs renaming, paired with its replacement."""
     pairs: list[tuple[Term, Term]] = []
     names: set[str] = set()
@@ -74,7 +74,7 @@ def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
         if not z3.is_const(each) or each.decl().kind() != z3.Z3_OP_UNINTERPRETED:
             continue
         name = each.decl().name()
-        renamed = legal_name(name)
+        renamed = sanitise_name(name)
         if renamed in names:
             message = f"two constants would both be named {renamed}"
             raise ValueError(message)
@@ -84,18 +84,18 @@ def _renamings(nodes: Iterable[Term]) -> list[tuple[Term, Term]]:
     return pairs
 
 
-def _replaced(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
+def _substitute(term: Term, pairs: list[tuple[Term, Term]]) -> Term:
     return z3.substitute(term, *pairs) if pairs else term
 
 
-def legal_name(name: str) -> str:
+def sanitise_name(name: str) -> str:
     """Return a name that no theory reserves and that is legal in a quoted symbol."""
     if not _SAFE_SYMBOL.fullmatch(name) or name in _RESERVED:
         name = f"{name}@"
     return name.replace("|", "/").replace("\\", "/")
 
 
-def _is_quotient(term: Term) -> bool:
+def _is_division_by_constant(term: Term) -> bool:
     """Return whether `term` is a division by a positive numeral."""
     if not z3.is_app_of(term, z3.Z3_OP_IDIV):
         return False
@@ -103,7 +103,7 @@ def _is_quotient(term: Term) -> bool:
     return bool(z3.is_int_value(divisor)) and divisor.as_long() > 0
 
 
-def _logic(nodes: list[Term]) -> str:
+def _infer_logic(nodes: list[Term]) -> str:
     """Return the smallest SMT-LIB logic for these terms, once quotients are eliminated."""
     is_integer, is_linear = False, True
     for each in nodes:
@@ -114,7 +114,7 @@ def _logic(nodes: list[Term]) -> str:
             case z3.Z3_OP_MUL:
                 is_linear &= sum(not z3.is_int_value(part) for part in each.children()) <= 1
             case z3.Z3_OP_IDIV | z3.Z3_OP_MOD:
-                is_linear &= _is_quotient(each)
+                is_linear &= _is_division_by_constant(each)
             case _:
                 pass
     if not is_integer:

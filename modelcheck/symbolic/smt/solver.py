@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.symbolic.smt.cancellation import CancelledError, never
+from modelcheck.symbolic.smt.cancellation import CancelledError, always_false
 from modelcheck.symbolic.smt.interrupts import interruptible_check
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, z3
 
@@ -34,10 +34,10 @@ class Unknown:
     """The solver gave up; `message` is z3's explanation, if it adds to `reason`."""
 
     reason: Reason
-    says: str
+    message: str
 
 
-Answer: TypeAlias = Sat | Unsat | Unknown
+SolverAnswer: TypeAlias = Sat | Unsat | Unknown
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,46 +47,46 @@ class Deadline:
     `expires_at` is a reading of `now`, or `None` for no limit.
     """
 
-    deadline: float | None
-    is_interrupted: Callable[[], bool] = never
-    is_full: Callable[[], bool] = never
+    expires_at: float | None
+    is_interrupted: Callable[[], bool] = always_false
+    is_out_of_memory: Callable[[], bool] = always_false
     now: Callable[[], float] = time.monotonic
 
     @staticmethod
-    def of(seconds: float | None, is_interrupted: Callable[[], bool] = never) -> Deadline:
+    def after(seconds: float | None, is_interrupted: Callable[[], bool] = always_false) -> Deadline:
         """Return a deadline `seconds` from now."""
         deadline = None if seconds is None else time.monotonic() + seconds
         return Deadline(deadline, is_interrupted)
 
     @property
-    def milliseconds(self) -> int:
+    def remaining_ms(self) -> int:
         """The remaining time as a z3 timeout, at least 1."""
-        if self.deadline is None:
+        if self.expires_at is None:
             return _NO_LIMIT_MS
-        return max(1, int((self.deadline - self.now()) * 1000))
+        return max(1, int((self.expires_at - self.now()) * 1000))
 
     @property
-    def seconds(self) -> float:
+    def remaining_s(self) -> float:
         """The remaining time, or 0 once the deadline has passed."""
-        if self.deadline is None:
+        if self.expires_at is None:
             return math.inf
-        return max(0.0, self.deadline - self.now())
+        return max(0.0, self.expires_at - self.now())
 
     @property
-    def is_over(self) -> bool:
+    def has_expired(self) -> bool:
         """Whether the deadline has passed."""
-        return self.deadline is not None and self.now() >= self.deadline
+        return self.expires_at is not None and self.now() >= self.expires_at
 
-    def tick(self) -> None:
+    def check_cancelled(self) -> None:
         """Raise if work must stop; this is a `CancellationCheck`.
 
         Raises: `CancelledError` at the time or memory limit; `KeyboardInterrupt` after Ctrl-C.
         """
         if self.is_interrupted():
             raise KeyboardInterrupt
-        if self.is_full():
+        if self.is_out_of_memory():
             raise CancelledError(Reason.MEMORY)
-        if self.is_over:
+        if self.has_expired:
             raise CancelledError(Reason.TIME)
 
 
@@ -107,17 +107,17 @@ class Solver:
             if each is not True:
                 self._solver.add(as_term(each))
 
-    def check(self, *formulas: Formula) -> Answer:
+    def check(self, *formulas: Formula) -> SolverAnswer:
         """Check the assertions together with `formulas`, which are not retained."""
         if any(each is False for each in formulas):
             return Unsat()
-        if self._deadline.is_over:
+        if self._deadline.has_expired:
             return Unknown(Reason.TIME, "")
         # An activation literal, unlike push and pop, preserves learned clauses.
         query = z3.FreshConst(z3.BoolSort(), "question")
         self._solver.add(*(z3.Implies(query, as_term(each)) for each in formulas))
         try:
-            return ask_once(self._solver, self._deadline, query)
+            return check_with_deadline(self._solver, self._deadline, query)
         finally:
             self._solver.add(z3.Not(query))
 
@@ -128,7 +128,7 @@ class Solver:
 
         `query` and the assumptions must be literals.
         """
-        answer = ask_once(self._solver, self._deadline, query, *assumptions)
+        answer = check_with_deadline(self._solver, self._deadline, query, *assumptions)
         if not isinstance(answer, Unsat):
             return answer
         core = self._solver.unsat_core()
@@ -139,40 +139,40 @@ class Solver:
         self, assumptions: Sequence[Term], variables: Sequence[Term]
     ) -> tuple[Term, ...]:
         """Return the literals over `variables` that `assumptions` imply; none on a timeout."""
-        if self._deadline.is_over:
+        if self._deadline.has_expired:
             return ()
-        self._solver.set(timeout=self._deadline.milliseconds)
+        self._solver.set(timeout=self._deadline.remaining_ms)
         answer, result = self._solver.consequences([*assumptions], [*variables])
         return tuple(each.arg(1) for each in result) if answer == z3.sat else ()
 
 
-def ask_once(solver: Term, deadline: Deadline, *assumptions: Term) -> Answer:
+def check_with_deadline(solver: Term, deadline: Deadline, *assumptions: Term) -> SolverAnswer:
     """Run one check of a raw z3 solver under `assumptions`, within the deadline.
 
     Raises: `KeyboardInterrupt`, even if the original was lost in a z3 destructor.
     """
     if deadline.is_interrupted():
         raise KeyboardInterrupt
-    if deadline.is_full():
+    if deadline.is_out_of_memory():
         return Unknown(Reason.MEMORY, "")
-    if deadline.is_over:
+    if deadline.has_expired:
         return Unknown(Reason.TIME, "")
     try:
-        result = interruptible_check(solver, deadline.milliseconds, *assumptions)
+        result = interruptible_check(solver, deadline.remaining_ms, *assumptions)
         if result == z3.sat:
             return Sat(solver.model())
         if result == z3.unsat:
             return Unsat()
-        return _unknown(solver.reason_unknown(), deadline)
+        return _classify_unknown(solver.reason_unknown(), deadline)
     except Z3Error as error:
-        return _unknown(str(error), deadline)
+        return _classify_unknown(str(error), deadline)
 
 
-def _unknown(message: str, deadline: Deadline) -> Unknown:
-    if deadline.is_full():
+def _classify_unknown(message: str, deadline: Deadline) -> Unknown:
+    if deadline.is_out_of_memory():
         return Unknown(Reason.MEMORY, "")
     if "memory" in message:
         return Unknown(Reason.MEMORY, message)
-    if deadline.is_over or "timeout" in message:
+    if deadline.has_expired or "timeout" in message:
         return Unknown(Reason.TIME, "")
     return Unknown(Reason.UNKNOWN, message)

@@ -36,7 +36,7 @@ def conj_all(formulas: Iterable[Formula]) -> Formula:
             operands.append(each)
     if len(operands) < 2:  # noqa: PLR2004  # z3 needs two operands
         return operands[0] if operands else True
-    return _joined(z3.Z3_mk_and, operands)
+    return _make_nary(z3.Z3_mk_and, operands)
 
 
 def disj(*formulas: Formula) -> Formula:
@@ -54,10 +54,10 @@ def disj_all(formulas: Iterable[Formula]) -> Formula:
             operands.append(each)
     if len(operands) < 2:  # noqa: PLR2004  # z3 needs two operands
         return operands[0] if operands else False
-    return _joined(z3.Z3_mk_or, operands)
+    return _make_nary(z3.Z3_mk_or, operands)
 
 
-def _joined(make: Callable[..., object], terms: list[Term]) -> Term:
+def _make_nary(make: Callable[..., object], terms: list[Term]) -> Term:
     """Call an n-ary constructor of z3's C API, skipping the sort checks of `z3.And`."""
     context = terms[0].ctx
     asts = (z3.Ast * len(terms))(*(each.as_ast() for each in terms))
@@ -131,7 +131,7 @@ def bv_value(value: int, width: int) -> Term:
     return z3.BitVecNumRef(z3.Z3_mk_numeral(context.ref(), str(value), sort), context)
 
 
-def width_of(term: Term) -> int:
+def bv_width(term: Term) -> int:
     """Return the width of a bit-vector term."""
     context = term.ctx_ref()
     return int(z3.z3.Z3_get_bv_sort_size(context, z3.z3.Z3_get_sort(context, term.as_ast())))
@@ -157,7 +157,7 @@ def subterms_with_op(operations: Collection[int], terms: Iterable[Term]) -> Iter
                 stack.append(call.Z3_get_quantifier_body(context, ast))
             elif kind != z3.Z3_VAR_AST:
                 if call.Z3_get_decl_kind(context, call.Z3_get_app_decl(context, ast)) in operations:
-                    yield _as_made(ast, term.ctx)
+                    yield _wrap_ast(ast, term.ctx)
                 indexes = range(call.Z3_get_app_num_args(context, ast) - 1, -1, -1)
                 stack += [call.Z3_get_app_arg(context, ast, index) for index in indexes]
 
@@ -174,7 +174,7 @@ def is_true_in(model: Term, formula: Formula) -> bool:
     return bool(z3.is_true(model.eval(formula, model_completion=True)))
 
 
-def fold_constant(term: Term) -> Formula:
+def fold_bool_constant(term: Term) -> Formula:
     """Convert z3's `true` and `false` to Python's; leave other terms as they are."""
     if z3.is_true(term):
         return True
@@ -196,9 +196,9 @@ class Substitution:
         ast = z3.Z3_substitute(
             context.ref(), formula.as_ast(), len(self._pairs), self._from, self._to
         )
-        return z3.BoolRef(ast, context) if z3.is_bool(formula) else _as_made(ast, context)
+        return z3.BoolRef(ast, context) if z3.is_bool(formula) else _wrap_ast(ast, context)
 
 
-def _as_made(ast: Term, context: Term) -> Term:
+def _wrap_ast(ast: Term, context: Term) -> Term:
     """Wrap a raw z3 AST in its Python class."""
     return z3.z3._to_expr_ref(ast, context)  # noqa: SLF001  # as `z3.substitute` does

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from modelcheck.ir.expr import Membership
 from modelcheck.ir.values import Value
 from modelcheck.semantics.packed_states import BitSlice
-from modelcheck.symbolic.encoding.transition_system import ClaimTerms
+from modelcheck.symbolic.encoding.transition_system import EncodedClaim
 from modelcheck.symbolic.smt.terms import Formula, conj, neg
 from modelcheck.symbolic.strengthening.bit_slicing import BitSlicedEvaluator
 from modelcheck.symbolic.strengthening.predicate_templates import Template, add_definedness_guards
@@ -22,28 +22,28 @@ class GroundPredicate:
     It is false where the template would raise.
     """
 
-    phrase: int
+    template: int
     values: tuple[Value, ...]
     formula: Formula
-    column: BitSlice
+    bit_slice: BitSlice
 
 
 @dataclass(frozen=True, eq=False)
 class AtomTable:
     """The templates and all their ground instances."""
 
-    phrases: Sequence[Template]
-    full: BitSlice
+    templates: Sequence[Template]
+    all_ones: BitSlice
     """The bit slice that is true in every state."""
-    said: Mapping[tuple[int, tuple[Value, ...]], GroundPredicate]
-    telling: tuple[GroundPredicate, ...]
+    by_key: Mapping[tuple[int, tuple[Value, ...]], GroundPredicate]
+    nontrivial: tuple[GroundPredicate, ...]
     """The atoms whose formula is not a constant, without duplicates."""
-    always: frozenset[tuple[int, bool]]
+    constant_templates: frozenset[tuple[int, bool]]
     """The templates, with their truth value, that are constant over all reachable states."""
 
 
 def instantiate_templates(
-    templates: Sequence[Template], terms: Sequence[ClaimTerms], evaluator: BitSlicedEvaluator
+    templates: Sequence[Template], terms: Sequence[EncodedClaim], evaluator: BitSlicedEvaluator
 ) -> AtomTable:
     """Build the atom table from `templates` and their encodings, `terms`."""
     by_key: dict[tuple[int, tuple[Value, ...]], GroundPredicate] = {}
@@ -51,7 +51,7 @@ def instantiate_templates(
     raising: set[int] = set()
     for number, encoded in enumerate(terms):
         try:
-            atoms = _facts(number, encoded, evaluator)
+            atoms = _ground_template(number, encoded, evaluator)
             if any(evaluator.evaluate(each.raises) for each in encoded.instances):
                 raising.add(number)
         except EncodingError:  # skip arithmetic that cannot be bit-sliced
@@ -81,7 +81,7 @@ def _constant_templates(
     """Return the templates whose atoms are all true, or all false, in every state."""
     slices: dict[int, set[BitSlice]] = {}
     for each in atoms:
-        slices.setdefault(each.phrase, set()).add(each.column)
+        slices.setdefault(each.template, set()).add(each.bit_slice)
     kinds = ((True, {all_ones}), (False, {0}))
     return frozenset(
         (template, polarity)
@@ -91,8 +91,8 @@ def _constant_templates(
     )
 
 
-def _facts(
-    number: int, encoded: ClaimTerms, evaluator: BitSlicedEvaluator
+def _ground_template(
+    number: int, encoded: EncodedClaim, evaluator: BitSlicedEvaluator
 ) -> list[GroundPredicate]:
     atoms: list[GroundPredicate] = []
     for each in encoded.instances:

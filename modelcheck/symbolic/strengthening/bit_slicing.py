@@ -25,7 +25,7 @@ class BitSlicedEvaluator:
     states: PackedStates
     _cells: Mapping[int, BitField]
     """The bit field of each state variable, by z3 id."""
-    _known: dict[int, tuple[Term, _Bits]] = field(default_factory=dict[int, "tuple[Term, _Bits]"])
+    _cache: dict[int, tuple[Term, _Bits]] = field(default_factory=dict[int, "tuple[Term, _Bits]"])
     """A cache by z3 id.  It holds on to the term so that the id is not reused."""
 
     @cached_property
@@ -40,7 +40,7 @@ class BitSlicedEvaluator:
         """
         if isinstance(formula, bool):
             return self.all_ones if formula else 0
-        return self._bits(formula)[0]
+        return self._evaluate_term(formula)[0]
 
     def holds_everywhere(self, formula: Formula) -> bool:
         """Return whether `formula` is true in every state; `False` if it cannot be evaluated."""
@@ -49,29 +49,29 @@ class BitSlicedEvaluator:
         except EncodingError:
             return False
 
-    def _bits(self, term: Term) -> _Bits:
+    def _evaluate_term(self, term: Term) -> _Bits:
         stack = [term]
         while stack:  # iterative, because terms are deep
             each = stack[-1]
-            if each.get_id() in self._known:
+            if each.get_id() in self._cache:
                 stack.pop()
                 continue
             operands = each.children()
-            unevaluated = [part for part in operands if part.get_id() not in self._known]
+            unevaluated = [part for part in operands if part.get_id() not in self._cache]
             if unevaluated:
                 stack += unevaluated
                 continue
             stack.pop()
-            bits = self._made(each, [self._known[part.get_id()][1] for part in operands])
-            self._known[each.get_id()] = each, bits
-        return self._known[term.get_id()][1]
+            bits = self._apply_operator(each, [self._cache[part.get_id()][1] for part in operands])
+            self._cache[each.get_id()] = each, bits
+        return self._cache[term.get_id()][1]
 
-    def _made(self, term: Term, operands: list[_Bits]) -> _Bits:  # a case per operation
+    def _apply_operator(self, term: Term, operands: list[_Bits]) -> _Bits:  # a case per operation
         all_ones = self.all_ones
         match term.decl().kind():
             case z3.Z3_OP_UNINTERPRETED if term.get_id() in self._cells:
                 size = 1 if z3.is_bool(term) else term.size()
-                return self._held(self._cells[term.get_id()], size)
+                return self._read_bit_field(self._cells[term.get_id()], size)
             case z3.Z3_OP_TRUE:
                 return [all_ones]
             case z3.Z3_OP_FALSE:
@@ -108,31 +108,33 @@ class BitSlicedEvaluator:
                 return operands[0][low : high + 1]
             case z3.Z3_OP_BADD:
                 return reduce(
-                    lambda left_bit, right_bit: self._sum(left_bit, right_bit, 0), operands
+                    lambda left_bit, right_bit: self._ripple_carry_add(left_bit, right_bit, 0),
+                    operands,
                 )
             case z3.Z3_OP_BSUB:
                 opposite = [each ^ all_ones for each in operands[1]]
-                return self._sum(operands[0], opposite, all_ones)
+                return self._ripple_carry_add(operands[0], opposite, all_ones)
             case z3.Z3_OP_SLT:
-                return [self._less(*operands)]
+                return [self._signed_less(*operands)]
             case z3.Z3_OP_SGT:
-                return [self._less(*operands[::-1])]
+                return [self._signed_less(*operands[::-1])]
             case z3.Z3_OP_SLEQ:
-                return [self._less(*operands[::-1]) ^ all_ones]
+                return [self._signed_less(*operands[::-1]) ^ all_ones]
             case z3.Z3_OP_SGEQ:
-                return [self._less(*operands) ^ all_ones]
+                return [self._signed_less(*operands) ^ all_ones]
             case _:
                 message = f"{term.decl().name()} in a condition"
                 raise EncodingError(message)
 
-    def _held(self, cell: BitField, size: int) -> _Bits:
+    def _read_bit_field(self, cell: BitField, size: int) -> _Bits:
         """Decode a bit field of every state to a bit-vector of `size` bits."""
         present = self.all_ones
         for option, numbers in cell.options:
-            present &= self._is_one_of(option, numbers)
+            present &= self._field_is_one_of(option, numbers)
         if cell.numbers is not None:
             among = [
-                self._is_one_of(cell, (index,)) & present for index, _ in enumerate(cell.numbers)
+                self._field_is_one_of(cell, (index,)) & present
+                for index, _ in enumerate(cell.numbers)
             ]
             return [
                 reduce(
@@ -153,9 +155,9 @@ class BitSlicedEvaluator:
         if cell.low == 0:
             return bits
         low = [self.all_ones if cell.low >> bit & 1 else 0 for bit in range(size)]
-        return self._sum(bits, low, 0)
+        return self._ripple_carry_add(bits, low, 0)
 
-    def _is_one_of(self, cell: BitField, numbers: Iterable[int]) -> BitSlice:
+    def _field_is_one_of(self, cell: BitField, numbers: Iterable[int]) -> BitSlice:
         result = 0
         for number in numbers:
             same = self.all_ones
@@ -169,7 +171,7 @@ class BitSlicedEvaluator:
         different = (left_bit ^ right_bit for left_bit, right_bit in zip(left, right, strict=True))
         return reduce(int.__or__, different, 0) ^ self.all_ones
 
-    def _sum(self, left: _Bits, right: _Bits, carry: BitSlice) -> _Bits:
+    def _ripple_carry_add(self, left: _Bits, right: _Bits, carry: BitSlice) -> _Bits:
         result: _Bits = []
         for left_bit, right_bit in zip(left, right, strict=True):
             either = left_bit ^ right_bit
@@ -177,7 +179,7 @@ class BitSlicedEvaluator:
             carry = left_bit & right_bit | either & carry
         return result
 
-    def _less(self, left: _Bits, right: _Bits) -> BitSlice:
+    def _signed_less(self, left: _Bits, right: _Bits) -> BitSlice:
         """Compare signed bit-vectors: the most significant differing bit decides."""
         less = 0
         for left_bit, right_bit in zip(left[:-1], right[:-1], strict=True):

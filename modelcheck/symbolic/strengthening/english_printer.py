@@ -41,16 +41,16 @@ def describe_clause(
     `int_variables` are its universally quantified integer variables.
     """
     if not conclusions:
-        text = f"It never happens that {_listed(premises, 'and')}."
+        text = f"It never happens that {_join_literals(premises, 'and')}."
     elif not premises:
-        text = f"Always, {_listed(conclusions, 'or')}."
+        text = f"Always, {_join_literals(conclusions, 'or')}."
     else:
-        text = f"If {_listed(premises, 'and')}, then {_listed(conclusions, 'or')}."
+        text = f"If {_join_literals(premises, 'and')}, then {_join_literals(conclusions, 'or')}."
     quantified = " and ".join(int_variables)
     return f"For every {quantified}: {text[0].lower()}{text[1:]}" if quantified else text
 
 
-def _listed(conditions: Iterable[Expr], word: str) -> str:
+def _join_literals(conditions: Iterable[Expr], word: str) -> str:
     return f" {word} ".join(map(describe_literal, conditions))
 
 

@@ -23,13 +23,13 @@ from modelcheck.symbolic.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.symbolic.strengthening.hitting_sets import minimal_hitting_sets
 from modelcheck.symbolic.strengthening.predicate_templates import Template
 
-_RARE: Final = 0.5
+_RARITY_COST: Final = 0.5
 """The extra cost of a literal that is true in almost no state."""
-_PLAIN: Final = 0.3
+_RIGID_LITERAL_COST: Final = 0.3
 """The cost of a state-independent literal, such as `a != b`."""
 _CONSTANT_COST: Final = 0.2
 """The cost of fixing a variable to an enum member or number."""
-_FEW: Final = 8
+_MAX_CLAUSES: Final = 8
 """The number of clauses generated per cube."""
 
 
@@ -40,7 +40,7 @@ class BoundVariable:
     number: int
 
 
-Kind: TypeAlias = SortType | EnumType | IntType
+VariableType: TypeAlias = SortType | EnumType | IntType
 """The types that a quantified variable can have."""
 
 _Argument: TypeAlias = BoundVariable | Value
@@ -50,42 +50,51 @@ _Argument: TypeAlias = BoundVariable | Value
 class ClauseLiteral:
     """A template applied to variables or values, with a polarity."""
 
-    phrase: int
+    template: int
     arguments: tuple[_Argument, ...]
-    is_so: bool
+    polarity: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Clause:
     """A universally quantified clause, stored as the cube that it negates."""
 
-    variables: tuple[Kind, ...]
-    said: tuple[ClauseLiteral, ...]
-    price: float
+    variables: tuple[VariableType, ...]
+    literals: tuple[ClauseLiteral, ...]
+    cost: float
 
-    def formula(self, table: AtomTable) -> Formula:
+    def to_formula(self, table: AtomTable) -> Formula:
         """Encode the clause by instantiating its variables with all values."""
         return conj_all(
-            disj_all(self._denied(each, values, table) for each in self.said)
+            disj_all(self._encode_negated_literal(each, values, table) for each in self.literals)
             for values in product(*map(enumerate_type, self.variables))
         )
 
-    def _denied(self, literal: ClauseLiteral, values: Sequence[Value], table: AtomTable) -> Formula:
-        formula = _fact(literal, values, table).formula
-        return neg(formula) if literal.is_so else formula
+    def _encode_negated_literal(
+        self, literal: ClauseLiteral, values: Sequence[Value], table: AtomTable
+    ) -> Formula:
+        formula = _ground_literal(literal, values, table).formula
+        return neg(formula) if literal.polarity else formula
 
 
-def _fact(literal: ClauseLiteral, values: Sequence[Value], table: AtomTable) -> GroundPredicate:
+def _ground_literal(
+    literal: ClauseLiteral, values: Sequence[Value], table: AtomTable
+) -> GroundPredicate:
     arguments = (
         values[each.number] if isinstance(each, BoundVariable) else each
         for each in literal.arguments
     )
-    return table.said[literal.phrase, tuple(arguments)]
+    return table.by_key[literal.template, tuple(arguments)]
 
 
 def template_cost(template: Template) -> float:
     """Estimate how hard a template is to read."""
-    return 1 + 0.05 * template.length + 0.1 * len(template.parameters) + 0.5 * template.rounds
+    return (
+        1
+        + 0.05 * template.node_count
+        + 0.1 * len(template.parameters)
+        + 0.5 * template.generator_count
+    )
 
 
 def generalise(cube: Iterable[tuple[GroundPredicate, bool]], table: AtomTable) -> list[Clause]:
@@ -93,7 +102,7 @@ def generalise(cube: Iterable[tuple[GroundPredicate, bool]], table: AtomTable) -
 
     There are none if no state is reachable, since any clause would hold vacuously.
     """
-    return list(_ReachabilityOracle(cube, table).clauses()) if table.full else []
+    return list(_ReachabilityOracle(cube, table).clauses()) if table.all_ones else []
 
 
 class _ReachabilityOracle:
@@ -109,15 +118,15 @@ class _ReachabilityOracle:
         self._literals: list[ClauseLiteral] = []
         self._costs: list[float] = []
         for atom, polarity in cube:
-            if (atom.phrase, polarity) in table.always:
+            if (atom.template, polarity) in table.constant_templates:
                 continue  # it excludes no reachable state
-            self._literals.append(self._said_of(atom, polarity))
-            self._costs.append(self._price(atom, polarity))
-        rigid = dict(_plain(tuple(self._elements), table))
+            self._literals.append(self._abstract_atom(atom, polarity))
+            self._costs.append(self._literal_cost(atom, polarity))
+        rigid = dict(_rigid_literals(tuple(self._elements), table))
         self._literals += rigid.keys()
         self._costs += rigid.values()
 
-    def _said_of(self, atom: GroundPredicate, polarity: bool) -> ClauseLiteral:
+    def _abstract_atom(self, atom: GroundPredicate, polarity: bool) -> ClauseLiteral:
         """Abstract an atom by replacing each element, member and number with a variable."""
         arguments = (
             value
@@ -125,42 +134,46 @@ class _ReachabilityOracle:
             else self._elements.setdefault(value, BoundVariable(len(self._elements)))
             for value in atom.values
         )
-        return ClauseLiteral(atom.phrase, tuple(arguments), polarity)
+        return ClauseLiteral(atom.template, tuple(arguments), polarity)
 
-    def _price(self, atom: GroundPredicate, polarity: bool) -> float:
-        column = atom.column if polarity else atom.column ^ self._table.full
+    def _literal_cost(self, atom: GroundPredicate, polarity: bool) -> float:
+        column = atom.bit_slice if polarity else atom.bit_slice ^ self._table.all_ones
         # A literal that is true more often blocks more states.
-        rare = 1 - column.bit_count() / max(1, self._table.full.bit_count())
-        return template_cost(self._table.phrases[atom.phrase]) + _RARE * rare
+        rare = 1 - column.bit_count() / max(1, self._table.all_ones.bit_count())
+        return template_cost(self._table.templates[atom.template]) + _RARITY_COST * rare
 
     def clauses(self) -> Iterator[Clause]:
         """Yield the cheapest clauses, or a greedily minimised one if that search finds none."""
         is_empty = True
-        for cost, chosen in islice(minimal_hitting_sets(self._costs, self._example), _FEW):
+        for cost, chosen in islice(
+            minimal_hitting_sets(self._costs, self._find_reachable_instance), _MAX_CLAUSES
+        ):
             is_empty = False
-            yield self._clause([self._literals[index] for index in chosen], cost)
-        if is_empty and (remaining := self._shrunk()):
+            yield self._build_clause([self._literals[index] for index in chosen], cost)
+        if is_empty and (remaining := self._minimise_greedily()):
             cost = sum(self._costs[index] for index in remaining)
-            yield self._clause([self._literals[index] for index in remaining], cost)
+            yield self._build_clause([self._literals[index] for index in remaining], cost)
 
-    def _shrunk(self) -> Sequence[int]:
+    def _minimise_greedily(self) -> Sequence[int]:
         """Drop literals greedily, costliest first, while the cube stays unreachable."""
         remaining = sorted(range(len(self._literals)), key=lambda index: -self._costs[index])
-        if self._example(remaining) is not None:
+        if self._find_reachable_instance(remaining) is not None:
             return ()
         for each in tuple(remaining):
             fewer = [other for other in remaining if other != each]
-            if self._example(fewer) is None:
+            if self._find_reachable_instance(fewer) is None:
                 remaining = fewer
         return remaining
 
-    def _example(self, indexes: Sequence[int]) -> Sequence[bool] | None:
+    def _find_reachable_instance(self, indexes: Sequence[int]) -> Sequence[bool] | None:
         """Find a reachable instance of these literals; return the truth of every literal in it."""
         literals = [self._literals[index] for index in indexes]
-        types = self._types(literals)
+        types = self._variable_types(literals)
         values = [*self._elements]
         pinned = {
-            variable.number: value for each in literals for variable, value in self._pinned(each)
+            variable.number: value
+            for each in literals
+            for variable, value in self._fixed_variable(each)
         }
         domains = (
             (pinned[index],) if index in pinned else enumerate_type(of)
@@ -169,61 +182,63 @@ class _ReachabilityOracle:
         for chosen in product(*domains):
             for index, value in zip(types, chosen, strict=True):
                 values[index] = value
-            common = self._table.full
+            common = self._table.all_ones
             for each in literals:
-                common &= self._column(each, values)
+                common &= self._satisfying_states(each, values)
                 if not common:
                     break
             if common:
-                return self._most_so(values, common)
+                return self._maximise_true_literals(values, common)
         return None
 
-    def _types(self, literals: Iterable[ClauseLiteral]) -> dict[int, Kind]:
+    def _variable_types(self, literals: Iterable[ClauseLiteral]) -> dict[int, VariableType]:
         """Return the type of each variable that occurs in `literals`."""
-        types: dict[int, Kind] = {}
+        types: dict[int, VariableType] = {}
         for each in literals:
-            parameters = self._table.phrases[each.phrase].parameters
+            parameters = self._table.templates[each.template].parameters
             for argument, parameter in zip(each.arguments, parameters, strict=True):
                 if isinstance(argument, BoundVariable):
                     previous = types.get(argument.number, parameter.type)
-                    types[argument.number] = _narrower(previous, parameter.type)
+                    types[argument.number] = _intersect_types(previous, parameter.type)
         return types
 
-    def _column(self, literal: ClauseLiteral, values: Sequence[Value]) -> BitSlice:
+    def _satisfying_states(self, literal: ClauseLiteral, values: Sequence[Value]) -> BitSlice:
         """Return the states where `literal` holds for `values`; none if it is ill-typed."""
         arguments = (
             values[x.number] if isinstance(x, BoundVariable) else x for x in literal.arguments
         )
-        atom = self._table.said.get((literal.phrase, tuple(arguments)))
+        atom = self._table.by_key.get((literal.template, tuple(arguments)))
         if atom is None:
             return 0
-        return atom.column if literal.is_so else atom.column ^ self._table.full
+        return atom.bit_slice if literal.polarity else atom.bit_slice ^ self._table.all_ones
 
-    def _most_so(self, values: Sequence[Value], states: BitSlice) -> Sequence[bool]:
+    def _maximise_true_literals(self, values: Sequence[Value], states: BitSlice) -> Sequence[bool]:
         """Greedily pick one of `states` that satisfies many literals; return their truth in it."""
         truths: list[bool] = []
         for each in self._literals:
-            fewer = states & self._column(each, values)
+            fewer = states & self._satisfying_states(each, values)
             states = fewer or states
             truths.append(bool(fewer))
         return truths
 
-    def _pinned(self, literal: ClauseLiteral) -> Iterator[tuple[BoundVariable, Value]]:
+    def _fixed_variable(self, literal: ClauseLiteral) -> Iterator[tuple[BoundVariable, Value]]:
         """Yield the variable and value if `literal` fixes a variable to a constant."""
-        if self._table.phrases[literal.phrase].is_equality:
+        if self._table.templates[literal.template].is_equality:
             variable, value = literal.arguments
             if isinstance(variable, BoundVariable) and not isinstance(value, BoundVariable):
                 yield variable, value
 
-    def _clause(self, literals: Sequence[ClauseLiteral], cost: float) -> Clause:
+    def _build_clause(self, literals: Sequence[ClauseLiteral], cost: float) -> Clause:
         """Build a clause: inline fixed variables, renumber the rest, rigid literals first."""
-        types = self._types(literals)
+        types = self._variable_types(literals)
         renaming: dict[_Argument, _Argument] = {}
-        renaming |= {variable: value for each in literals for variable, value in self._pinned(each)}
-        literals = [each for each in literals if not any(self._pinned(each))]
-        rigid = [each for each in literals if self._table.phrases[each.phrase].is_plain]
+        renaming |= {
+            variable: value for each in literals for variable, value in self._fixed_variable(each)
+        }
+        literals = [each for each in literals if not any(self._fixed_variable(each))]
+        rigid = [each for each in literals if self._table.templates[each.template].is_rigid]
         ordered = [*rigid, *(each for each in literals if each not in rigid)]
-        variables: list[Kind] = []
+        variables: list[VariableType] = []
 
         def renumbered(argument: _Argument) -> _Argument:
             if isinstance(argument, BoundVariable) and argument not in renaming:
@@ -241,7 +256,7 @@ class _ReachabilityOracle:
         return Clause(tuple(variables), renamed, cost)
 
 
-def _narrower(one: Type, other: Type) -> Kind:
+def _intersect_types(one: Type, other: Type) -> VariableType:
     """Return the intersection of two variable types."""
     match one, other:
         case IntType(int(low), int(high)), IntType(int(least), int(most)):
@@ -253,22 +268,26 @@ def _narrower(one: Type, other: Type) -> Kind:
             raise TypeError(message)
 
 
-def _plain(elements: Sequence[Value], table: AtomTable) -> Iterator[tuple[ClauseLiteral, float]]:
+def _rigid_literals(
+    elements: Sequence[Value], table: AtomTable
+) -> Iterator[tuple[ClauseLiteral, float]]:
     """Yield the state-independent literals that hold of `elements`, with their costs."""
     variables = [*map(BoundVariable, range(len(elements)))]
-    for number, template in enumerate(table.phrases):
-        if not template.is_plain or any(each.type == BOOL for each in template.parameters):
+    for number, template in enumerate(table.templates):
+        if not template.is_rigid or any(each.type == BOOL for each in template.parameters):
             continue  # 0 and 1 would collide with `False` and `True`
         for chosen in permutations(variables, len(template.parameters)):
-            atom = table.said.get((number, tuple(elements[each.number] for each in chosen)))
+            atom = table.by_key.get((number, tuple(elements[each.number] for each in chosen)))
             if atom is not None and isinstance(atom.formula, bool):
-                yield ClauseLiteral(number, chosen, atom.formula), _PLAIN
+                yield ClauseLiteral(number, chosen, atom.formula), _RIGID_LITERAL_COST
         if template.is_equality:
             for variable, value in zip(variables, elements, strict=True):
-                if (number, (value, value)) in table.said and not _is_element(value, template):
-                    yield ClauseLiteral(number, (variable, value), is_so=True), _CONSTANT_COST
+                if (number, (value, value)) in table.by_key and not _is_sort_element(
+                    value, template
+                ):
+                    yield ClauseLiteral(number, (variable, value), polarity=True), _CONSTANT_COST
 
 
-def _is_element(value: Value, template: Template) -> bool:
+def _is_sort_element(value: Value, template: Template) -> bool:
     """Return whether `value` is a sort element, which has no name in the source."""
     return isinstance(value, Atom) and isinstance(template.parameters[0].type, SortType)

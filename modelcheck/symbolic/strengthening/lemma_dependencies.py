@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from modelcheck.symbolic.induction.k_induction import EVALUATION, Goal, ProofContext
 from modelcheck.symbolic.smt.solver import Sat, Solver
 from modelcheck.symbolic.smt.terms import Term, disj, neg, z3
-from modelcheck.symbolic.strengthening.lifting import Cti
+from modelcheck.symbolic.strengthening.lifting import CounterexampleToInduction
 from modelcheck.symbolic.strengthening.search import Lemma
 
 
@@ -22,14 +22,14 @@ class ProofGraph:
     """The lemmas that the goals need, in breadth-first order from the goals."""
 
     needed: tuple[Lemma, ...]
-    below: Mapping[str, tuple[str, ...]]
+    dependencies: Mapping[str, tuple[str, ...]]
     """The direct dependencies of each goal and lemma, by name."""
 
-    def under(self, goal: str) -> tuple[Lemma, ...]:
+    def transitive_dependencies(self, goal: str) -> tuple[Lemma, ...]:
         """Return the lemmas that `goal` depends on, transitively."""
         names, worklist = set[str](), [goal]
         while worklist:
-            more = [each for each in self.below.get(worklist.pop(), ()) if each not in names]
+            more = [each for each in self.dependencies.get(worklist.pop(), ()) if each not in names]
             names.update(more)
             worklist += more
         return tuple(each for each in self.needed if each.goal.name in names)
@@ -42,7 +42,7 @@ def build_proof_graph(
 
     The graph may be incomplete if goals and lemmas are not mutually inductive, or time runs out.
     """
-    return _SupportFinder(context, goals, lemmas).result()
+    return _SupportFinder(context, goals, lemmas).build_graph()
 
 
 class _SupportFinder:
@@ -51,24 +51,24 @@ class _SupportFinder:
     ) -> None:
         self._context, self._goals, self._lemmas = context, goals, lemmas
         self._unrolling = context.unrolling
-        at, system = self._unrolling.at, context.system
+        at, system = self._unrolling.at_frame, context.system
         self._names = [z3.Bool(f"the lemma/{number}") for number, _ in enumerate(lemmas)]
-        self._states, self._steps = context.solver(), context.solver()
-        known = [*context.known, *(each for each in goals if _is_state_predicate(each))]
+        self._states, self._steps = context.make_solver(), context.make_solver()
+        known = [*context.invariants, *(each for each in goals if _is_state_predicate(each))]
         for solver in (self._states, self._steps):
             solver.add(at(system.domain, 0), *(at(each.formula, 0) for each in known))
             pairs = zip(self._names, lemmas, strict=True)
             solver.add(*(disj(neg(name), at(each.goal.formula, 0)) for name, each in pairs))
         self._steps.add(at(system.step, 0), at(system.domain, 1))
 
-    def result(self) -> ProofGraph:
+    def build_graph(self) -> ProofGraph:
         """Traverse the dependencies breadth-first from the goals."""
         reached: dict[int, Lemma] = {}
         dependencies: dict[str, tuple[str, ...]] = {}
         worklist = deque(self._goals)
         while worklist:
             goal = worklist.popleft()
-            needed = self._needed_for(goal, [*reached])
+            needed = self._minimal_support(goal, [*reached])
             dependencies[goal.name] = tuple(self._lemmas[index].goal.name for index, _ in needed)
             for index, action in needed:
                 if index not in reached:
@@ -76,17 +76,17 @@ class _SupportFinder:
                     worklist.append(self._lemmas[index].goal)
         return ProofGraph(tuple(reached.values()), dependencies)
 
-    def _needed_for(self, goal: Goal, taken: Sequence[int]) -> list[tuple[int, str | None]]:
+    def _minimal_support(self, goal: Goal, taken: Sequence[int]) -> list[tuple[int, str | None]]:
         """Return a minimal support of `goal`, preferring lemmas that are already `taken`."""
-        solver, violation = self._steps, self._unrolling.at(neg(goal.formula), 1)
+        solver, violation = self._steps, self._unrolling.at_frame(neg(goal.formula), 1)
         if goal.name == EVALUATION:
-            solver, violation = self._states, self._unrolling.at(neg(goal.formula), 0)
+            solver, violation = self._states, self._unrolling.at_frame(neg(goal.formula), 0)
         elif goal.over_steps:
-            violation = self._unrolling.at(neg(goal.formula), 0)
+            violation = self._unrolling.at_frame(neg(goal.formula), 0)
         query = z3.FreshConst(z3.BoolSort(), "question")
         solver.add(disj(neg(query), violation))
         rest = [index for index, _ in enumerate(self._lemmas) if index not in taken]
-        core = self._among(solver, query, [*taken, *rest])
+        core = self._shrink_to_core(solver, query, [*taken, *rest])
         support: list[tuple[int, str | None]] = []
         for each in reversed(core):
             fewer = [other for other in core if other != each]
@@ -94,13 +94,20 @@ class _SupportFinder:
             if isinstance(answer, tuple):
                 core = fewer
             elif isinstance(answer, Sat):
-                support.append((each, Cti(goal, answer.model).action(self._unrolling)))
+                support.append(
+                    (
+                        each,
+                        CounterexampleToInduction(goal, answer.model).violating_action(
+                            self._unrolling
+                        ),
+                    )
+                )
             else:
                 support.append((each, self._lemmas[each].action))
         solver.add(neg(query))
         return support[::-1]
 
-    def _among(self, solver: Solver, query: Term, indexes: list[int]) -> list[int]:
+    def _shrink_to_core(self, solver: Solver, query: Term, indexes: list[int]) -> list[int]:
         answer = solver.unsat_core(query, [self._names[index] for index in indexes])
         return [indexes[index] for index in answer] if isinstance(answer, tuple) else indexes
 

@@ -51,21 +51,21 @@ from modelcheck.symbolic.strengthening.generalisation import (
     BoundVariable,
     Clause,
     ClauseLiteral,
-    Kind,
+    VariableType,
 )
 from modelcheck.symbolic.strengthening.predicate_templates import Template
 from modelcheck.symbolic.strengthening.search import Lemma
 
-_Variable: TypeAlias = tuple[str, Kind]
+_Variable: TypeAlias = tuple[str, VariableType]
 
-_Named: TypeAlias = tuple[str, SortType | EnumType]
+_SortVariable: TypeAlias = tuple[str, SortType | EnumType]
 
-_WIDTH: Final = 76
+_LINE_WIDTH: Final = 76
 """Leaves room for class indentation within 80 columns."""
-_FEW: Final = 2
+_MAX_NAME_WORDS: Final = 2
 """The number of words on each side of an implication that go into a lemma's name."""
 _EQUALITY: Final = {Relation.EQ, Relation.NE}
-_OPPOSITE: Final = {
+_NEGATED_RELATION: Final = {
     Relation.EQ: Relation.NE,
     Relation.NE: Relation.EQ,
     Relation.LT: Relation.GE,
@@ -79,7 +79,7 @@ _OPPOSITE: Final = {
 class LemmaSource:
     """An inferred lemma as source text and as an IR claim."""
 
-    found: InferredLemma
+    lemma: InferredLemma
     claim: Claim
 
 
@@ -96,26 +96,30 @@ def print_lemmas(
             continue
         bound = {
             name
-            for literal in clause.said
-            for node in walk(templates[literal.phrase].condition)
+            for literal in clause.literals
+            for node in walk(templates[literal.template].condition)
             if isinstance(node, Generator)
             for name in node.targets
         }
-        all_variables = _variables(clause.variables, module, bound)
-        operands = _operands(clause, all_variables, templates)
-        names[each.goal.name] = name = _name(operands, taken)
-        condition = _of_numbers(_disjunction(operands), all_variables)
+        all_variables = _name_variables(clause.variables, module, bound)
+        operands = _clause_disjuncts(clause, all_variables, templates)
+        names[each.goal.name] = name = _derive_lemma_name(operands, taken)
+        condition = _quantify_over_integers(_disjunction(operands), all_variables)
         variables = [
             (each, type_) for each, type_ in all_variables if not isinstance(type_, IntType)
         ]
         taken.add(name)
-        source = _method(name, rewrite(condition, _in_python), variables)
+        source = _format_method_template(name, rewrite(condition, _qualify_names), variables)
         claim = names.get(each.claim, each.claim)
         cause = f"`{each.action}` could break" if each.action else "a state could break"
         numbers = [name for name, type_ in all_variables if isinstance(type_, IntType)]
         summary = describe_clause(*_split_implication(operands), numbers)
-        method = source.format(_documented(summary, f"If this were not so, {cause} `{claim}`."))
-        lemma = InferredLemma(name, method, _alone(condition, variables), claim, each.action)
+        method = source.format(
+            _format_docstring(summary, f"If this were not so, {cause} `{claim}`.")
+        )
+        lemma = InferredLemma(
+            name, method, _format_closed_expression(condition, variables), claim, each.action
+        )
         parameters = tuple(starmap(Parameter, variables))
         function = Function(name, parameters, (Return(condition),), BOOL)
         sources.append(
@@ -124,13 +128,13 @@ def print_lemmas(
     return tuple(sources)
 
 
-def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
+def _format_method_template(name: str, condition: Expr, variables: Sequence[_SortVariable]) -> str:
     """Return a method's source as a format string with a slot for its docstring."""
     parameters = ", ".join(["self", *(f"{each}: {type_.name}" for each, type_ in variables)])
     head = [f"def {name}({parameters}) -> bool:"]
-    if len(head[0]) > _WIDTH:
+    if len(head[0]) > _LINE_WIDTH:
         head = [f"def {name}(", f"    {parameters}", ") -> bool:"]
-    first, *others = render(expr_doc(condition), _WIDTH - len("return "))
+    first, *others = render(expr_doc(condition), _LINE_WIDTH - len("return "))
     body = [f"return {first}", *others]
     if others and not isinstance(condition, Quantified | Not):  # these are already parenthesised
         body = ["return (", *(f"    {line}" for line in (first, *others)), ")"]
@@ -143,16 +147,16 @@ def _method(name: str, condition: Expr, variables: Sequence[_Named]) -> str:
     return "\n".join(lines)
 
 
-def _documented(summary: str, why: str) -> str:
+def _format_docstring(summary: str, why: str) -> str:
     """Format an indented, wrapped docstring."""
     first, *others = wrap(
-        summary, _WIDTH - len('"""'), break_long_words=False, break_on_hyphens=False
+        summary, _LINE_WIDTH - len('"""'), break_long_words=False, break_on_hyphens=False
     )
-    reason = wrap(why, _WIDTH, break_long_words=False, break_on_hyphens=False)
+    reason = wrap(why, _LINE_WIDTH, break_long_words=False, break_on_hyphens=False)
     return indent("\n".join([f'"""{first}', *others, "", *reason, '"""']), "    ")
 
 
-def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
+def _quantify_over_integers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
     """Wrap `condition` in `all(...)` over its integer variables."""
     generators: list[Generator] = []
     for name, type_ in variables:
@@ -165,14 +169,16 @@ def _of_numbers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
     return Quantified(Quantifier.ALL, condition, tuple(generators))
 
 
-def _alone(condition: Expr, variables: Sequence[_Named]) -> str:
+def _format_closed_expression(condition: Expr, variables: Sequence[_SortVariable]) -> str:
     """Format `condition` as one closed expression, quantified over `variables`."""
-    text = show_expr(rewrite(condition, _in_python))
+    text = show_expr(rewrite(condition, _qualify_names))
     generators = "".join(f" for {each} in {type_.name}" for each, type_ in variables)
     return f"all({text}{generators})" if generators else text
 
 
-def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> list[_Variable]:
+def _name_variables(
+    kinds: Sequence[VariableType], module: Module, taken: Iterable[str]
+) -> list[_Variable]:
     """Name the variables after the spec's commonest parameter names for their types."""
     functions = [each.function for each in (*module.claims, *module.actions)]
     used = Counter(
@@ -196,7 +202,7 @@ def _variables(kinds: Sequence[Kind], module: Module, taken: Iterable[str]) -> l
 # The condition
 
 
-def _operands(
+def _clause_disjuncts(
     clause: Clause, variables: Sequence[_Variable], templates: Sequence[Template]
 ) -> tuple[Expr, ...]:
     """Return the clause's disjuncts: rigid literals, then premises, then conclusions."""
@@ -212,13 +218,13 @@ def _operands(
                 case _:
                     return expr
 
-        template = templates[literal.phrase]
+        template = templates[literal.template]
         indexes = {each.name: index for index, each in enumerate(template.parameters)}
         condition = rewrite(template.condition, substitute)
-        return _negate(condition) if literal.is_so else condition
+        return _negate(condition) if literal.polarity else condition
 
     ordered_ = sorted(
-        clause.said, key=lambda each: (not templates[each.phrase].is_plain, not each.is_so)
+        clause.literals, key=lambda each: (not templates[each.template].is_rigid, not each.polarity)
     )
     operands = tuple(map(to_disjunct, ordered_))
     return tuple(
@@ -238,7 +244,7 @@ def _split_implication(operands: Iterable[Expr]) -> tuple[list[Expr], list[Expr]
     """Split disjuncts into premises (the negative ones, negated) and conclusions."""
     parts: tuple[list[Expr], list[Expr]] = ([], [])
     for each in operands:
-        is_negative = _is_denied(each)
+        is_negative = _is_negative_literal(each)
         parts[not is_negative].append(_negate(each) if is_negative else each)
     return parts
 
@@ -249,14 +255,14 @@ def _negate(condition: Expr) -> Expr:
         case Not(operand):
             return operand
         case Compare(op, left, right) if not isinstance(left.type, SetType) or op in _EQUALITY:
-            return Compare(_OPPOSITE[op], left, right)
+            return Compare(_NEGATED_RELATION[op], left, right)
         case And(operands):
             return Or(tuple(map(_negate, operands)))
         case _:
             return Not(condition)
 
 
-def _in_python(expr: Expr) -> Expr:
+def _qualify_names(expr: Expr) -> Expr:
     """Qualify names as in Python source: `self.tm`, `Coordinator.INIT`."""
     match expr:
         case FieldRead(name, old, type_):
@@ -264,7 +270,9 @@ def _in_python(expr: Expr) -> Expr:
         case Literal(Atom(of, name, _) as value, type_):
             return Constant(f"{of}.{name}", value, type_)
         case Literal(frozenset() as values, SetType(element) as type_) if values:
-            inner = tuple(_in_python(Literal(each, element)) for each in sorted_canonically(values))
+            inner = tuple(
+                _qualify_names(Literal(each, element)) for each in sorted_canonically(values)
+            )
             return SetLiteral(inner, type_)
         case _:
             return expr
@@ -273,14 +281,17 @@ def _in_python(expr: Expr) -> Expr:
 # The name
 
 
-def _name(operands: Sequence[Expr], taken: set[str]) -> str:
+def _derive_lemma_name(operands: Sequence[Expr], taken: set[str]) -> str:
     """Derive an unused method name, such as `never_committed_and_working`."""
-    words = [(_is_denied(each), _word(each)) for each in operands]
+    words = [(_is_negative_literal(each), _name_keyword(each)) for each in operands]
     premises, conclusions = (
         [*dict.fromkeys(word for is_not, word in words if word and is_not is each)]
         for each in (True, False)
     )
-    first, then = "_and_".join(premises[:_FEW]), "_or_".join(conclusions[:_FEW])
+    first, then = (
+        "_and_".join(premises[:_MAX_NAME_WORDS]),
+        "_or_".join(conclusions[:_MAX_NAME_WORDS]),
+    )
     if first and not then and any(map(_is_variable_equality, operands)):
         then, first = f"only_one_{first}", ""
     name = f"{first}_only_if_{then}" if first and then else then or f"never_{first}"
@@ -297,7 +308,7 @@ def _is_variable_equality(condition: Expr) -> bool:
             return False
 
 
-def _is_denied(condition: Expr) -> bool:
+def _is_negative_literal(condition: Expr) -> bool:
     """Return whether `condition` reads best as a negated premise.
 
     This includes upper bounds, such as `len(log) < 2`, and order constraints on elements.
@@ -317,7 +328,7 @@ def _is_denied(condition: Expr) -> bool:
             return False
 
 
-def _word(condition: Expr) -> str:
+def _name_keyword(condition: Expr) -> str:
     """Return the enum member, record or else field that `condition` mentions, in snake case."""
     nodes = [*walk(condition)]
     named = [

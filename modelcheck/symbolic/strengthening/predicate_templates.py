@@ -77,16 +77,16 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Atom
 
-MOST_INSTANCES: Final = 256
+MAX_INSTANCES: Final = 256
 """Templates with more ground instances are discarded."""
 
-_MOST_PLACES: Final = 3
+_MAX_LIST_ITEMS: Final = 3
 """The number of leading list items that get templates of their own."""
 
 _EXCLUDED_NODES: Final = (Fold, Let, Store, Removed, OneOf, Subsets, Happened, Possible)
 """Nodes with no short Python form, or that are not state predicates."""
 
-_RAISING: Final = (UniqueElement, IndexOf, MinMax, Arith)
+_RAISING_NODES: Final = (UniqueElement, IndexOf, MinMax, Arith)
 """Nodes that can raise for reasons other than a missing key."""
 
 _Pattern: TypeAlias = tuple[Expr, tuple[Parameter, ...]]
@@ -100,17 +100,17 @@ class Template:
     parameters: tuple[Parameter, ...]
 
     @cached_property
-    def length(self) -> int:
+    def node_count(self) -> int:
         """The number of IR nodes."""
         return sum(1 for _ in walk(self.condition))
 
     @cached_property
-    def rounds(self) -> int:
+    def generator_count(self) -> int:
         """The number of generators."""
         return sum(isinstance(each, Generator) for each in walk(self.condition))
 
     @cached_property
-    def is_plain(self) -> bool:
+    def is_rigid(self) -> bool:
         """Whether it is independent of the state, like `p != q`."""
         return not any(isinstance(each, FieldRead) for each in walk(self.condition))
 
@@ -124,22 +124,33 @@ class Template:
                 return False
 
     @property
-    def instances(self) -> int:
+    def instance_count(self) -> int:
         """The number of ground instances."""
         return prod(cardinality(each.type) for each in self.parameters)
 
 
 def mine_templates(normal: NormalModule) -> tuple[Template, ...]:
     """Return the candidate templates of a spec, shortest first."""
-    mined = chain(_of_fields(normal), _of_bodies(normal))
-    templates = [each for each in map(_named, mined) if each.instances <= MOST_INSTANCES]
-    elements = chain(_of_elements(normal.module, _hull(templates)), _of_constants(normal))
-    rigid = [each for each in map(_named, elements) if each.instances <= MOST_INSTANCES]
+    mined = chain(_field_templates(normal), _guard_and_claim_templates(normal))
+    templates = [
+        each
+        for each in map(_canonicalise_parameters, mined)
+        if each.instance_count <= MAX_INSTANCES
+    ]
+    elements = chain(
+        _comparison_templates(normal.module, _integer_parameter_hull(templates)),
+        _constant_table_templates(normal),
+    )
+    rigid = [
+        each
+        for each in map(_canonicalise_parameters, elements)
+        if each.instance_count <= MAX_INSTANCES
+    ]
     templates = dict.fromkeys((*rigid, *templates))
-    return tuple(sorted(templates, key=lambda each: each.length))
+    return tuple(sorted(templates, key=lambda each: each.node_count))
 
 
-def as_claims(templates: Iterable[Template], module: Typed) -> tuple[Claim, ...]:
+def templates_as_claims(templates: Iterable[Template], module: Typed) -> tuple[Claim, ...]:
     """Wrap the templates as pseudo-invariants so that the encoder translates them."""
     taken = {each.name for each in module.claims}
     names = (f"phrase {index}" for index, _ in enumerate(templates))
@@ -157,11 +168,11 @@ def as_claims(templates: Iterable[Template], module: Typed) -> tuple[Claim, ...]
 # State-independent templates
 
 
-def _of_elements(module: Typed, int_type: IntType) -> Iterator[Template]:
+def _comparison_templates(module: Typed, int_type: IntType) -> Iterator[Template]:
     for inner_type in (*(each.type for each in module.named), int_type):
         if not isinstance(inner_type, SortType | EnumType | IntType):
             continue
-        (left, right), parameters = _two(inner_type)
+        (left, right), parameters = _two_variables(inner_type)
         yield Template(Compare(Relation.EQ, left, right), parameters)
         if isinstance(inner_type, IntType) or (
             isinstance(inner_type, SortType) and not inner_type.symmetric
@@ -175,7 +186,7 @@ def _of_elements(module: Typed, int_type: IntType) -> Iterator[Template]:
                 yield Template(Compare(Relation.EQ, left, named), parameters[:1])
 
 
-def _of_constants(normal: NormalModule) -> Iterator[Template]:
+def _constant_table_templates(normal: NormalModule) -> Iterator[Template]:
     """Yield templates over the constant sets and dicts, such as `K[p] == 2`."""
     bodies = [each.condition for each in normal.claims]
     for step in normal.actions:
@@ -184,16 +195,16 @@ def _of_constants(normal: NormalModule) -> Iterator[Template]:
     nodes = (node for each in bodies for node in walk(each))
     for each in dict.fromkeys(node for node in nodes if isinstance(node, Constant)):
         if isinstance(each.type, MapType | SetType):
-            yield from _of_place(each, each.type, ())
+            yield from _place_templates(each, each.type, ())
 
 
-def _two(inner_type: Type) -> tuple[tuple[Expr, Expr], tuple[Parameter, ...]]:
-    ((left, first),) = _patterns(inner_type, ())
-    ((right, both),) = _patterns(inner_type, first)
+def _two_variables(inner_type: Type) -> tuple[tuple[Expr, Expr], tuple[Parameter, ...]]:
+    ((left, first),) = _value_patterns(inner_type, ())
+    ((right, both),) = _value_patterns(inner_type, first)
     return (left, right), both
 
 
-def _hull(templates: Iterable[Template]) -> IntType:
+def _integer_parameter_hull(templates: Iterable[Template]) -> IntType:
     """Return the smallest integer type that covers all integer parameters."""
     types = [parameter.type for each in templates for parameter in each.parameters]
     lows = [each.low for each in types if isinstance(each, IntType) and each.low is not None]
@@ -204,62 +215,68 @@ def _hull(templates: Iterable[Template]) -> IntType:
 # Templates from field types
 
 
-def _of_fields(normal: NormalModule) -> Iterator[Template]:
+def _field_templates(normal: NormalModule) -> Iterator[Template]:
     for each in normal.module.fields:
-        yield from _of_place(FieldRead(each.name, old=False, type=each.type), each.type, ())
+        yield from _place_templates(FieldRead(each.name, old=False, type=each.type), each.type, ())
 
 
-def _of_place(place: Expr, type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
+def _place_templates(
+    place: Expr, type_: Type, parameters: tuple[Parameter, ...]
+) -> Iterator[Template]:
     """Yield the templates for `place`, a part of the state indexed by `parameters`."""
     match type_:
         case BoolType():
             yield Template(place, parameters)
         case EnumType() | SortType():
-            for value, extended in _patterns(type_, parameters):
+            for value, extended in _value_patterns(type_, parameters):
                 yield Template(Compare(Relation.EQ, place, value), extended)
         case IntType():
-            for value, extended in _patterns(type_, parameters):
+            for value, extended in _value_patterns(type_, parameters):
                 yield Template(Compare(Relation.EQ, place, value), extended)
                 yield Template(Compare(Relation.LT, place, value), extended)
         case RecordType(fields=fields):
             for name, inner_type in fields:
-                yield from _of_place(Attribute(place, name, inner_type), inner_type, parameters)
+                yield from _place_templates(
+                    Attribute(place, name, inner_type), inner_type, parameters
+                )
         case UnionType():
-            for value, extended in _patterns(type_, parameters):
+            for value, extended in _value_patterns(type_, parameters):
                 yield Template(Compare(Relation.EQ, place, value), extended)
         case SetType(element):
-            for value, extended in _patterns(element, parameters):
+            for value, extended in _value_patterns(element, parameters):
                 yield Template(Membership(value, place), extended)
-            yield from _of_some_element(place, element, parameters)
+            yield from _existential_templates(place, element, parameters)
         case MapType(key, value_type):
-            for key_pattern, extended in _patterns(key, parameters):
+            for key_pattern, extended in _value_patterns(key, parameters):
                 yield Template(Membership(key_pattern, place), extended)
-                yield from _of_place(Lookup(place, key_pattern, value_type), value_type, extended)
+                yield from _place_templates(
+                    Lookup(place, key_pattern, value_type), value_type, extended
+                )
         case ListType(element, max_length):
-            for value, extended in _patterns(element, parameters):
+            for value, extended in _value_patterns(element, parameters):
                 yield Template(Membership(value, place), extended)
-            for index in range(min(max_length or 0, _MOST_PLACES)):
+            for index in range(min(max_length or 0, _MAX_LIST_ITEMS)):
                 longer = Compare(Relation.GT, Size(place), Literal(index, INT))
                 item = Index(place, Literal(index, INT), element)
-                for template in _of_place(item, element, parameters):
+                for template in _place_templates(item, element, parameters):
                     yield Template(And((longer, template.condition)), template.parameters)
-            for length, extended in _patterns(IntType(0, max_length), parameters):
+            for length, extended in _value_patterns(IntType(0, max_length), parameters):
                 yield Template(Compare(Relation.LT, Size(place), length), extended)
         case BagType(element):
-            for value, extended in _patterns(element, parameters):
+            for value, extended in _value_patterns(element, parameters):
                 count = CountOf(place, value)
                 yield Template(Compare(Relation.EQ, count, Literal(0, INT)), extended)
         case _:
             return
 
 
-def _of_some_element(
+def _existential_templates(
     place: Expr, element: Type, outer_parameters: tuple[Parameter, ...]
 ) -> Iterator[Template]:
     """Yield existential templates for a set of records that themselves contain sets."""
     options = element.options if isinstance(element, UnionType) else (element,)
     for record in options:
-        if not isinstance(record, RecordType) or any(_patterns(record, ())):
+        if not isinstance(record, RecordType) or any(_value_patterns(record, ())):
             continue
         name = record.name.lower()
         some = Narrow(Local(name, element), record)
@@ -272,12 +289,12 @@ def _of_some_element(
         extended = outer_parameters
         for part, inner_type in parts:
             if isinstance(inner_type, EnumType | SortType | IntType | BoolType):
-                ((value, extended),) = _patterns(inner_type, extended)
+                ((value, extended),) = _value_patterns(inner_type, extended)
                 conditions.append(Compare(Relation.EQ, part, value))
         variants = [(conditions, extended)]
         for part, inner_type in parts:
             if isinstance(inner_type, SetType):
-                for value, others in _patterns(inner_type.element, extended):
+                for value, others in _value_patterns(inner_type.element, extended):
                     membership = Membership(value, part)
                     variants += [
                         ([*conditions, each], others) for each in (membership, Not(membership))
@@ -288,7 +305,7 @@ def _of_some_element(
             yield Template(Quantified(Quantifier.ANY, body, generators), parameters)
 
 
-def _patterns(type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[_Pattern]:
+def _value_patterns(type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[_Pattern]:
     """Yield patterns that cover `type_`, each with `parameters` extended by its own."""
     match type_:
         case EnumType() | SortType() | IntType() | BoolType():
@@ -302,13 +319,13 @@ def _patterns(type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[_Patte
                 combinations = [
                     ((*values, value), extended)
                     for values, so_far in combinations
-                    for value, extended in _patterns(inner_type, so_far)
+                    for value, extended in _value_patterns(inner_type, so_far)
                 ]
             for values, extended in combinations:
                 yield MakeRecord(values, type_), extended
         case UnionType(options):
             for each in options:
-                yield from _patterns(each, parameters)
+                yield from _value_patterns(each, parameters)
         case _:
             return
 
@@ -316,30 +333,30 @@ def _patterns(type_: Type, parameters: tuple[Parameter, ...]) -> Iterator[_Patte
 # Templates from guards and claims
 
 
-def _of_bodies(normal: NormalModule) -> Iterator[Template]:
+def _guard_and_claim_templates(normal: NormalModule) -> Iterator[Template]:
     for claim in normal.claims:
         if claim.kind is not ClaimKind.ASSUME and not claim.lemma:
-            yield from _of_condition(claim.condition, claim.parameters)
+            yield from _atom_templates(claim.condition, claim.parameters)
     for action in normal.actions:
         for clause in action.clauses:
             if isinstance(clause, Guard):
-                yield from _of_condition(clause.test, action.parameters)
+                yield from _atom_templates(clause.test, action.parameters)
 
 
-def _of_condition(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
+def _atom_templates(condition: Expr, parameters: tuple[Parameter, ...]) -> Iterator[Template]:
     """Yield the atoms of `condition` as templates over the parameters that they read."""
     match condition:
         case And(operands) | Or(operands):
             for each in operands:
-                yield from _of_condition(each, parameters)
+                yield from _atom_templates(each, parameters)
         case Not(operand) | CoverageProbe(operand):
-            yield from _of_condition(operand, parameters)
+            yield from _atom_templates(operand, parameters)
         case Conditional(test, then, otherwise):
             for each in (test, then, otherwise):
-                yield from _of_condition(each, parameters)
+                yield from _atom_templates(each, parameters)
         case Compare(Relation.EQ | Relation.NE, left, right) if isinstance(left.type, BoolType):
-            yield from _of_condition(left, parameters)
-            yield from _of_condition(right, parameters)
+            yield from _atom_templates(left, parameters)
+            yield from _atom_templates(right, parameters)
         case Literal():
             return
         case _:
@@ -350,10 +367,10 @@ def _flatten_record_parameters(
     condition: Expr, parameters: tuple[Parameter, ...]
 ) -> Iterator[Template]:
     """Yield `condition` with each record parameter replaced by one parameter per field."""
-    stripped = rewrite(condition, _unmarked)
-    if any(isinstance(each, _EXCLUDED_NODES) or _is_old(each) for each in walk(stripped)):
+    stripped = rewrite(condition, _strip_probes_and_narrowing)
+    if any(isinstance(each, _EXCLUDED_NODES) or _reads_pre_state(each) for each in walk(stripped)):
         return
-    stripped, members = _without_members(stripped)
+    stripped, members = _abstract_enum_members(stripped)
     parameters = (*parameters, *members)
     free = _free_names(stripped)
     read = [each for each in parameters if each.name in free]
@@ -364,7 +381,7 @@ def _flatten_record_parameters(
         expansions = [
             ({**bindings, parameter.name: value}, extended)
             for bindings, declared in expansions
-            for value, extended in _patterns(parameter.type, declared)
+            for value, extended in _value_patterns(parameter.type, declared)
         ]
     for bindings, declared in expansions:
 
@@ -380,7 +397,7 @@ def _flatten_record_parameters(
         yield Template(rewrite(stripped, substitute), declared)
 
 
-def _without_members(condition: Expr) -> tuple[Expr, tuple[Parameter, ...]]:
+def _abstract_enum_members(condition: Expr) -> tuple[Expr, tuple[Parameter, ...]]:
     """Replace each enum member on the right of a comparison by a new parameter."""
     parameters: dict[Expr, Parameter] = {}
 
@@ -403,7 +420,7 @@ def add_definedness_guards(template: Template, total_maps: Container[Expr]) -> T
     `latest[p] == v` becomes `p in latest and latest[p] == v`.  The dicts in `total_maps` need no
     guard.
     """
-    if any(isinstance(each, _RAISING) for each in walk(template.condition)):
+    if any(isinstance(each, _RAISING_NODES) for each in walk(template.condition)):
         return None
     lookups = [each for each in walk(template.condition) if isinstance(each, Lookup)]
     bound = {
@@ -428,11 +445,11 @@ def add_definedness_guards(template: Template, total_maps: Container[Expr]) -> T
     return Template(And((*guards, *inner)), template.parameters) if guards else None
 
 
-def _unmarked(expr: Expr) -> Expr:
+def _strip_probes_and_narrowing(expr: Expr) -> Expr:
     return expr.operand if isinstance(expr, CoverageProbe | Narrow) else expr
 
 
-def _is_old(node: Node) -> bool:
+def _reads_pre_state(node: Node) -> bool:
     return isinstance(node, FieldRead) and node.old
 
 
@@ -446,7 +463,7 @@ def _free_names(expr: Expr) -> set[str]:
     return {each.name for each in nodes if isinstance(each, Local)} - bound
 
 
-def _named(template: Template) -> Template:
+def _canonicalise_parameters(template: Template) -> Template:
     """Rename the parameters canonically, in order of first use."""
     order = [each.name for each in walk(template.condition) if isinstance(each, Local)]
     used = [name for name in dict.fromkeys(order) if name in {p.name for p in template.parameters}]

@@ -14,28 +14,28 @@ from modelcheck.symbolic.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.symbolic.smt.integers import (
     IntEncoding,
     SymbolicInt,
+    bool_to_int,
     concrete,
-    count,
-    truth_as_number,
+    count_true,
 )
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_all, iff, ite, neg
 from modelcheck.symbolic.values.types import (
-    Counts,
     GuardedUnion,
-    Interval,
-    Nothing,
-    Parts,
     Stream,
-    Struct,
     Symbolic,
+    SymbolicBag,
+    SymbolicBool,
     SymbolicEnum,
     SymbolicList,
     SymbolicMap,
+    SymbolicNone,
+    SymbolicRange,
+    SymbolicRecord,
     SymbolicSet,
-    Truth,
-    in_order,
-    kind,
+    SymbolicTuple,
     lift,
+    sorted_keys,
+    type_tag,
 )
 
 MAX_CASES: Final = 4096
@@ -57,7 +57,7 @@ class Algebra:
 
     numbers: IntEncoding
     atoms: Mapping[str, tuple[Atom, ...]]
-    tick: CancellationCheck = field(default=never_cancel, compare=False)
+    check_cancelled: CancellationCheck = field(default=never_cancel, compare=False)
     """Called between operations, which can be slow on large values."""
     _sizes: dict[Symbolic, SymbolicInt] = field(
         default_factory=dict[Symbolic, SymbolicInt], compare=False
@@ -65,7 +65,7 @@ class Algebra:
     """A cache by identity, since a loop may take the same `len` on every iteration."""
 
     @staticmethod
-    def over(
+    def for_types(
         numbers: IntEncoding,
         named: Iterable[SortType | EnumType],
         check_cancelled: CancellationCheck = never_cancel,
@@ -81,58 +81,60 @@ class Algebra:
 
     def ite(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
         """Encode `then if test else otherwise`."""
-        self.tick()
+        self.check_cancelled()
         if isinstance(test, bool):
             return then if test else otherwise
         if then is otherwise:
             return then
         match [then, otherwise]:  # see NOTE(pairs-in-lists)
-            case Truth(a), Truth(b):
-                return Truth(ite(test, a, b))
+            case SymbolicBool(a), SymbolicBool(b):
+                return SymbolicBool(ite(test, a, b))
             case SymbolicInt() as a, SymbolicInt() as b:
-                return self.numbers.either(test, a, b)
+                return self.numbers.ite(test, a, b)
             case SymbolicEnum(name, a), SymbolicEnum(other, b) if name == other:
-                return SymbolicEnum(name, self.numbers.either(test, a, b))
-            case Nothing(), Nothing():
+                return SymbolicEnum(name, self.numbers.ite(test, a, b))
+            case SymbolicNone(), SymbolicNone():
                 return then
-            case Struct(name, names, a), Struct(_, _, b) if kind(then) == kind(otherwise):
-                return Struct(name, names, self._each(test, a, b))
-            case Parts(a), Parts(b) if len(a) == len(b):
-                return Parts(self._each(test, a, b))
+            case SymbolicRecord(name, names, a), SymbolicRecord(_, _, b) if type_tag(
+                then
+            ) == type_tag(otherwise):
+                return SymbolicRecord(name, names, self._ite_items(test, a, b))
+            case SymbolicTuple(a), SymbolicTuple(b) if len(a) == len(b):
+                return SymbolicTuple(self._ite_items(test, a, b))
             case SymbolicSet(a), SymbolicSet(b):
                 keys = dict.fromkeys((*a, *b))
                 return SymbolicSet(
                     {key: ite(test, a.get(key, False), b.get(key, False)) for key in keys}
                 )
             case SymbolicMap(a), SymbolicMap(b):
-                return self._tables(test, a, b)
+                return self._ite_maps(test, a, b)
             case SymbolicList(a), SymbolicList(b):
-                return self._rows(test, a, b)
-            case Counts(a), Counts(b):
+                return self._ite_lists(test, a, b)
+            case SymbolicBag(a), SymbolicBag(b):
                 keys = dict.fromkeys((*a, *b))
                 zero = concrete(0)
                 pairs = {key: (a.get(key, zero), b.get(key, zero)) for key in keys}
-                return Counts({key: self.numbers.either(test, *pairs[key]) for key in keys})
+                return SymbolicBag({key: self.numbers.ite(test, *pairs[key]) for key in keys})
             case Stream(a), Stream(b):
                 first = tuple((conj(test, present), each) for present, each in a)
                 second = tuple((conj(neg(test), present), each) for present, each in b)
                 return Stream(first + second)
             case _:
-                return self._kinds(test, then, otherwise)
+                return self._ite_unions(test, then, otherwise)
 
-    def _each(
+    def _ite_items(
         self, test: Formula, then: tuple[Symbolic, ...], otherwise: tuple[Symbolic, ...]
     ) -> tuple[Symbolic, ...]:
         pairs = zip(then, otherwise, strict=True)
         return tuple(self.ite(test, left_guard, other) for left_guard, other in pairs)
 
-    def _tables(
+    def _ite_maps(
         self,
         test: Formula,
         then: Mapping[Value, tuple[Formula, Symbolic]],
         otherwise: Mapping[Value, tuple[Formula, Symbolic]],
     ) -> SymbolicMap:
-        absent: tuple[Formula, Symbolic] = (False, Nothing())
+        absent: tuple[Formula, Symbolic] = (False, SymbolicNone())
         merged: dict[Value, tuple[Formula, Symbolic]] = {}
         for key in dict.fromkeys((*then, *otherwise)):
             (left_guard, left_item), (other, right_item) = (
@@ -148,7 +150,7 @@ class Algebra:
                 merged[key] = (ite(test, left_guard, other), self.ite(test, left_item, right_item))
         return SymbolicMap(merged)
 
-    def _rows(
+    def _ite_lists(
         self,
         test: Formula,
         then: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
@@ -166,26 +168,28 @@ class Algebra:
                 (left_guard, left_item), (other, right_item) = then[length], otherwise[length]
                 merged[length] = (
                     ite(test, left_guard, other),
-                    self._each(test, left_item, right_item),
+                    self._ite_items(test, left_item, right_item),
                 )
         return SymbolicList(merged)
 
-    def _kinds(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
+    def _ite_unions(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
         merged: dict[tuple[str, ...], tuple[Formula, Symbolic]] = {}
         for branch, value in ((test, then), (neg(test), otherwise)):
             for guard, option in guarded_alternatives(value):
                 path = conj(branch, guard)
                 if path is False:
                     continue
-                before = merged.get(kind(option))
+                before = merged.get(type_tag(option))
                 if before is None:
-                    merged[kind(option)] = (path, option)
+                    merged[type_tag(option)] = (path, option)
                 else:
                     guards = disj(before[0], path)
-                    merged[kind(option)] = (guards, self.ite(before[0], before[1], option))
+                    merged[type_tag(option)] = (guards, self.ite(before[0], before[1], option))
         return GuardedUnion(tuple(merged.values()))
 
-    def first(self, cases: Iterable[tuple[Formula, Symbolic]], otherwise: Symbolic) -> Symbolic:
+    def first_true_case(
+        self, cases: Iterable[tuple[Formula, Symbolic]], otherwise: Symbolic
+    ) -> Symbolic:
         """Return the value of the first true case, or `otherwise`."""
         result = otherwise
         for test, value in reversed(list(cases)):
@@ -196,7 +200,7 @@ class Algebra:
 
     def equal(self, left: Symbolic, right: Symbolic) -> Formula:
         """Encode `left == right`; records compare as tuples."""
-        self.tick()
+        self.check_cancelled()
         if left is right:
             return True
         match [left, right]:
@@ -206,23 +210,26 @@ class Algebra:
                 )
             case _, GuardedUnion():
                 return self.equal(right, left)
-            case Truth(a), Truth(b):
+            case SymbolicBool(a), SymbolicBool(b):
                 return iff(a, b)
-            case (SymbolicInt() | Truth(), SymbolicInt() | Truth()):
-                return self.numbers.equal(self.number(left), self.number(right))
+            case (SymbolicInt() | SymbolicBool(), SymbolicInt() | SymbolicBool()):
+                return self.numbers.equal(self.to_int(left), self.to_int(right))
             case SymbolicEnum(name, a), SymbolicEnum(other, b):
                 return name == other and self.numbers.equal(a, b)
-            case Nothing(), Nothing():
+            case SymbolicNone(), SymbolicNone():
                 return True
-            case Struct(name), Struct(other) if name != other:
+            case SymbolicRecord(name), SymbolicRecord(other) if name != other:
                 return False
-            case (Struct(parts=a) | Parts(a), Struct(parts=b) | Parts(b)):
+            case (
+                SymbolicRecord(parts=a) | SymbolicTuple(a),
+                SymbolicRecord(parts=b) | SymbolicTuple(b),
+            ):
                 return len(a) == len(b) and conj_all(map(self.equal, a, b))
             case SymbolicSet(a), SymbolicSet(b):
                 keys = dict.fromkeys((*a, *b))
                 return conj_all(iff(a.get(key, False), b.get(key, False)) for key in keys)
             case SymbolicMap(a), SymbolicMap(b):
-                return self._tables_equal(a, b)
+                return self._maps_equal(a, b)
             case SymbolicList(a), SymbolicList(b):
                 return disj_all(
                     conj(left_guard, other, conj_all(map(self.equal, left_item, b[length][1])))
@@ -230,7 +237,7 @@ class Algebra:
                     if length in b
                     for other in (b[length][0],)
                 )
-            case Counts(a), Counts(b):
+            case SymbolicBag(a), SymbolicBag(b):
                 keys, zero = dict.fromkeys((*a, *b)), concrete(0)
                 return conj_all(
                     self.numbers.equal(a.get(key, zero), b.get(key, zero)) for key in keys
@@ -238,7 +245,7 @@ class Algebra:
             case _:
                 return False
 
-    def _tables_equal(
+    def _maps_equal(
         self,
         left: Mapping[Value, tuple[Formula, Symbolic]],
         right: Mapping[Value, tuple[Formula, Symbolic]],
@@ -255,7 +262,7 @@ class Algebra:
                 )
         return conj_all(conjuncts)
 
-    def is_value(self, value: Symbolic, wanted: Value) -> Formula:
+    def equals_concrete(self, value: Symbolic, wanted: Value) -> Formula:
         """Encode equality with a concrete value."""
         return self.equal(value, lift(wanted))
 
@@ -275,33 +282,36 @@ class Algebra:
                     conj(guard, self.less(left, each, or_equal=or_equal))
                     for guard, each in alternatives
                 )
-            case (SymbolicInt() | Truth(), SymbolicInt() | Truth()):
-                return self._before(self.number(left), self.number(right), or_equal=or_equal)
+            case (SymbolicInt() | SymbolicBool(), SymbolicInt() | SymbolicBool()):
+                return self._int_less(self.to_int(left), self.to_int(right), or_equal=or_equal)
             case SymbolicEnum(_, a), SymbolicEnum(_, b):
-                return self._before(a, b, or_equal=or_equal)
-            case (Struct(parts=a) | Parts(a), Struct(parts=b) | Parts(b)):
-                return self._items_before(a, b, or_equal=or_equal)
+                return self._int_less(a, b, or_equal=or_equal)
+            case (
+                SymbolicRecord(parts=a) | SymbolicTuple(a),
+                SymbolicRecord(parts=b) | SymbolicTuple(b),
+            ):
+                return self._tuple_less(a, b, or_equal=or_equal)
             case SymbolicList() as a, SymbolicList() as b:
-                return self._rows_before(a, b, or_equal=or_equal)
+                return self._list_less(a, b, or_equal=or_equal)
             case SymbolicSet(a), SymbolicSet(b):
                 inside = conj_all(disj(neg(a[key]), b.get(key, False)) for key in a)
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
-            case Counts(a), Counts(b):
+            case SymbolicBag(a), SymbolicBag(b):
                 keys, zero = dict.fromkeys((*a, *b)), concrete(0)
                 inside = conj_all(
                     neg(self.numbers.less(b.get(key, zero), a.get(key, zero))) for key in keys
                 )
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
             case _:
-                message = f"ordering {kind(left)[0]} and {kind(right)[0]}"
+                message = f"ordering {type_tag(left)[0]} and {type_tag(right)[0]}"
                 raise EncodingError(message)
 
-    def _before(self, left: SymbolicInt, right: SymbolicInt, *, or_equal: bool) -> Formula:
+    def _int_less(self, left: SymbolicInt, right: SymbolicInt, *, or_equal: bool) -> Formula:
         if or_equal:
             return neg(self.numbers.less(right, left))
         return self.numbers.less(left, right)
 
-    def _items_before(
+    def _tuple_less(
         self, left: tuple[Symbolic, ...], right: tuple[Symbolic, ...], *, or_equal: bool
     ) -> Formula:
         shorter = len(left) < len(right) or (or_equal and len(left) == len(right))
@@ -314,8 +324,8 @@ class Algebra:
             result = disj(conj(neg(is_equal), is_less), conj(is_equal, result))
         return result
 
-    def _rows_before(self, left: SymbolicList, right: SymbolicList, *, or_equal: bool) -> Formula:
-        nowhere: tuple[Formula, Symbolic] = (False, Nothing())
+    def _list_less(self, left: SymbolicList, right: SymbolicList, *, or_equal: bool) -> Formula:
+        nowhere: tuple[Formula, Symbolic] = (False, SymbolicNone())
         places = zip_longest(self.elements(left), self.elements(right), fillvalue=nowhere)
         result: Formula = or_equal
         for (left_guard, left_item), (other, right_item) in reversed(list(places)):
@@ -330,31 +340,31 @@ class Algebra:
 
     # Conversions
 
-    def number(self, value: Symbolic) -> SymbolicInt:
+    def to_int(self, value: Symbolic) -> SymbolicInt:
         """Convert an integer or Boolean value to an integer."""
         match value:
             case SymbolicInt():
                 return value
-            case Truth(formula):
-                return truth_as_number(self.numbers, formula)
+            case SymbolicBool(formula):
+                return bool_to_int(self.numbers, formula)
             case GuardedUnion(alternatives):
-                result = self.number(alternatives[-1][1])
+                result = self.to_int(alternatives[-1][1])
                 for guard, each in reversed(alternatives[:-1]):
-                    result = self.numbers.either(guard, self.number(each), result)
+                    result = self.numbers.ite(guard, self.to_int(each), result)
                 return result
             case _:
-                message = f"{kind(value)[0]} as a number"
+                message = f"{type_tag(value)[0]} as a number"
                 raise EncodingError(message)
 
-    def truth(self, value: Symbolic) -> Formula:
+    def to_formula(self, value: Symbolic) -> Formula:
         """Convert a Boolean value to a formula."""
         match value:
-            case Truth(formula):
+            case SymbolicBool(formula):
                 return formula
             case GuardedUnion(alternatives):
-                return disj_all(conj(guard, self.truth(each)) for guard, each in alternatives)
+                return disj_all(conj(guard, self.to_formula(each)) for guard, each in alternatives)
             case _:
-                message = f"{kind(value)[0]} as True or False"
+                message = f"{type_tag(value)[0]} as True or False"
                 raise EncodingError(message)
 
     # Containers
@@ -370,36 +380,36 @@ class Algebra:
             case SymbolicSet(contents):
                 return tuple(
                     (contents[key], lift(key))
-                    for key in in_order(contents)
+                    for key in sorted_keys(contents)
                     if contents[key] is not False
                 )
             case SymbolicMap(contents):
                 return tuple(
                     (contents[key][0], lift(key))
-                    for key in in_order(contents)
+                    for key in sorted_keys(contents)
                     if contents[key][0] is not False
                 )
-            case Counts(contents):
+            case SymbolicBag(contents):
                 zero = concrete(0)
                 return tuple(
                     (neg(self.numbers.equal(contents[key], zero)), lift(key))
-                    for key in in_order(contents)
+                    for key in sorted_keys(contents)
                 )
             case SymbolicList(contents):
-                return self._row_elements(contents)
+                return self._list_elements(contents)
             case GuardedUnion(alternatives):
                 return tuple(
                     (conj(guard, present), each)
                     for guard, option in alternatives
                     for present, each in self.elements(option)
                 )
-            case Interval(start, stop):
-                return self._interval(start, stop)
+            case SymbolicRange(start, stop):
+                return self._range_elements(start, stop)
             case _:
-                message = f"the elements of {kind(value)[0]}"
+                message = f"the elements of {type_tag(value)[0]}"
                 raise EncodingError(message)
 
-    def _row_elements(
+    def _list_elements(
         self, contents: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
     ) -> tuple[tuple[Formula, Symbolic], ...]:
         elements: list[tuple[Formula, Symbolic]] = []
@@ -411,11 +421,14 @@ class Algebra:
             ]
             *others, (_, last) = longer
             elements.append(
-                (disj_all(has_length for has_length, _ in longer), self.first(others, last))
+                (
+                    disj_all(has_length for has_length, _ in longer),
+                    self.first_true_case(others, last),
+                )
             )
         return tuple(elements)
 
-    def _interval(
+    def _range_elements(
         self, start: SymbolicInt, stop: SymbolicInt
     ) -> tuple[tuple[Formula, Symbolic], ...]:
         if start.low is None or stop.high is None:
@@ -439,39 +452,39 @@ class Algebra:
         """Encode `len(value)`."""
         cached = self._sizes.get(value)
         if cached is None:
-            cached = self._sizes[value] = self._counted(value)
+            cached = self._sizes[value] = self._compute_size(value)
         # Return a new object, so that `len(x) == len(x)` is not folded by identity.  That would
         # change the text of certificates.
         return SymbolicInt(cached.term, cached.low, cached.high)
 
-    def _counted(self, value: Symbolic) -> SymbolicInt:
+    def _compute_size(self, value: Symbolic) -> SymbolicInt:
         match value:
             case SymbolicList(contents):
                 *others, last = contents.items()
                 result = concrete(last[0])
                 for length, (has_length, _) in reversed(others):
-                    result = self.numbers.either(has_length, concrete(length), result)
+                    result = self.numbers.ite(has_length, concrete(length), result)
                 return result
             case _:
-                return count(self.numbers, [present for present, _ in self.elements(value)])
+                return count_true(self.numbers, [present for present, _ in self.elements(value)])
 
     def contains(self, container: Symbolic, element: Symbolic) -> Formula:
         """Encode `element in container`."""
         match container:
             case SymbolicSet(contents):
-                return self._under(element, lambda key: contents.get(key, False), contents)
+                return self._test_key(element, lambda key: contents.get(key, False), contents)
             case SymbolicMap(entries):
-                absent: tuple[Formula, Symbolic] = (False, Nothing())
-                return self._under(element, lambda key: entries.get(key, absent)[0], entries)
-            case Counts(counts):
+                absent: tuple[Formula, Symbolic] = (False, SymbolicNone())
+                return self._test_key(element, lambda key: entries.get(key, absent)[0], entries)
+            case SymbolicBag(counts):
                 zero = concrete(0)
-                return self._under(
+                return self._test_key(
                     element,
                     lambda key: neg(self.numbers.equal(counts.get(key, zero), zero)),
                     counts,
                 )
-            case Interval(start, stop):
-                number = self.number(element)
+            case SymbolicRange(start, stop):
+                number = self.to_int(element)
                 return conj(neg(self.numbers.less(number, start)), self.numbers.less(number, stop))
             case GuardedUnion(alternatives):
                 return disj_all(
@@ -483,43 +496,47 @@ class Algebra:
                     for present, each in self.elements(container)
                 )
 
-    def _under(
+    def _test_key(
         self,
         element: Symbolic,
         test: Callable[[Value], Formula],
         keys: Mapping[Value, object],
     ) -> Formula:
-        constant = self.constant(element)
+        constant = self.try_concrete(element)
         if constant is not None:
             return test(constant[0])
-        return disj_all(conj(self.is_value(element, key), test(key)) for key in keys)
+        return disj_all(conj(self.equals_concrete(element, key), test(key)) for key in keys)
 
-    def constant(self, value: Symbolic) -> tuple[Value] | None:
+    def try_concrete(self, value: Symbolic) -> tuple[Value] | None:
         """Return a fully concrete value in a 1-tuple, since it may be `None`; else `None`."""
         match value:
-            case Truth(bool() as formula):
+            case SymbolicBool(bool() as formula):
                 return (formula,)
             case SymbolicInt():
-                return None if value.known is None else (value.known,)
+                return None if value.concrete_value is None else (value.concrete_value,)
             case SymbolicEnum(type_name, index):
-                return None if index.known is None else (self.atoms[type_name][index.known],)
-            case Nothing():
+                return (
+                    None
+                    if index.concrete_value is None
+                    else (self.atoms[type_name][index.concrete_value],)
+                )
+            case SymbolicNone():
                 return (None,)
-            case Struct(type_name, names, parts):
-                concrete_parts = [self.constant(part) for part in parts]
+            case SymbolicRecord(type_name, names, parts):
+                concrete_parts = [self.try_concrete(part) for part in parts]
                 values = tuple(each[0] for each in concrete_parts if each is not None)
                 return (
                     (Record(type_name, names, values),)
                     if len(values) == len(concrete_parts)
                     else None
                 )
-            case SymbolicSet() | SymbolicMap() | SymbolicList() | Counts():
-                return self._known_container(value)
+            case SymbolicSet() | SymbolicMap() | SymbolicList() | SymbolicBag():
+                return self._try_concrete_container(value)
             case _:
                 return None
 
-    def _known_container(
-        self, value: SymbolicSet | SymbolicMap | SymbolicList | Counts
+    def _try_concrete_container(
+        self, value: SymbolicSet | SymbolicMap | SymbolicList | SymbolicBag
     ) -> tuple[Value] | None:
         match value:
             case SymbolicSet(contents):
@@ -527,7 +544,7 @@ class Algebra:
                     return (frozenset(key for key, is_present in contents.items() if is_present),)
             case SymbolicMap(contents):
                 items = {
-                    key: self.constant(each)
+                    key: self.try_concrete(each)
                     for key, (is_present, each) in contents.items()
                     if is_present is True
                 }
@@ -537,12 +554,14 @@ class Algebra:
             case SymbolicList(contents):
                 certain = [items for has_length, items in contents.values() if has_length is True]
                 if certain:
-                    concrete_parts = [self.constant(each) for each in certain[0]]
+                    concrete_parts = [self.try_concrete(each) for each in certain[0]]
                     values = tuple(each[0] for each in concrete_parts if each is not None)
                     return (values,) if len(values) == len(concrete_parts) else None
-            case Counts(contents):
-                if all(each.known is not None for each in contents.values()):
-                    return (BagValue((key, each.known or 0) for key, each in contents.items()),)
+            case SymbolicBag(contents):
+                if all(each.concrete_value is not None for each in contents.values()):
+                    return (
+                        BagValue((key, each.concrete_value or 0) for key, each in contents.items()),
+                    )
         return None
 
 

@@ -10,18 +10,18 @@ from modelcheck.symbolic.smt.integers import SymbolicInt, concrete
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.symbolic.values.algebra import MAX_CASES, Algebra, EncodingError
 from modelcheck.symbolic.values.types import (
-    Counts,
     GuardedUnion,
-    Nothing,
-    Parts,
-    Struct,
     Symbolic,
+    SymbolicBag,
+    SymbolicBool,
     SymbolicEnum,
     SymbolicList,
     SymbolicMap,
+    SymbolicNone,
+    SymbolicRecord,
     SymbolicSet,
-    Truth,
-    kind,
+    SymbolicTuple,
+    type_tag,
 )
 
 
@@ -30,16 +30,16 @@ def case_split(value: Symbolic, algebra: Algebra) -> list[tuple[Formula, Value]]
 
     Raises: `EncodingError` if there are more than `MAX_CASES`.
     """
-    cases = list(_cases(value, algebra))
+    cases = list(_enumerate_cases(value, algebra))
     if len(cases) > MAX_CASES:
         message = f"a value with more than {MAX_CASES} cases"
         raise EncodingError(message)
     return cases
 
 
-def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
+def _enumerate_cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
     match value:
-        case Truth(formula):
+        case SymbolicBool(formula):
             cases = _bool_cases(formula)
         case SymbolicInt(low=int() as low, high=int() as high) if high - low <= MAX_CASES:
             numbers = range(low, high + 1)
@@ -49,41 +49,41 @@ def _cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]
                 (algebra.numbers.equal(index, concrete(position)), atom)
                 for position, atom in enumerate(algebra.atoms[type_name])
             ]
-        case Nothing():
+        case SymbolicNone():
             cases = [(True, None)]
-        case Struct(type_name, names, parts):
+        case SymbolicRecord(type_name, names, parts):
             cases = [
                 (guard, Record(type_name, names, values))
-                for guard, values in _products(parts, algebra)
+                for guard, values in _tuple_cases(parts, algebra)
             ]
-        case Parts(items):
-            cases = [(guard, values) for guard, values in _products(items, algebra)]
+        case SymbolicTuple(items):
+            cases = [(guard, values) for guard, values in _tuple_cases(items, algebra)]
         case GuardedUnion(alternatives):
             cases = [
                 (conj(guard, inner), each)
                 for guard, option in alternatives
-                for inner, each in _cases(option, algebra)
+                for inner, each in _enumerate_cases(option, algebra)
             ]
         case SymbolicSet(contents):
-            cases = _sets(contents)
+            cases = _set_cases(contents)
         case SymbolicMap(contents):
-            cases = _maps(contents, algebra)
+            cases = _map_cases(contents, algebra)
         case SymbolicList(contents):
             cases = [
                 (conj(has_length, guard), values)
                 for has_length, items in contents.values()
-                for guard, values in _products(items, algebra)
+                for guard, values in _tuple_cases(items, algebra)
             ]
-        case Counts(contents):
+        case SymbolicBag(contents):
             cases = [
                 (
                     guard,
                     BagValue(zip(contents, (n for n in values if isinstance(n, int)), strict=True)),
                 )
-                for guard, values in _products(tuple(contents.values()), algebra)
+                for guard, values in _tuple_cases(tuple(contents.values()), algebra)
             ]
         case _:
-            message = f"the cases of {kind(value)[0]}"
+            message = f"the cases of {type_tag(value)[0]}"
             raise EncodingError(message)
     return [(guard, each) for guard, each in cases if guard is not False]
 
@@ -92,7 +92,7 @@ def _bool_cases(formula: Formula) -> list[tuple[Formula, Value]]:
     return [(neg(formula), False), (formula, True)]
 
 
-def _products(
+def _tuple_cases(
     parts: tuple[Symbolic, ...], algebra: Algebra
 ) -> Iterable[tuple[Formula, tuple[Value, ...]]]:
     per_item = [case_split(part, algebra) for part in parts]
@@ -103,7 +103,7 @@ def _products(
             yield guard, tuple(value for _, value in chosen)
 
 
-def _sets(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
+def _set_cases(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
     branches = [_bool_cases(each) for each in contents.values()]
     lists = [list(branch) for branch in branches]
     _check_case_limit(map(len, lists))
@@ -116,7 +116,7 @@ def _sets(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
     ]
 
 
-def _maps(
+def _map_cases(
     contents: Mapping[Value, tuple[Formula, Symbolic]], algebra: Algebra
 ) -> list[tuple[Formula, Value]]:
     lists: list[list[tuple[Formula, tuple[tuple[Value, Value], ...]]]] = []

@@ -8,7 +8,7 @@ from itertools import combinations
 from modelcheck.ir.expr import BagOp, SetOp
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
 from modelcheck.ir.values import Value
-from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, count
+from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, count_true
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_all, ite, neg
 from modelcheck.symbolic.values.algebra import (
     MAX_CASES,
@@ -17,26 +17,26 @@ from modelcheck.symbolic.values.algebra import (
     guarded_alternatives,
 )
 from modelcheck.symbolic.values.case_splitting import case_split
-from modelcheck.symbolic.values.lists import item, make_list, with_item, without_item
+from modelcheck.symbolic.values.lists import delete_item, get_item, make_list, set_item
 from modelcheck.symbolic.values.types import (
-    Counts,
     PartialValue,
-    Parts,
     Stream,
-    Struct,
     Symbolic,
+    SymbolicBag,
     SymbolicList,
     SymbolicMap,
+    SymbolicRecord,
     SymbolicSet,
-    kind,
+    SymbolicTuple,
     lift,
+    type_tag,
 )
 
 
 def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
     """Return the items of a tuple or record, or of a union of them."""
     match value:
-        case Struct(parts=parts) | Parts(parts):
+        case SymbolicRecord(parts=parts) | SymbolicTuple(parts):
             return parts
         case _:
             alternatives = guarded_alternatives(value)
@@ -46,89 +46,99 @@ def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
                 if len(alternatives) > 1
             ]
             if len({len(parts) for _, parts in unpacked}) != 1:
-                message = f"unpacking {kind(value)[0]}"
+                message = f"unpacking {type_tag(value)[0]}"
                 raise EncodingError(message)
             columns = zip(*(parts for _, parts in unpacked), strict=True)
             guards = [guard for guard, _ in unpacked]
             return tuple(
-                algebra.first(zip(guards[:-1], column[:-1], strict=True), column[-1])
+                algebra.first_true_case(zip(guards[:-1], column[:-1], strict=True), column[-1])
                 for column in columns
             )
 
 
-def attribute(value: Symbolic, name: str, algebra: Algebra) -> PartialValue:
+def get_attribute(value: Symbolic, name: str, algebra: Algebra) -> PartialValue:
     """Encode the record access `value.name`."""
     having = [
         (guard, each.parts[each.names.index(name)])
         for guard, each in guarded_alternatives(value)
-        if isinstance(each, Struct) and name in each.names
+        if isinstance(each, SymbolicRecord) and name in each.names
     ]
     if not having:
-        message = f"{kind(value)[0]}.{name}"
+        message = f"{type_tag(value)[0]}.{name}"
         raise EncodingError(message)
     *others, (_, last) = having
-    return PartialValue(algebra.first(others, last), neg(disj_all(guard for guard, _ in having)))
+    return PartialValue(
+        algebra.first_true_case(others, last), neg(disj_all(guard for guard, _ in having))
+    )
 
 
 def lookup(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
     """Encode `container[key]` for a map, list or bag."""
     match container:
         case SymbolicMap(contents):
-            return _entry(contents, key, algebra)
-        case Counts(contents):
-            return PartialValue(_count_under(contents, key, algebra))
+            return _lookup_in_map(contents, key, algebra)
+        case SymbolicBag(contents):
+            return PartialValue(_lookup_in_bag(contents, key, algebra))
         case SymbolicList(contents):
-            return item(contents, algebra.number(key), algebra)
+            return get_item(contents, algebra.to_int(key), algebra)
         case _:
             results = [
                 (guard, lookup(each, key, algebra))
                 for guard, each in _union_alternatives(container)
             ]
-            fault = disj_all(conj(guard, each.fault) for guard, each in results)
-            *others, (_, last) = [each for each in results if each[1].fault is not True] or results
+            fault = disj_all(conj(guard, each.error_condition) for guard, each in results)
+            *others, (_, last) = [
+                each for each in results if each[1].error_condition is not True
+            ] or results
             return PartialValue(
-                algebra.first([(g, each.value) for g, each in others], last.value), fault
+                algebra.first_true_case([(g, each.value) for g, each in others], last.value), fault
             )
 
 
-def get(container: Symbolic, key: Symbolic, default: Symbolic, algebra: Algebra) -> Symbolic:
+def get_or_default(
+    container: Symbolic, key: Symbolic, default: Symbolic, algebra: Algebra
+) -> Symbolic:
     """Encode `container.get(key, default)` for a map."""
     if isinstance(container, SymbolicMap):
-        return algebra.first(_entries(container.of, key, algebra), default)
+        return algebra.first_true_case(_matching_entries(container.entries, key, algebra), default)
     cases = [
-        (guard, get(each, key, default, algebra)) for guard, each in _union_alternatives(container)
+        (guard, get_or_default(each, key, default, algebra))
+        for guard, each in _union_alternatives(container)
     ]
-    return algebra.first(cases[:-1], cases[-1][1])
+    return algebra.first_true_case(cases[:-1], cases[-1][1])
 
 
-def _entry(
+def _lookup_in_map(
     contents: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
 ) -> PartialValue:
-    entries = _entries(contents, key, algebra)
+    entries = _matching_entries(contents, key, algebra)
     if not entries:
-        return PartialValue(Parts(()), fault=True)
+        return PartialValue(SymbolicTuple(()), error_condition=True)
     *others, (_, last) = entries
-    return PartialValue(algebra.first(others, last), neg(disj_all(test for test, _ in entries)))
+    return PartialValue(
+        algebra.first_true_case(others, last), neg(disj_all(test for test, _ in entries))
+    )
 
 
-def _entries(
+def _matching_entries(
     contents: Mapping[Value, tuple[Formula, Symbolic]], key: Symbolic, algebra: Algebra
 ) -> list[tuple[Formula, Symbolic]]:
     """Return the values that may be stored under `key`, each with its condition."""
-    constant = algebra.constant(key)
+    constant = algebra.try_concrete(key)
     wanted = contents if constant is None else [each for each in constant if each in contents]
     results = [
-        (conj(algebra.is_value(key, each), contents[each][0]), contents[each][1]) for each in wanted
+        (conj(algebra.equals_concrete(key, each), contents[each][0]), contents[each][1])
+        for each in wanted
     ]
     return [(test, value) for test, value in results if test is not False]
 
 
-def _count_under(
+def _lookup_in_bag(
     contents: Mapping[Value, SymbolicInt], key: Symbolic, algebra: Algebra
 ) -> SymbolicInt:
     result = concrete(0)
     for each, number in contents.items():
-        result = algebra.numbers.either(algebra.is_value(key, each), number, result)
+        result = algebra.numbers.ite(algebra.equals_concrete(key, each), number, result)
     return result
 
 
@@ -136,18 +146,20 @@ def store(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra)
     """Return the map, list or bag after `container[key] = value`."""
     match container:
         case SymbolicMap(contents):
-            return PartialValue(_with_entry(contents, key, value, algebra, under=True))
-        case Counts(contents):
+            return PartialValue(_with_entry(contents, key, value, algebra, condition=True))
+        case SymbolicBag(contents):
             counts = dict(contents)
-            number = algebra.number(value)
+            number = algebra.to_int(value)
             for test, each in case_split(key, algebra):
                 before = counts.get(each, concrete(0))
-                counts[each] = algebra.numbers.either(test, number, before)
-            return PartialValue(Counts(counts))
+                counts[each] = algebra.numbers.ite(test, number, before)
+            return PartialValue(SymbolicBag(counts))
         case SymbolicList(contents):
-            return with_item(contents, algebra.number(key), value, algebra)
+            return set_item(contents, algebra.to_int(key), value, algebra)
         case _:
-            return _of_each(container, lambda each: store(each, key, value, algebra), algebra)
+            return _map_over_union(
+                container, lambda each: store(each, key, value, algebra), algebra
+            )
 
 
 def _with_entry(
@@ -156,12 +168,12 @@ def _with_entry(
     value: Symbolic,
     algebra: Algebra,
     *,
-    under: Formula,
+    condition: Formula,
 ) -> SymbolicMap:
     """Return the map with `key` set to `value` if `condition` holds."""
     merged = dict(contents)
     for is_key, each in case_split(key, algebra):
-        test = conj(under, is_key)
+        test = conj(condition, is_key)
         present, before = merged.get(each, (False, value))
         updated = value if present is False else algebra.ite(test, value, before)
         if test is not False:
@@ -169,32 +181,32 @@ def _with_entry(
     return SymbolicMap(merged)
 
 
-def removed(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
+def remove_key(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialValue:
     """Return the container without a member, key or index."""
     match container:
         case SymbolicSet(contents):
             fault = neg(algebra.contains(container, key))
             remaining = {
-                each: conj(present, neg(algebra.is_value(key, each)))
+                each: conj(present, neg(algebra.equals_concrete(key, each)))
                 for each, present in contents.items()
             }
             return PartialValue(SymbolicSet(remaining), fault)
         case SymbolicMap(contents):
             fault = neg(algebra.contains(container, key))
             entries = {
-                each: (conj(present, neg(algebra.is_value(key, each))), value)
+                each: (conj(present, neg(algebra.equals_concrete(key, each))), value)
                 for each, (present, value) in contents.items()
             }
             return PartialValue(SymbolicMap(entries), fault)
         case SymbolicList(contents):
-            return without_item(contents, algebra.number(key), algebra)
+            return delete_item(contents, algebra.to_int(key), algebra)
         case _:
-            return _of_each(container, lambda each: removed(each, key, algebra), algebra)
+            return _map_over_union(container, lambda each: remove_key(each, key, algebra), algebra)
 
 
 def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> SymbolicSet:
     """Encode `left op right` for sets."""
-    left_contents, right_contents = _members(left), _members(right)
+    left_contents, right_contents = _set_members(left), _set_members(right)
     result: dict[Value, Formula] = {}
     for key in dict.fromkeys((*left_contents, *right_contents)):
         a, b = left_contents.get(key, False), right_contents.get(key, False)
@@ -210,19 +222,19 @@ def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> SymbolicSet:
     return SymbolicSet({key: present for key, present in result.items() if present is not False})
 
 
-def _members(value: Symbolic) -> Mapping[Value, Formula]:
+def _set_members(value: Symbolic) -> Mapping[Value, Formula]:
     if isinstance(value, SymbolicSet):
-        return value.of
+        return value.members
     merged: dict[Value, Formula] = {}
     for guard, each in _union_alternatives(value):
-        for key, present in _members(each).items():
+        for key, present in _set_members(each).items():
             merged[key] = disj(merged.get(key, False), conj(guard, present))
     return merged
 
 
-def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> Counts:
+def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> SymbolicBag:
     """Encode `left op right` for bags; only `update` keeps negative counts."""
-    left_contents, right_contents = _counts(left), _counts(right)
+    left_contents, right_contents = _bag_counts(left), _bag_counts(right)
     numbers, zero = algebra.numbers, concrete(0)
     result: dict[Value, SymbolicInt] = {}
     for key in dict.fromkeys((*left_contents, *right_contents)):
@@ -233,27 +245,27 @@ def bag_operation(op: BagOp, left: Symbolic, right: Symbolic, algebra: Algebra) 
             case BagOp.DIFFERENCE:
                 combined = numbers.minus(a, b)
             case BagOp.MAXIMUM:
-                combined = numbers.either(numbers.less(a, b), b, a)
+                combined = numbers.ite(numbers.less(a, b), b, a)
             case BagOp.MINIMUM:
-                combined = numbers.either(numbers.less(b, a), b, a)
+                combined = numbers.ite(numbers.less(b, a), b, a)
         if op is not BagOp.UPDATE:
-            combined = numbers.either(numbers.less(combined, zero), zero, combined)
+            combined = numbers.ite(numbers.less(combined, zero), zero, combined)
         result[key] = combined
-    return Counts(result)
+    return SymbolicBag(result)
 
 
-def _counts(value: Symbolic) -> Mapping[Value, SymbolicInt]:
-    if isinstance(value, Counts):
-        return value.of
-    message = f"{kind(value)[0]} as a bag"
+def _bag_counts(value: Symbolic) -> Mapping[Value, SymbolicInt]:
+    if isinstance(value, SymbolicBag):
+        return value.counts
+    message = f"{type_tag(value)[0]} as a bag"
     raise EncodingError(message)
 
 
 def merge_maps(left: Symbolic, right: Symbolic, algebra: Algebra) -> SymbolicMap:
     """Encode `left | right` for maps."""
     result = as_map(left)
-    for key, (present, value) in as_map(right).of.items():
-        result = _with_entry(result.of, lift(key), value, algebra, under=present)
+    for key, (present, value) in as_map(right).entries.items():
+        result = _with_entry(result.entries, lift(key), value, algebra, condition=present)
     return result
 
 
@@ -261,7 +273,7 @@ def as_map(value: Symbolic) -> SymbolicMap:
     """Return `value`, which must be a map; otherwise raise `EncodingError`."""
     if isinstance(value, SymbolicMap):
         return value
-    message = f"{kind(value)[0]} as a dict"
+    message = f"{type_tag(value)[0]} as a dict"
     raise EncodingError(message)
 
 
@@ -269,11 +281,11 @@ def make_map(entries: list[tuple[Formula, Symbolic, Symbolic]], algebra: Algebra
     """Build a map from guarded entries; the last of equal keys wins."""
     result = SymbolicMap({})
     for guard, key, value in entries:
-        result = _with_entry(result.of, key, value, algebra, under=guard)
+        result = _with_entry(result.entries, key, value, algebra, condition=guard)
     return result
 
 
-def set_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicSet:
+def make_set(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicSet:
     """Build a set from guarded elements."""
     conditions: dict[Value, list[Formula]] = {}
     for guard, element in elements:
@@ -283,32 +295,34 @@ def set_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Symbol
     return SymbolicSet({value: test for value, test in merged.items() if test is not False})
 
 
-def bag_of(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> Counts:
+def make_bag(elements: list[tuple[Formula, Symbolic]], algebra: Algebra) -> SymbolicBag:
     """Build a bag from guarded elements."""
     conditions: dict[Value, list[Formula]] = {}
     for guard, element in elements:
         for test, value in case_split(element, algebra):
             conditions.setdefault(value, []).append(conj(guard, test))
-    return Counts({value: count(algebra.numbers, tests) for value, tests in conditions.items()})
+    return SymbolicBag(
+        {value: count_true(algebra.numbers, tests) for value, tests in conditions.items()}
+    )
 
 
-def count_of(container: Symbolic, element: Symbolic, algebra: Algebra) -> SymbolicInt:
+def count_occurrences(container: Symbolic, element: Symbolic, algebra: Algebra) -> SymbolicInt:
     """Count the occurrences of `element` in a list or bag."""
-    if isinstance(container, Counts):
-        return _count_under(container.of, element, algebra)
+    if isinstance(container, SymbolicBag):
+        return _lookup_in_bag(container.counts, element, algebra)
     items = algebra.elements(container)
     tests = [conj(guard, algebra.equal(item, element)) for guard, item in items]
-    return count(algebra.numbers, tests)
+    return count_true(algebra.numbers, tests)
 
 
-def subsets(
+def enumerate_subsets(
     elements: tuple[tuple[Formula, Symbolic], ...],
     minimum: SymbolicInt,
     maximum: SymbolicInt | None,
     algebra: Algebra,
 ) -> Stream:
     """Enumerate the subsets of concrete elements, each guarded by presence and size."""
-    members = _distinct(elements, algebra)
+    members = _distinct_elements(elements, algebra)
     if (1 << min(len(members), 64)) > MAX_CASES:
         message = f"the subsets of {len(members)} elements"
         raise EncodingError(message)
@@ -326,7 +340,7 @@ def subsets(
     return Stream(tuple((guard, each) for guard, each in results if guard is not False))
 
 
-def _distinct(
+def _distinct_elements(
     elements: tuple[tuple[Formula, Symbolic], ...], algebra: Algebra
 ) -> Mapping[Value, Formula]:
     """Return each distinct element's presence condition, in order of first occurrence.
@@ -335,7 +349,7 @@ def _distinct(
     """
     presence: dict[Value, Formula] = {}
     for guard, element in elements:
-        value = algebra.constant(element)
+        value = algebra.try_concrete(element)
         if value is None or presence.get(value[0], True) is not True:
             message = "the subsets of symbolic elements"
             raise EncodingError(message)
@@ -343,7 +357,7 @@ def _distinct(
     return presence
 
 
-def converted(
+def convert_collection(
     value: Symbolic, type_: SetType | ListType | MapType | BagType, algebra: Algebra
 ) -> Symbolic:
     """Encode `set(value)`, `list(value)`, `dict(value)` or `Counter(value)`, by `type_`."""
@@ -351,23 +365,23 @@ def converted(
         case SetType():
             if isinstance(value, SymbolicSet):
                 return value
-            return set_of(list(algebra.elements(value)), algebra)
+            return make_set(list(algebra.elements(value)), algebra)
         case ListType():
             if isinstance(value, SymbolicList):
                 return value
             return make_list(list(algebra.elements(value)), algebra)
         case BagType():
-            if isinstance(value, Counts):
+            if isinstance(value, SymbolicBag):
                 return value
             if isinstance(value, SymbolicMap):
                 zero = concrete(0)
-                return Counts(
+                return SymbolicBag(
                     {
-                        key: algebra.numbers.either(present, algebra.number(each), zero)
-                        for key, (present, each) in value.of.items()
+                        key: algebra.numbers.ite(present, algebra.to_int(each), zero)
+                        for key, (present, each) in value.entries.items()
                     }
                 )
-            return bag_of(list(algebra.elements(value)), algebra)
+            return make_bag(list(algebra.elements(value)), algebra)
         case MapType():
             if isinstance(value, SymbolicMap):
                 return value
@@ -382,17 +396,17 @@ def _union_alternatives(value: Symbolic) -> tuple[tuple[Formula, Symbolic], ...]
     """Return the alternatives of a union; raise `EncodingError` for any other value."""
     results = guarded_alternatives(value)
     if len(results) == 1:
-        message = f"{kind(value)[0]} as a container"
+        message = f"{type_tag(value)[0]} as a container"
         raise EncodingError(message)
     return results
 
 
-def _of_each(
+def _map_over_union(
     value: Symbolic, make: Callable[[Symbolic], PartialValue], algebra: Algebra
 ) -> PartialValue:
     results = [(guard, make(each)) for guard, each in _union_alternatives(value)]
     *others, (_, last) = results
-    fault = disj_all(conj(guard, each.fault) for guard, each in results)
+    fault = disj_all(conj(guard, each.error_condition) for guard, each in results)
     return PartialValue(
-        algebra.first([(guard, each.value) for guard, each in others], last.value), fault
+        algebra.first_true_case([(guard, each.value) for guard, each in others], last.value), fault
     )

@@ -31,22 +31,22 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
 from modelcheck.semantics.interpreter.domains import enumerate_type
-from modelcheck.symbolic.smt.integers import SymbolicInt, at_most, concrete
+from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, less_or_equal
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj_all, ite, neg
 from modelcheck.symbolic.values.algebra import Algebra, EncodingError, guarded_alternatives
 from modelcheck.symbolic.values.types import (
-    Counts,
-    Nothing,
-    Struct,
     Symbolic,
+    SymbolicBag,
+    SymbolicBool,
     SymbolicEnum,
     SymbolicList,
     SymbolicMap,
+    SymbolicNone,
+    SymbolicRecord,
     SymbolicSet,
-    Truth,
 )
 
-MOST_KEYS: Final = 4096
+MAX_KEYS: Final = 4096
 """The largest domain allowed for set elements and map keys."""
 
 
@@ -73,14 +73,14 @@ LeafTerm: TypeAlias = Formula | SymbolicInt
 """The content of a leaf: a formula or an integer."""
 
 
-def leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
+def type_leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
     """Return the uniquely named leaves of a variable `name` of type `type_`.
 
     Raises: `EncodingError` if the type has too many keys or is not a valid field type.
     """
     result: list[Leaf] = []
     occurrences: Counter[str] = Counter()
-    for each in _leaves(type_, name):
+    for each in _generate_leaves(type_, name):
         # Members of two enums may print the same; see NOTE(constants-by-name).
         occurrences[each.name] += 1
         occurrence = occurrences[each.name]
@@ -90,7 +90,7 @@ def leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
     return tuple(result)
 
 
-def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
+def _generate_leaves(type_: Type, name: str) -> Iterator[Leaf]:
     match type_:
         case BoolType():
             yield BoolLeaf(name)
@@ -102,24 +102,24 @@ def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
             yield IntLeaf(name, 0, cardinality(type_) - 1)
         case RecordType(fields=fields):
             for part, inner_type in fields:
-                yield from _leaves(inner_type, f"{name}.{part}")
+                yield from _generate_leaves(inner_type, f"{name}.{part}")
         case UnionType(kinds):
             yield IntLeaf(f"kind of {name}", 0, len(kinds) - 1)
             for each in kinds:
-                yield from _leaves(each, f"{name} as {show_type(each)}")
+                yield from _generate_leaves(each, f"{name} as {show_type(each)}")
         case SetType(element):
-            for key in keys(element):
+            for key in key_domain(element):
                 yield BoolLeaf(f"{format_value(key)} in {name}")
         case MapType(inner_type, value_type):
-            for key in keys(inner_type):
+            for key in key_domain(inner_type):
                 yield BoolLeaf(f"{format_value(key)} in {name}")
-                yield from _leaves(value_type, f"{name}[{format_value(key)}]")
+                yield from _generate_leaves(value_type, f"{name}[{format_value(key)}]")
         case ListType(element, int(capacity)):
             yield IntLeaf(f"len({name})", 0, capacity)
             for position in range(capacity):
-                yield from _leaves(element, f"{name}[{position}]")
+                yield from _generate_leaves(element, f"{name}[{position}]")
         case BagType(element, int(capacity)):
-            for key in keys(element):
+            for key in key_domain(element):
                 yield IntLeaf(f"{name}[{format_value(key)}]", 0, capacity)
         case _:
             message = f"a field of type {show_type(type_)}"
@@ -127,46 +127,53 @@ def _leaves(type_: Type, name: str) -> Iterator[Leaf]:
 
 
 @cache
-def keys(type_: Type) -> tuple[Value, ...]:
+def key_domain(type_: Type) -> tuple[Value, ...]:
     """Return all values of a type, in canonical order.
 
     Raises: `EncodingError` if there are more than `MAX_KEYS`.
     """
-    if cardinality(type_) > MOST_KEYS:
-        message = f"a set or dict over {show_type(type_)}, which has more than {MOST_KEYS} values"
+    if cardinality(type_) > MAX_KEYS:
+        message = f"a set or dict over {show_type(type_)}, which has more than {MAX_KEYS} values"
         raise EncodingError(message)
-    return tuple(sorted_canonically(_values(type_)))
+    return tuple(sorted_canonically(_enumerate_values(type_)))
 
 
-def _values(type_: Type) -> Iterable[Value]:
+def _enumerate_values(type_: Type) -> Iterable[Value]:
     match type_:
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            parts = product(*(_values(inner_type) for _, inner_type in fields))
+            parts = product(*(_enumerate_values(inner_type) for _, inner_type in fields))
             return (Record(name, names, each) for each in parts)
         case UnionType(kinds):
-            return (value for each in kinds for value in _values(each))
+            return (value for each in kinds for value in _enumerate_values(each))
         case SetType(element):
-            chosen = _choices(dict.fromkeys(keys(element), (True,)))
+            chosen = _partial_assignments(dict.fromkeys(key_domain(element), (True,)))
             return (frozenset(key for key, _ in each) for each in chosen)
         case MapType(inner_type, value_type):
-            return map(MapValue, _choices({key: _values(value_type) for key in keys(inner_type)}))
+            return map(
+                MapValue,
+                _partial_assignments(
+                    {key: _enumerate_values(value_type) for key in key_domain(inner_type)}
+                ),
+            )
         case ListType(element, int(capacity)):
-            domain = tuple(_values(element))
+            domain = tuple(_enumerate_values(element))
             return (
                 each for length in range(capacity + 1) for each in product(domain, repeat=length)
             )
         case BagType(element, int(capacity)):
             counts = (
                 [(key, count) for key, count in each if isinstance(count, int)]
-                for each in _choices({key: range(1, capacity + 1) for key in keys(element)})
+                for each in _partial_assignments(
+                    {key: range(1, capacity + 1) for key in key_domain(element)}
+                )
             )
             return map(BagValue, counts)
         case _:
             return enumerate_type(type_)
 
 
-def _choices(
+def _partial_assignments(
     candidates: Mapping[Value, Iterable[Value]],
 ) -> Iterator[tuple[tuple[Value, Value], ...]]:
     """Yield every partial assignment of the candidate values to their keys."""
@@ -181,23 +188,23 @@ class Origin:
 
     value: Symbolic
     type: Type
-    pieces: tuple[LeafTerm, ...]
-    there: Formula
+    leaf_values: tuple[LeafTerm, ...]
+    presence: Formula
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Origins:
     """Maps values, by identity, to their leaves, so that writing one back changes nothing."""
 
-    of: dict[int, Origin] = field(default_factory=dict[int, Origin])
+    by_id: dict[int, Origin] = field(default_factory=dict[int, Origin])
 
-    def note(self, origin: Origin) -> None:
+    def record(self, origin: Origin) -> None:
         """Record an origin."""
-        self.of[id(origin.value)] = origin  # pins the value, so its id stays unique
+        self.by_id[id(origin.value)] = origin  # pins the value, so its id stays unique
 
     def find(self, type_: Type, value: Symbolic) -> Origin | None:
         """Return the origin of `value` if it was read as a `type_`."""
-        origin = self.of.get(id(value))
+        origin = self.by_id.get(id(value))
         return origin if origin is not None and origin.type == type_ else None
 
 
@@ -210,30 +217,30 @@ def unflatten(
 ) -> Symbolic:
     """Read a value of `type_` from the next leaves, recording its parts in `origins`."""
 
-    def inner(inner_type: Type, *, there: Formula) -> Symbolic:
+    def inner(inner_type: Type, *, present: Formula) -> Symbolic:
         if origins is None:
             return unflatten(inner_type, leaf_values, algebra)
-        own_leaves = tuple(islice(leaf_values, len(leaves(inner_type, ""))))
+        own_leaves = tuple(islice(leaf_values, len(type_leaves(inner_type, ""))))
         value = unflatten(inner_type, iter(own_leaves), algebra, origins)
-        origins.note(Origin(value, inner_type, own_leaves, there))
+        origins.record(Origin(value, inner_type, own_leaves, present))
         return value
 
     match type_:
         case BoolType():
-            return Truth(next(leaf_values))
+            return SymbolicBool(next(leaf_values))
         case IntType():
-            return _number(next(leaf_values))
+            return _expect_int(next(leaf_values))
         case NoneType():
-            return Nothing()
+            return SymbolicNone()
         case EnumType(name) | SortType(name):
-            return SymbolicEnum(name, _number(next(leaf_values)))
+            return SymbolicEnum(name, _expect_int(next(leaf_values)))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            return Struct(
-                name, names, tuple(inner(inner_type, there=True) for _, inner_type in fields)
+            return SymbolicRecord(
+                name, names, tuple(inner(inner_type, present=True) for _, inner_type in fields)
             )
         case UnionType(kinds):
-            tag = _number(next(leaf_values))
+            tag = _expect_int(next(leaf_values))
             results = [unflatten(each, leaf_values, algebra) for each in kinds]
             guards = [
                 algebra.numbers.equal(tag, concrete(position)) for position in range(len(kinds))
@@ -243,29 +250,29 @@ def unflatten(
                 result = algebra.ite(neg(guard), result, each)
             return result
         case SetType(element):
-            return SymbolicSet({key: next(leaf_values) for key in keys(element)})
+            return SymbolicSet({key: next(leaf_values) for key in key_domain(element)})
         case MapType(inner_type, value_type):
             return SymbolicMap(
                 {
-                    key: (present := next(leaf_values), inner(value_type, there=present))
-                    for key in keys(inner_type)
+                    key: (present := next(leaf_values), inner(value_type, present=present))
+                    for key in key_domain(inner_type)
                 }
             )
         case ListType(element, int(capacity)):
-            length = _number(next(leaf_values))
+            length = _expect_int(next(leaf_values))
             items = tuple(unflatten(element, leaf_values, algebra) for _ in range(capacity))
             lengths = range(capacity + 1)
             return SymbolicList(
                 {n: (algebra.numbers.equal(length, concrete(n)), items[:n]) for n in lengths}
             )
         case BagType(element):
-            return Counts({key: _number(next(leaf_values)) for key in keys(element)})
+            return SymbolicBag({key: _expect_int(next(leaf_values)) for key in key_domain(element)})
         case _:
             message = f"a field of type {show_type(type_)}"
             raise EncodingError(message)
 
 
-def _number(leaf_value: LeafTerm) -> SymbolicInt:
+def _expect_int(leaf_value: LeafTerm) -> SymbolicInt:
     if isinstance(leaf_value, SymbolicInt):
         return leaf_value
     message = f"{leaf_value} is not an integer leaf"
@@ -273,136 +280,139 @@ def _number(leaf_value: LeafTerm) -> SymbolicInt:
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class FlattenedValue:
     """The leaves of a value, and the condition that it belongs to the target type."""
 
-    pieces: tuple[LeafTerm, ...]
+    leaf_values: tuple[LeafTerm, ...]
     fits: Formula
 
 
 def flatten(
     type_: Type, value: Symbolic, algebra: Algebra, origins: Origins = NO_ORIGINS
-) -> Written:
+) -> FlattenedValue:
     """Flatten `value` to the leaves of `type_`, reusing those that it was read from.
 
     The leaves are unspecified where the value does not fit the type.
     """
-    return _Writer(algebra, origins).write(type_, value)
+    return _Flattener(algebra, origins).flatten(type_, value)
 
 
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Return the canonical leaves of an absent value."""
     return tuple(
         False if isinstance(leaf, BoolLeaf) else concrete(0 if leaf.low is None else leaf.low)
-        for leaf in _leaves(type_, "")
+        for leaf in _generate_leaves(type_, "")
     )
 
 
 @dataclass(frozen=True, slots=True)
-class _Writer:
+class _Flattener:
     algebra: Algebra
     origins: Origins
 
-    def write(self, type_: Type, value: Symbolic) -> Written:
+    def flatten(self, type_: Type, value: Symbolic) -> FlattenedValue:
         origin = self.origins.find(type_, value)
         if origin is not None:
-            return Written(origin.pieces, fits=True)
+            return FlattenedValue(origin.leaf_values, fits=True)
         match type_:
             case UnionType():
-                return self._union(type_, value)
+                return self._flatten_union(type_, value)
             case _:
                 results = [
-                    (guard, self._option(type_, option))
+                    (guard, self._flatten_non_union(type_, option))
                     for guard, option in guarded_alternatives(value)
                 ]
                 fits = disj_all(conj(guard, each.fits) for guard, each in results)
                 *others, (_, last) = [
                     (g, each) for g, each in results if each.fits is not False
-                ] or [(True, Written(padding(type_), fits=False))]
-                leaf_values = last.pieces
+                ] or [(True, FlattenedValue(padding(type_), fits=False))]
+                leaf_values = last.leaf_values
                 for guard, each in reversed(others):
-                    leaf_values = self._either(guard, each.pieces, leaf_values)
-                return Written(leaf_values, fits)
+                    leaf_values = self._ite_leaves(guard, each.leaf_values, leaf_values)
+                return FlattenedValue(leaf_values, fits)
 
-    def _either(
+    def _ite_leaves(
         self, test: Formula, then: tuple[LeafTerm, ...], otherwise: tuple[LeafTerm, ...]
     ) -> tuple[LeafTerm, ...]:
         return tuple(
-            self.algebra.numbers.either(test, if_true, other)
+            self.algebra.numbers.ite(test, if_true, other)
             if isinstance(if_true, SymbolicInt) and isinstance(other, SymbolicInt)
             else ite(test, if_true, other)
             for if_true, other in zip(then, otherwise, strict=True)
         )
 
-    def _union(self, type_: UnionType, value: Symbolic) -> Written:
+    def _flatten_union(self, type_: UnionType, value: Symbolic) -> FlattenedValue:
         """Flatten `value` as the first union member that it fits."""
-        results = [self.write(each, value) for each in type_.options]
+        results = [self.flatten(each, value) for each in type_.options]
         tag = concrete(0)
         before: Formula = False
         leaf_values: list[LeafTerm] = []
         for position, (each, flattened) in enumerate(zip(type_.options, results, strict=True)):
             taken = conj(flattened.fits, neg(before))
-            tag = self.algebra.numbers.either(taken, concrete(position), tag)
+            tag = self.algebra.numbers.ite(taken, concrete(position), tag)
             before = disj_all((before, flattened.fits))
-            leaf_values += self._either(taken, flattened.pieces, padding(each))
-        return Written((tag, *leaf_values), before)
+            leaf_values += self._ite_leaves(taken, flattened.leaf_values, padding(each))
+        return FlattenedValue((tag, *leaf_values), before)
 
-    def _option(self, type_: Type, value: Symbolic) -> Written:
+    def _flatten_non_union(self, type_: Type, value: Symbolic) -> FlattenedValue:
         numbers = self.algebra.numbers
         match [type_, value]:
-            case BoolType(), Truth(formula):
-                return Written((formula,), fits=True)
+            case BoolType(), SymbolicBool(formula):
+                return FlattenedValue((formula,), fits=True)
             case IntType(low, high), SymbolicInt() as number:
-                below = True if low is None else at_most(numbers, concrete(low), number)
-                above = True if high is None else at_most(numbers, number, concrete(high))
-                return Written((number,), conj(below, above))
-            case NoneType(), Nothing():
-                return Written((), fits=True)
+                below = True if low is None else less_or_equal(numbers, concrete(low), number)
+                above = True if high is None else less_or_equal(numbers, number, concrete(high))
+                return FlattenedValue((number,), conj(below, above))
+            case NoneType(), SymbolicNone():
+                return FlattenedValue((), fits=True)
             case (EnumType(name) | SortType(name), SymbolicEnum(other, index)) if name == other:
-                return Written((index,), fits=True)
-            case RecordType(name, fields), Struct(other, _, parts) if name == other:
+                return FlattenedValue((index,), fits=True)
+            case RecordType(name, fields), SymbolicRecord(other, _, parts) if name == other:
                 types = [contents for _, contents in fields]
                 results = [
-                    self.write(contents, part) for contents, part in zip(types, parts, strict=True)
+                    self.flatten(contents, part)
+                    for contents, part in zip(types, parts, strict=True)
                 ]
-                return _joined(results)
+                return _concatenate(results)
             case SetType(element), SymbolicSet(contents):
-                domain = dict.fromkeys(keys(element))
+                domain = dict.fromkeys(key_domain(element))
                 outside = conj_all(neg(each) for key, each in contents.items() if key not in domain)
-                return Written(tuple(contents.get(key, False) for key in domain), outside)
+                return FlattenedValue(tuple(contents.get(key, False) for key in domain), outside)
             case MapType() as map_type, SymbolicMap(contents):
-                return self._map(map_type, contents)
+                return self._flatten_map(map_type, contents)
             case ListType(element, int(capacity)), SymbolicList(contents):
-                return self._list(element, capacity, contents)
-            case BagType(element, int(capacity)), Counts(contents):
-                return self._bag(element, capacity, contents)
+                return self._flatten_list(element, capacity, contents)
+            case BagType(element, int(capacity)), SymbolicBag(contents):
+                return self._flatten_bag(element, capacity, contents)
             case _:
-                return Written(padding(type_), fits=False)
+                return FlattenedValue(padding(type_), fits=False)
 
-    def _map(self, type_: MapType, entries: Mapping[Value, tuple[Formula, Symbolic]]) -> Written:
-        domain, pad = dict.fromkeys(keys(type_.key)), padding(type_.value)
+    def _flatten_map(
+        self, type_: MapType, entries: Mapping[Value, tuple[Formula, Symbolic]]
+    ) -> FlattenedValue:
+        domain, pad = dict.fromkeys(key_domain(type_.key)), padding(type_.value)
         fits = [neg(present) for key, (present, _) in entries.items() if key not in domain]
         leaf_values: list[LeafTerm] = []
         for key in domain:
-            present, value = entries.get(key, (False, Nothing()))
+            present, value = entries.get(key, (False, SymbolicNone()))
             if present is False:
                 leaf_values += [False, *pad]
                 continue
             origin = self.origins.find(type_.value, value)
-            if origin is not None and origin.there is present:
-                leaf_values += [present, *origin.pieces]
+            if origin is not None and origin.presence is present:
+                leaf_values += [present, *origin.leaf_values]
                 continue
-            flattened = self.write(type_.value, value)
+            flattened = self.flatten(type_.value, value)
             fits.append(disj_all((neg(present), flattened.fits)))
-            leaf_values += [present, *self._either(present, flattened.pieces, pad)]
-        return Written(tuple(leaf_values), conj_all(fits))
+            leaf_values += [present, *self._ite_leaves(present, flattened.leaf_values, pad)]
+        return FlattenedValue(tuple(leaf_values), conj_all(fits))
 
-    def _list(
+    def _flatten_list(
         self,
         element: Type,
         capacity: int,
         by_length: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]],
-    ) -> Written:
+    ) -> FlattenedValue:
         numbers = self.algebra.numbers
         length, pad = concrete(0), padding(element)
         items = [pad] * capacity
@@ -411,33 +421,39 @@ class _Writer:
             if count > capacity:
                 fits.append(neg(has_length))
                 continue
-            length = numbers.either(has_length, concrete(count), length)
+            length = numbers.ite(has_length, concrete(count), length)
             for position, part in enumerate(parts):
-                flattened = self.write(element, part)
+                flattened = self.flatten(element, part)
                 fits.append(disj_all((neg(has_length), flattened.fits)))
-                items[position] = self._either(has_length, flattened.pieces, items[position])
+                items[position] = self._ite_leaves(
+                    has_length, flattened.leaf_values, items[position]
+                )
         flat = [leaf_value for item in items for leaf_value in item]
-        return Written((length, *flat), conj_all(fits))
+        return FlattenedValue((length, *flat), conj_all(fits))
 
-    def _bag(self, element: Type, capacity: int, counts: Mapping[Value, SymbolicInt]) -> Written:
+    def _flatten_bag(
+        self, element: Type, capacity: int, counts: Mapping[Value, SymbolicInt]
+    ) -> FlattenedValue:
         numbers = self.algebra.numbers
-        domain = dict.fromkeys(keys(element))
+        domain = dict.fromkeys(key_domain(element))
         fits: list[Formula] = []
         for key, number in counts.items():
             if key in domain:
-                fits.append(at_most(numbers, concrete(0), number))
-                fits.append(at_most(numbers, number, concrete(capacity)))
+                fits.append(less_or_equal(numbers, concrete(0), number))
+                fits.append(less_or_equal(numbers, number, concrete(capacity)))
             else:
                 fits.append(numbers.equal(number, concrete(0)))
-        return Written(tuple(counts.get(key, concrete(0)) for key in domain), conj_all(fits))
+        return FlattenedValue(tuple(counts.get(key, concrete(0)) for key in domain), conj_all(fits))
 
 
-def _joined(results: list[Written]) -> Written:
-    leaf_values = tuple(leaf_value for each in results for leaf_value in each.pieces)
-    return Written(leaf_values, conj_all(each.fits for each in results))
+def _concatenate(results: list[FlattenedValue]) -> FlattenedValue:
+    leaf_values = tuple(leaf_value for each in results for leaf_value in each.leaf_values)
+    return FlattenedValue(leaf_values, conj_all(each.fits for each in results))
 
 
-def decode(type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], Value]) -> Value:
+def decode_leaves(
+    type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], Value]
+) -> Value:
     """Decode a concrete value from the next leaf values.
 
     `atom` looks up a sort element or enum member by index.
@@ -456,23 +472,26 @@ def decode(type_: Type, parts: Iterator[bool | int], atom: Callable[[str, int], 
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
             return Record(
-                name, names, tuple(decode(inner_type, parts, atom) for _, inner_type in fields)
+                name,
+                names,
+                tuple(decode_leaves(inner_type, parts, atom) for _, inner_type in fields),
             )
         case UnionType(kinds):
             tag = int(next(parts))
-            return [decode(each, parts, atom) for each in kinds][tag]
+            return [decode_leaves(each, parts, atom) for each in kinds][tag]
         case SetType(element):
-            return frozenset([key for key in keys(element) if next(parts)])
+            return frozenset([key for key in key_domain(element) if next(parts)])
         case MapType(inner_type, value_type):
             results = [
-                (key, next(parts), decode(value_type, parts, atom)) for key in keys(inner_type)
+                (key, next(parts), decode_leaves(value_type, parts, atom))
+                for key in key_domain(inner_type)
             ]
             return MapValue([(key, value) for key, present, value in results if present])
         case ListType(element, int(capacity)):
             length = int(next(parts))
-            return tuple([decode(element, parts, atom) for _ in range(capacity)])[:length]
+            return tuple([decode_leaves(element, parts, atom) for _ in range(capacity)])[:length]
         case BagType(element):
-            return BagValue([(key, int(next(parts))) for key in keys(element)])
+            return BagValue([(key, int(next(parts))) for key in key_domain(element)])
         case _:
             message = f"a field of type {show_type(type_)}"
             raise EncodingError(message)

@@ -10,17 +10,17 @@ from modelcheck.symbolic.smt.integers import SymbolicInt
 from modelcheck.symbolic.smt.terms import Formula, Term
 from modelcheck.symbolic.values.algebra import Algebra, EncodingError
 from modelcheck.symbolic.values.types import (
-    Counts,
     GuardedUnion,
-    Nothing,
-    Struct,
     Symbolic,
+    SymbolicBag,
+    SymbolicBool,
     SymbolicEnum,
     SymbolicList,
     SymbolicMap,
+    SymbolicNone,
+    SymbolicRecord,
     SymbolicSet,
-    Truth,
-    kind,
+    type_tag,
 )
 
 
@@ -29,43 +29,51 @@ class ModelEvaluator:
     """Evaluates symbolic values, given functions that read formulas and integers from a model."""
 
     algebra: Algebra
-    truth: Callable[[Formula], bool]
-    figure: Callable[[Term], int]
+    read_bool: Callable[[Formula], bool]
+    read_int: Callable[[Term], int]
 
-    def value(self, value: Symbolic) -> Value:
+    def evaluate(self, value: Symbolic) -> Value:
         """Return the concrete value in the model.
 
         Raises: `EncodingError` for a value that no field or choice can hold.
         """
         match value:
-            case Truth(formula):
-                return self.truth(formula)
+            case SymbolicBool(formula):
+                return self.read_bool(formula)
             case SymbolicInt():
-                return self.figure(value.term) if value.known is None else value.known
+                return (
+                    self.read_int(value.term)
+                    if value.concrete_value is None
+                    else value.concrete_value
+                )
             case SymbolicEnum(name, index):
-                position = self.value(index)
+                position = self.evaluate(index)
                 return self.algebra.atoms[name][position if isinstance(position, int) else 0]
-            case Nothing():
+            case SymbolicNone():
                 return None
-            case Struct(name, names, parts):
-                return Record(name, names, tuple(map(self.value, parts)))
+            case SymbolicRecord(name, names, parts):
+                return Record(name, names, tuple(map(self.evaluate, parts)))
             case GuardedUnion(options):
-                return next(self.value(each) for guard, each in options if self.truth(guard))
+                return next(self.evaluate(each) for guard, each in options if self.read_bool(guard))
             case SymbolicSet(contents):
-                return frozenset(key for key, present in contents.items() if self.truth(present))
+                return frozenset(
+                    key for key, present in contents.items() if self.read_bool(present)
+                )
             case SymbolicMap(contents):
                 entries = [
-                    (key, each) for key, (present, each) in contents.items() if self.truth(present)
+                    (key, each)
+                    for key, (present, each) in contents.items()
+                    if self.read_bool(present)
                 ]
-                return MapValue([(key, self.value(each)) for key, each in entries])
+                return MapValue([(key, self.evaluate(each)) for key, each in entries])
             case SymbolicList(contents):
                 items = next(
-                    items for has_length, items in contents.values() if self.truth(has_length)
+                    items for has_length, items in contents.values() if self.read_bool(has_length)
                 )
-                return tuple(map(self.value, items))
-            case Counts(contents):
-                counts = [(key, self.value(each)) for key, each in contents.items()]
+                return tuple(map(self.evaluate, items))
+            case SymbolicBag(contents):
+                counts = [(key, self.evaluate(each)) for key, each in contents.items()]
                 return BagValue([(key, n) for key, n in counts if isinstance(n, int)])
             case _:
-                message = f"the value of {kind(value)[0]}"
+                message = f"the value of {type_tag(value)[0]}"
                 raise EncodingError(message)

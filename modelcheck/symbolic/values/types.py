@@ -40,14 +40,14 @@ from modelcheck.symbolic.smt.terms import Formula
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Truth:
+class SymbolicBool:
     """A `bool`."""
 
     formula: Formula
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Nothing:
+class SymbolicNone:
     """`None`."""
 
 
@@ -60,7 +60,7 @@ class SymbolicEnum:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Struct:
+class SymbolicRecord:
     """A record."""
 
     type_name: str
@@ -79,32 +79,32 @@ class GuardedUnion:
 class SymbolicSet:
     """A set: the membership condition of each possible element."""
 
-    of: Mapping[Value, Formula]
+    members: Mapping[Value, Formula]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicMap:
     """A map: the presence condition and value of each possible key."""
 
-    of: Mapping[Value, tuple[Formula, Symbolic]]
+    entries: Mapping[Value, tuple[Formula, Symbolic]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicList:
     """A list: for each possible length, its condition and the elements."""
 
-    of: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
+    by_length: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Counts:
+class SymbolicBag:
     """A bag: the count of each possible element."""
 
-    of: Mapping[Value, SymbolicInt]
+    counts: Mapping[Value, SymbolicInt]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Parts:
+class SymbolicTuple:
     """A tuple."""
 
     items: tuple[Symbolic, ...]
@@ -118,7 +118,7 @@ class Stream:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Interval:
+class SymbolicRange:
     """A range with step 1, whose ends may be unbounded."""
 
     start: SymbolicInt
@@ -126,19 +126,19 @@ class Interval:
 
 
 Symbolic: TypeAlias = (
-    Truth
+    SymbolicBool
     | SymbolicInt
-    | Nothing
+    | SymbolicNone
     | SymbolicEnum
-    | Struct
+    | SymbolicRecord
     | GuardedUnion
     | SymbolicSet
     | SymbolicMap
     | SymbolicList
-    | Counts
-    | Parts
+    | SymbolicBag
+    | SymbolicTuple
     | Stream
-    | Interval
+    | SymbolicRange
 )
 
 
@@ -147,22 +147,22 @@ class PartialValue:
     """The result of a partial operation, and the condition under which CPython raises."""
 
     value: Symbolic
-    fault: Formula = False
+    error_condition: Formula = False
 
 
 def lift(value: Value) -> Symbolic:
     """Convert a concrete value to a symbolic one."""
     match value:
         case bool():
-            return Truth(value)
+            return SymbolicBool(value)
         case int():
             return concrete(value)
         case None:
-            return Nothing()
+            return SymbolicNone()
         case Atom(type_name, _, index):
             return SymbolicEnum(type_name, concrete(index))
         case Record(type_name, names, values):
-            return Struct(type_name, names, tuple(map(lift, values)))
+            return SymbolicRecord(type_name, names, tuple(map(lift, values)))
         case frozenset():
             return SymbolicSet(dict.fromkeys(sorted_canonically(value), True))
         case tuple():
@@ -170,23 +170,25 @@ def lift(value: Value) -> Symbolic:
         case MapValue(items):
             return SymbolicMap({key: (True, lift(each)) for key, each in items})
         case BagValue(counts):
-            return Counts({each: concrete(number) for each, number in counts})
+            return SymbolicBag({each: concrete(number) for each, number in counts})
 
 
-def some_value(type_: Type) -> Symbolic:
+def placeholder_value(type_: Type) -> Symbolic:
     """Return an arbitrary value of `type_`, for paths on which CPython has raised."""
     match type_:
         case BoolType():
-            return Truth(formula=False)
+            return SymbolicBool(formula=False)
         case IntType(low):
             return concrete(low or 0)
         case EnumType(name) | SortType(name):
             return SymbolicEnum(name, concrete(0))
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            return Struct(name, names, tuple(some_value(field_type) for _, field_type in fields))
+            return SymbolicRecord(
+                name, names, tuple(placeholder_value(field_type) for _, field_type in fields)
+            )
         case UnionType(kinds):
-            return some_value(kinds[0])
+            return placeholder_value(kinds[0])
         case SetType():
             return SymbolicSet({})
         case MapType():
@@ -194,30 +196,30 @@ def some_value(type_: Type) -> Symbolic:
         case ListType():
             return SymbolicList({0: (True, ())})
         case BagType():
-            return Counts({})
+            return SymbolicBag({})
         case TupleType(items):
-            return Parts(tuple(map(some_value, items)))
+            return SymbolicTuple(tuple(map(placeholder_value, items)))
         case IterableType():
             return Stream(())
         case NoneType() | NeverType():
-            return Nothing()
+            return SymbolicNone()
         case _:
             assert_never(type_)
 
 
-def in_order(keys: Mapping[Value, object]) -> list[Value]:
+def sorted_keys(keys: Mapping[Value, object]) -> list[Value]:
     """Return the keys in canonical order."""
     return sorted(keys, key=canonical_key)
 
 
-def kind(value: Symbolic) -> tuple[str, ...]:
+def type_tag(value: Symbolic) -> tuple[str, ...]:
     """Return a tag that is equal for values that `ite` can merge without a union."""
     match value:
         case SymbolicEnum(type_name):
             return ("pick", type_name)
-        case Struct(type_name, names):
+        case SymbolicRecord(type_name, names):
             return ("struct", type_name, *names)
-        case Parts(items):
+        case SymbolicTuple(items):
             return ("parts", str(len(items)))
         case _:
             return (type(value).__name__,)

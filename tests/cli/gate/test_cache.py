@@ -9,7 +9,7 @@ from multiprocessing import get_context
 from pathlib import Path
 
 import pytest
-from support.sample_specs import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.jit.cache import CACHE_DIR_ENV
@@ -20,12 +20,14 @@ def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a spec that the gate has already checked, with a private cache."""
     monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
     (tmp_path / "specs").mkdir()
-    path = write_room(tmp_path / "specs")
+    path = write_room_spec(tmp_path / "specs")
     assert run(["gate", str(path), "--workers", "1", "--quiet"]) == 0
     return path
 
 
-def known(path: Path, capsys: pytest.CaptureFixture[str], *words: str, code: int = 0) -> list[bool]:
+def cache_hits(
+    path: Path, capsys: pytest.CaptureFixture[str], *words: str, code: int = 0
+) -> list[bool]:
     """Run the gate again, and return whether each job's verdict came from the cache."""
     capsys.readouterr()
     assert run(["gate", str(path), "--workers", "1", "--json", *words]) == code
@@ -35,69 +37,75 @@ def known(path: Path, capsys: pytest.CaptureFixture[str], *words: str, code: int
 def test_an_unchanged_spec_is_not_checked_again(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert known(room, capsys) == [True, True]
-    assert known(room, capsys, "--fresh") == [False, False]
-    assert known(room, capsys, "--max-states", "1", code=20) == [False, False]
-    assert known(room, capsys, "--all") == [True, True, False]
+    assert cache_hits(room, capsys) == [True, True]
+    assert cache_hits(room, capsys, "--fresh") == [False, False]
+    assert cache_hits(room, capsys, "--max-states", "1", code=20) == [False, False]
+    assert cache_hits(room, capsys, "--all") == [True, True, False]
     assert run(["gate", str(room)]) == 0
     assert f"2 results cached (use `mc gate {room} --fresh`" in capsys.readouterr().out
 
 
 def test_a_changed_spec_is_checked_again(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    write_room(room.parent, changed(SPEC, "self.on.discard(lamp)", "self.on -= {lamp}"))
-    assert known(room, capsys) == [False, False]
-    write_room(room.parent)
-    assert known(room, capsys) == [True, True]
+    write_room_spec(room.parent, replace_once(SPEC, "self.on.discard(lamp)", "self.on -= {lamp}"))
+    assert cache_hits(room, capsys) == [False, False]
+    write_room_spec(room.parent)
+    assert cache_hits(room, capsys) == [True, True]
 
 
 def test_a_manifest_comment_invalidates_nothing_and_a_value_only_its_own_job(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(room.parent, manifest=f"# The room.\n\n{MANIFEST}")
-    assert known(room, capsys) == [True, True]
-    write_room(room.parent, manifest=changed(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
-    assert known(room, capsys, code=14) == [True, False]
-    assert known(room, capsys, code=14) == [True, False]  # failures are never cached
+    write_room_spec(room.parent, manifest=f"# The room.\n\n{MANIFEST}")
+    assert cache_hits(room, capsys) == [True, True]
+    write_room_spec(
+        room.parent, manifest=replace_once(MANIFEST, "stateDepth = 2", "stateDepth = 3")
+    )
+    assert cache_hits(room, capsys, code=14) == [True, False]
+    assert cache_hits(room, capsys, code=14) == [True, False]  # failures are never cached
 
 
 def test_a_change_in_an_imported_module_invalidates_the_cache(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (room.parent / "sizes.py").write_text("MOST = 1\n", encoding="utf-8")
-    spec = changed(SPEC, "from modelcheck.lang", "from sizes import MOST\n\nfrom modelcheck.lang")
-    write_room(room.parent, changed(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
-    assert known(room, capsys) == [False, False]
-    assert known(room, capsys) == [True, True]
+    spec = replace_once(
+        SPEC, "from modelcheck.lang", "from sizes import MOST\n\nfrom modelcheck.lang"
+    )
+    write_room_spec(room.parent, replace_once(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
+    assert cache_hits(room, capsys) == [False, False]
+    assert cache_hits(room, capsys) == [True, True]
     (room.parent / "sizes.py").write_text("MOST = 0\n", encoding="utf-8")
-    assert known(room, capsys, code=14) == [False, False]
+    assert cache_hits(room, capsys, code=14) == [False, False]
 
 
 def test_a_spec_that_reads_the_environment_is_never_cached(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LAMPS", "1")
-    spec = changed(
+    spec = replace_once(
         SPEC, "from modelcheck.lang", "import os\nfrom typing import Final\n\nfrom modelcheck.lang"
     )
-    spec = changed(spec, "class Lamp", 'MOST: Final = int(os.environ["LAMPS"])\n\n\nclass Lamp')
-    write_room(room.parent, changed(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
-    assert known(room, capsys) == [False, False]
-    assert known(room, capsys) == [False, False]
+    spec = replace_once(
+        spec, "class Lamp", 'MOST: Final = int(os.environ["LAMPS"])\n\n\nclass Lamp'
+    )
+    write_room_spec(room.parent, replace_once(spec, "len(self.on) <= 1", "len(self.on) <= MOST"))
+    assert cache_hits(room, capsys) == [False, False]
+    assert cache_hits(room, capsys) == [False, False]
 
 
 def test_a_corrupt_cache_entry_is_a_miss(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for each in Path(os.environ[CACHE_DIR_ENV]).iterdir():
         each.write_bytes(each.read_bytes()[:-1])
-    assert known(room, capsys) == [False, False]
-    assert known(room, capsys) == [True, True]
+    assert cache_hits(room, capsys) == [False, False]
+    assert cache_hits(room, capsys) == [True, True]
 
 
 def test_nothing_is_cached_if_the_cache_is_off(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, "off")
-    assert known(room, capsys) == [False, False]
-    assert known(room, capsys) == [False, False]
+    assert cache_hits(room, capsys) == [False, False]
+    assert cache_hits(room, capsys) == [False, False]
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no fork")
@@ -106,10 +114,10 @@ def test_concurrent_gates_can_share_a_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
-    path = write_room(tmp_path)
+    path = write_room_spec(tmp_path)
     (tmp_path / "attic").mkdir()
-    other = changed(MANIFEST, "stateDepth = 1", "stateDepth = 9")
-    paths = [path, path, write_room(tmp_path / "attic", manifest=other)]
+    other = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 9")
+    paths = [path, path, write_room_spec(tmp_path / "attic", manifest=other)]
     words = ["--workers", "1", "--report", "json", "-o"]
     calls = [["gate", str(each), *words, f"{tmp_path}/{n}.json"] for n, each in enumerate(paths)]
     gates = [get_context("fork").Process(target=run, args=(each,)) for each in calls]

@@ -12,7 +12,14 @@ from xml.etree import ElementTree as ET
 
 import psutil
 import pytest
-from support.sample_specs import CLAIMED, FEW, MANIFEST, SPEC, changed, write_room
+from support.sample_specs import (
+    COUNTER_SPEC,
+    FULL_MANIFEST,
+    MANIFEST,
+    SPEC,
+    replace_once,
+    write_room_spec,
+)
 
 from modelcheck.cli.main import run
 from modelcheck.gate import runner
@@ -24,12 +31,12 @@ from modelcheck.semantics.results.verdict import Limits, Reason
 MC = str(Path(sys.executable).with_name("mc"))
 
 
-def gate(path: Path, *words: str) -> int:
+def run_gate(path: Path, *words: str) -> int:
     """Run the gate in this process."""
     return run(["gate", str(path), "--workers", "1", *words])
 
 
-def said(capsys: pytest.CaptureFixture[str], folder: Path) -> str:
+def captured_output(capsys: pytest.CaptureFixture[str], folder: Path) -> str:
     """Return the captured output, with `folder` stripped from paths."""
     captured = capsys.readouterr()
     return (captured.err + captured.out).replace(f"{folder}/", "")
@@ -38,17 +45,17 @@ def said(capsys: pytest.CaptureFixture[str], folder: Path) -> str:
 def test_a_spec_that_matches_its_manifest_passes(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path)
-    assert gate(tmp_path) == 0
-    text = said(capsys, tmp_path)
+    write_room_spec(tmp_path)
+    assert run_gate(tmp_path) == 0
+    text = captured_output(capsys, tmp_path)
     assert "2 runs of 1 spec: all as declared, in " in text
     assert f"1 slow model was not run: `mc gate {tmp_path} --all` runs all\n" in text
     assert " red" not in text
 
 
 def test_slow_models_are_run_with_all(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    write_room(tmp_path)
-    assert gate(tmp_path, "--all", "--json") == 0
+    write_room_spec(tmp_path)
+    assert run_gate(tmp_path, "--all", "--json") == 0
     runs = json.loads(capsys.readouterr().out)["runs"]
     assert [each["model"] for each in runs] == ["default", "default", "large"]
     assert [each["distinct"] for each in runs] == [3, 4, 4]
@@ -58,14 +65,16 @@ def test_slow_models_are_run_with_all(tmp_path: Path, capsys: pytest.CaptureFixt
 def test_a_claim_listed_as_proved_is_proved_again(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    manifest = changed(MANIFEST, "covers =", 'proved = ["one_lamp", "evaluation"]\ncovers =')
-    assert gate(write_room(tmp_path, manifest=manifest)) == 0
+    manifest = replace_once(MANIFEST, "covers =", 'proved = ["one_lamp", "evaluation"]\ncovers =')
+    assert run_gate(write_room_spec(tmp_path, manifest=manifest)) == 0
     capsys.readouterr()
-    spec = changed(SPEC, "on: set[Lamp]\n", "on: set[Lamp]\n    is_broken: bool\n")
-    spec = changed(spec, "self.on = set()\n", "self.on = set()\n        self.is_broken = False\n")
-    spec = changed(spec, "len(self.on) == 0)", "len(self.on) == 0 or self.is_broken)")
-    assert gate(write_room(tmp_path, spec, manifest)) == 14
-    text = said(capsys, tmp_path)
+    spec = replace_once(SPEC, "on: set[Lamp]\n", "on: set[Lamp]\n    is_broken: bool\n")
+    spec = replace_once(
+        spec, "self.on = set()\n", "self.on = set()\n        self.is_broken = False\n"
+    )
+    spec = replace_once(spec, "len(self.on) == 0)", "len(self.on) == 0 or self.is_broken)")
+    assert run_gate(write_room_spec(tmp_path, spec, manifest)) == 14
+    text = captured_output(capsys, tmp_path)
     assert "`one_lamp` is listed in `proved`, but it is not 1-inductive" in text
     assert "`evaluation`" not in text
 
@@ -74,14 +83,14 @@ def test_a_claim_listed_as_proved_for_all_sizes_is_proved_for_all_sizes(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     spec, manifest = tmp_path / "few.py", tmp_path / "few.toml"
-    spec.write_text(FEW, encoding="utf-8")
+    spec.write_text(COUNTER_SPEC, encoding="utf-8")
     declared = 'holds = ["few", "small"]\nuntested = []\nproved = [{}]\nforAll = ["N"]\n'
     manifest.write_text(declared.format('"few", "evaluation"'), encoding="utf-8")
-    assert gate(spec) == 0
+    assert run_gate(spec) == 0
     capsys.readouterr()
     manifest.write_text(declared.format('"few", "small"'), encoding="utf-8")
-    assert gate(spec) == 14
-    text = said(capsys, tmp_path)
+    assert run_gate(spec) == 14
+    text = captured_output(capsys, tmp_path)
     assert "`small` is listed in `proved`, but it is not 1-inductive for" in text
     assert "--for-all N --k 1 --property small" in text
     assert "`few`" not in text
@@ -91,8 +100,8 @@ def test_without_the_native_engine_everything_but_orbits_is_compared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "llvmlite.binding", None)
-    path = write_room(tmp_path)
-    assert gate(path, "--json") == 0
+    path = write_room_spec(tmp_path)
+    assert run_gate(path, "--json") == 0
     captured = capsys.readouterr()
     notes = [
         "the python engine explores: llvmlite is not installed",
@@ -102,30 +111,32 @@ def test_without_the_native_engine_everything_but_orbits_is_compared(
     report = json.loads(captured.out)
     assert report["notes"] == notes
     assert [(each["distinct"], each["orbits"]) for each in report["runs"]] == [(3, None), (4, None)]
-    write_room(tmp_path, manifest=changed(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
-    assert gate(path) == 14
+    write_room_spec(tmp_path, manifest=replace_once(MANIFEST, "stateDepth = 2", "stateDepth = 3"))
+    assert run_gate(path) == 14
 
 
 def test_a_syntax_error_is_reported_before_a_missing_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, changed(SPEC, "class Room(Spec):", "class Room(Spec:"), manifest=None)
-    assert gate(tmp_path) == 150
-    assert "error[MC104]: this is not Python" in said(capsys, tmp_path)
+    write_room_spec(
+        tmp_path, replace_once(SPEC, "class Room(Spec):", "class Room(Spec:"), manifest=None
+    )
+    assert run_gate(tmp_path) == 150
+    assert "error[MC104]: this is not Python" in captured_output(capsys, tmp_path)
 
 
 @pytest.mark.parametrize("form", ["json", "junit", "sarif", "github", "markdown", "text"])
 def test_a_killed_gate_leaves_a_report_of_the_finished_jobs(
     form: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path, report = write_room(tmp_path), tmp_path / "report"
+    path, report = write_room_spec(tmp_path), tmp_path / "report"
 
     def recording_run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         (tmp_path / f"during.{job.class_name}").write_bytes(report.read_bytes())
         return run_job(job, limits, workers)
 
     monkeypatch.setattr(runner, "run_job", recording_run_job)
-    assert gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
+    assert run_gate(path, "--fresh", "--report", form, "-o", str(report)) == 0
     during = [(tmp_path / f"during.{each}").read_text("utf-8") for each in ("Room", "Bright")]
     assert all("the command is still running, or was killed" in each for each in during)
     if form == "json":
@@ -243,9 +254,9 @@ def test_a_change_of_the_spec_is_detected(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    write_room(tmp_path, spec=changed(SPEC, before, after))
-    exit_code = gate(tmp_path)
-    text = said(capsys, tmp_path)
+    write_room_spec(tmp_path, spec=replace_once(SPEC, before, after))
+    exit_code = run_gate(tmp_path)
+    text = captured_output(capsys, tmp_path)
     assert place in text, text
     assert sentence in text, text
     assert exit_code == code
@@ -318,18 +329,18 @@ def test_a_change_of_the_manifest_is_detected(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    write_room(tmp_path, manifest=changed(MANIFEST, before, after))
-    exit_code = gate(tmp_path)
-    text = said(capsys, tmp_path)
+    write_room_spec(tmp_path, manifest=replace_once(MANIFEST, before, after))
+    exit_code = run_gate(tmp_path)
+    text = captured_output(capsys, tmp_path)
     assert place in text, text
     assert sentence in text, text
     assert exit_code == code
 
 
 def test_a_reached_limit_fails_the_gate(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    write_room(tmp_path)
-    assert gate(tmp_path, "--max-states", "2") == 20
-    text = said(capsys, tmp_path)
+    write_room_spec(tmp_path)
+    assert run_gate(tmp_path, "--max-states", "2") == 20
+    text = captured_output(capsys, tmp_path)
     assert "room.toml:1:2" in text
     assert "the check of `room.py::Room` did not finish: reason max-states" in text
 
@@ -340,10 +351,10 @@ def test_an_undeclared_constraint_fails_the_gate(
     constraint = (
         "    @constraint\n    def dark(self) -> bool:\n        return len(self.on) == 0\n\n"
     )
-    spec = changed(SPEC, "    @cover", f"{constraint}    @cover")
-    write_room(tmp_path, spec=changed(spec, "cover, init", "constraint, cover, init"))
-    assert gate(tmp_path) == 20
-    assert 'add `within = ["dark"]`' in said(capsys, tmp_path)
+    spec = replace_once(SPEC, "    @cover", f"{constraint}    @cover")
+    write_room_spec(tmp_path, spec=replace_once(spec, "cover, init", "constraint, cover, init"))
+    assert run_gate(tmp_path) == 20
+    assert 'add `within = ["dark"]`' in captured_output(capsys, tmp_path)
 
 
 def test_an_action_that_is_never_taken_fails_unless_declared(
@@ -351,35 +362,39 @@ def test_an_action_that_is_never_taken_fails_unless_declared(
 ) -> None:
     body = "        require(len(self.on) > 2)\n        self.on = set()\n\n"
     jump = f"    @action\n    def jump(self) -> None:\n{body}"
-    spec = changed(SPEC, "    @invariant", f"{jump}    @invariant")
-    write_room(tmp_path, spec=spec)
-    assert gate(tmp_path) == 14
-    assert "the action `jump` is never taken, but the manifest does not" in said(capsys, tmp_path)
+    spec = replace_once(SPEC, "    @invariant", f"{jump}    @invariant")
+    write_room_spec(tmp_path, spec=spec)
+    assert run_gate(tmp_path) == 14
+    assert "the action `jump` is never taken, but the manifest does not" in captured_output(
+        capsys, tmp_path
+    )
     dead = MANIFEST.replace("covers", "dead = ['jump']\ncovers")
-    write_room(tmp_path, spec=spec, manifest=dead)
-    assert gate(tmp_path) == 0
+    write_room_spec(tmp_path, spec=spec, manifest=dead)
+    assert run_gate(tmp_path) == 0
 
 
 def test_an_unreached_cover_fails_unless_declared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cover = "    @cover\n    def dazzling(self) -> bool:\n        return len(self.on) > 2\n\n"
-    spec = changed(SPEC, "    @cover", f"{cover}    @cover")
-    write_room(tmp_path, spec=spec)
-    assert gate(tmp_path) == 14
-    assert "the cover `dazzling` is not reached, but the manifest" in said(capsys, tmp_path)
+    spec = replace_once(SPEC, "    @cover", f"{cover}    @cover")
+    write_room_spec(tmp_path, spec=spec)
+    assert run_gate(tmp_path) == 14
+    assert "the cover `dazzling` is not reached, but the manifest" in captured_output(
+        capsys, tmp_path
+    )
     declaring = MANIFEST.replace("covers", "unreachable = ['dazzling']\ncovers")
-    write_room(tmp_path, spec=spec, manifest=declaring)
-    assert gate(tmp_path) == 0
+    write_room_spec(tmp_path, spec=spec, manifest=declaring)
+    assert run_gate(tmp_path) == 0
 
 
 def test_a_renamed_spec_leaves_an_orphan_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path).rename(tmp_path / "house.py")
+    write_room_spec(tmp_path).rename(tmp_path / "house.py")
     (tmp_path / "pyproject.toml").write_text("[project]", encoding="utf-8")
-    assert gate(tmp_path) == 2
-    text = said(capsys, tmp_path)
+    assert run_gate(tmp_path) == 2
+    text = captured_output(capsys, tmp_path)
     assert "`house.py` has no manifest: there is no `house.toml`" in text
     assert "`room.toml` is an orphan manifest: there is no spec in `room.py`" in text
     assert "pyproject" not in text
@@ -404,31 +419,31 @@ def test_a_folder_may_declare_minimum_numbers_of_specs_and_runs(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     (tmp_path / "house").mkdir()
-    write_room(tmp_path / "house")
+    write_room_spec(tmp_path / "house")
     (tmp_path / "house" / "modelcheck.toml").write_text(f"[folder]\n{declared}\n")
-    assert gate(tmp_path, *slow) == code
-    assert expected in said(capsys, tmp_path)
+    assert run_gate(tmp_path, *slow) == code
+    assert expected in captured_output(capsys, tmp_path)
 
 
 def test_a_rejected_spec_is_not_also_counted_as_a_missing_run(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, spec=changed(SPEC, "class Room(Spec):", "class Room(Spec:"))
+    write_room_spec(tmp_path, spec=replace_once(SPEC, "class Room(Spec):", "class Room(Spec:"))
     (tmp_path / "modelcheck.toml").write_text("[folder]\nleastSpecs = 1\nleastRuns = 2\n")
-    assert gate(tmp_path) == 150
-    assert "leastRuns" not in said(capsys, tmp_path)
+    assert run_gate(tmp_path) == 150
+    assert "leastRuns" not in captured_output(capsys, tmp_path)
 
 
 def test_an_excluded_spec_is_noted_and_its_manifest_is_not_an_orphan(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, manifest=CLAIMED)
+    write_room_spec(tmp_path, manifest=FULL_MANIFEST)
     (tmp_path / "draft.py").write_text(SPEC, encoding="utf-8")
     (tmp_path / "draft.toml").write_text(MANIFEST, encoding="utf-8")
     (tmp_path / "modelcheck.toml").write_text(
         "[folder]\nleastSpecs = 1\nleastRuns = 2\nleaveOut = ['draft.py']\n"
     )
-    assert gate(tmp_path, "--json") == 0
+    assert run_gate(tmp_path, "--json") == 0
     captured = capsys.readouterr()
     note = f"skipped `{tmp_path}/draft.py`: excluded by {tmp_path}/modelcheck.toml"
     assert captured.err == f"note: {note}\n"
@@ -440,18 +455,18 @@ def test_a_folder_without_specs_fails(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "empty").mkdir()
-    assert gate(tmp_path / name) == 2
+    assert run_gate(tmp_path / name) == 2
     assert "error[MC10" in capsys.readouterr().err
 
 
 def test_an_invalid_spec_does_not_affect_the_others(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     (tmp_path / "attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
     (tmp_path / "attic.toml").write_text(MANIFEST, encoding="utf-8")
-    assert gate(tmp_path) == 150
-    text = said(capsys, tmp_path)
+    assert run_gate(tmp_path) == 150
+    text = captured_output(capsys, tmp_path)
     assert "attic.py:2" in text
     assert "2 runs of 2 specs: 1 not as declared" in text
 
@@ -459,10 +474,12 @@ def test_an_invalid_spec_does_not_affect_the_others(
 def test_junit_distinguishes_failures_from_errors(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
+    write_room_spec(
+        tmp_path, manifest=replace_once(MANIFEST, "distinctStates = 4", "distinctStates = 5")
+    )
     (tmp_path / "attic.py").write_text("import modelcheck\nclass", encoding="utf-8")
     report = tmp_path / "gate.xml"
-    assert gate(tmp_path, "--report", "junit", "-o", str(report)) == 150
+    assert run_gate(tmp_path, "--report", "junit", "-o", str(report)) == 150
     attic, room = ET.parse(report).getroot()  # noqa: S314  # trusted input
     assert [attic.get(key) for key in ("tests", "failures", "errors")] == ["1", "0", "1"]
     counts = [room.get(key) for key in ("tests", "failures", "errors", "skipped")]
@@ -476,16 +493,18 @@ def test_junit_distinguishes_failures_from_errors(
     assert failure.get("message") == "mismatched `distinctStates`: expected 5, found 4"
     assert failure.text is not None
     assert "room.toml:13: [MC322]" in failure.text
-    assert "2 runs of 2 specs: 2 not as declared" in said(capsys, tmp_path)
+    assert "2 runs of 2 specs: 2 not as declared" in captured_output(capsys, tmp_path)
 
 
 def test_a_github_annotation_has_the_file_and_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
-    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
-    assert gate(tmp_path, "--report", "github") == 14
-    assert said(capsys, tmp_path) == (
+    write_room_spec(
+        tmp_path, manifest=replace_once(MANIFEST, "distinctStates = 4", "distinctStates = 5")
+    )
+    assert run_gate(tmp_path, "--report", "github") == 14
+    assert captured_output(capsys, tmp_path) == (
         "::error file=room.py,line=42,col=7,endLine=42,endColumn=13,"
         "title=MC322 in room.py%3A%3ABright (default)"
         "::mismatched `distinctStates`: expected 5, found 4; "
@@ -499,9 +518,11 @@ def test_a_github_annotation_has_the_file_and_line(
 def test_the_job_summary_shows_the_counterexample(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, changed(SPEC, "require(len(self.on) == 0)", "require(len(self.on) <= 1)"))
-    assert gate(tmp_path, "--report", "markdown") == 14
-    text = said(capsys, tmp_path)
+    write_room_spec(
+        tmp_path, replace_once(SPEC, "require(len(self.on) == 0)", "require(len(self.on) <= 1)")
+    )
+    assert run_gate(tmp_path, "--report", "markdown") == 14
+    text = captured_output(capsys, tmp_path)
     assert "2 runs, 1 not as declared" in text
     assert "### `room.py::Room`: violated" in text
     assert "```mermaid" in text
@@ -510,9 +531,11 @@ def test_the_job_summary_shows_the_counterexample(
 def test_json_has_the_results_and_the_mismatches(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
-    assert gate(tmp_path, "--json") == 14
-    report = json.loads(said(capsys, tmp_path))
+    write_room_spec(
+        tmp_path, manifest=replace_once(MANIFEST, "distinctStates = 4", "distinctStates = 5")
+    )
+    assert run_gate(tmp_path, "--json") == 14
+    report = json.loads(captured_output(capsys, tmp_path))
     assert (report["schema"], report["exit_code"], report["as_declared"]) == (
         "modelcheck/1",
         14,
@@ -537,8 +560,10 @@ def test_json_has_the_results_and_the_mismatches(
 def test_parallel_and_serial_gates_give_the_same_report(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path, manifest=changed(MANIFEST, "distinctStates = 4", "distinctStates = 5"))
-    assert gate(tmp_path, "--json") == 14
+    write_room_spec(
+        tmp_path, manifest=replace_once(MANIFEST, "distinctStates = 4", "distinctStates = 5")
+    )
+    assert run_gate(tmp_path, "--json") == 14
     serial = json.loads(capsys.readouterr().out)
     words = [MC, "gate", str(tmp_path), "--workers", "2", "--fresh"]
     done = subprocess.run([*words, "--json"], capture_output=True, text=True, check=False)
@@ -559,9 +584,9 @@ def test_jobs_that_ran_out_of_memory_or_died_are_retried_alone(
         return {0: short}
 
     monkeypatch.setattr(runner, "_run_parallel", cut_off)
-    path = write_room(tmp_path)
+    path = write_room_spec(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--quiet"]) == 0
-    assert said(capsys, tmp_path).startswith("2 runs of 1 spec: all as declared\n")
+    assert captured_output(capsys, tmp_path).startswith("2 runs of 1 spec: all as declared\n")
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM])
@@ -577,16 +602,18 @@ def test_an_interrupted_gate_keeps_the_finished_rows(
         return run_job(job, limits, workers)
 
     monkeypatch.setattr(runner, "run_job", interrupted)
-    write_room(tmp_path)
-    assert gate(tmp_path, "--all", "--json") == 20
+    write_room_spec(tmp_path)
+    assert run_gate(tmp_path, "--all", "--json") == 20
     runs = json.loads(capsys.readouterr().out)["runs"]
     assert [each["result"] for each in runs] == ["success", None, None]
     assert [each["reason"] for each in runs] == [None, "interrupted", "interrupted"]
 
 
 def test_ctrl_c_terminates_the_worker_processes(tmp_path: Path) -> None:
-    free = changed(SPEC, "        require(len(self.on) == 0)\n", "").replace("size=2", "size=40")
-    write_room(tmp_path, spec=free)
+    free = replace_once(SPEC, "        require(len(self.on) == 0)\n", "").replace(
+        "size=2", "size=40"
+    )
+    write_room_spec(tmp_path, spec=free)
     words = [MC, "gate", str(tmp_path), "--workers", "2", "--json", "--memory", "2G"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as process:
         workers: list[psutil.Process] = []
@@ -602,7 +629,7 @@ def test_ctrl_c_terminates_the_worker_processes(tmp_path: Path) -> None:
     assert not [each for each in workers if each.is_running()]
 
 
-EMPTY_CLAIM = """    @invariant
+VACUOUS_CLAIM = """    @invariant
     def dark_after_two(self) -> bool:
         return len(self.on) < 2 or len(self.on) == 2
 
@@ -626,12 +653,12 @@ EMPTY_CLAIM = """    @invariant
 def test_a_vacuous_claim_fails_only_if_the_manifest_has_an_untested_key(
     untested: str, code: int, sentence: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    held = changed(MANIFEST, '["one_lamp"]', '["one_lamp", "dark_after_two"]')
-    manifest = changed(held, "covers", f"{untested}\ncovers")
-    spec = changed(SPEC, "    @cover", f"{EMPTY_CLAIM}    @cover")
-    write_room(tmp_path, spec=spec, manifest=manifest)
-    exit_code = gate(tmp_path)
-    text = said(capsys, tmp_path)
+    held = replace_once(MANIFEST, '["one_lamp"]', '["one_lamp", "dark_after_two"]')
+    manifest = replace_once(held, "covers", f"{untested}\ncovers")
+    spec = replace_once(SPEC, "    @cover", f"{VACUOUS_CLAIM}    @cover")
+    write_room_spec(tmp_path, spec=spec, manifest=manifest)
+    exit_code = run_gate(tmp_path)
+    text = captured_output(capsys, tmp_path)
     assert sentence in text, text
     assert exit_code == code
 
@@ -649,7 +676,7 @@ def test_the_longest_job_starts_first_and_keeps_its_row_position(
             yield number, work(*task)
 
     monkeypatch.setattr(runner, "run_in_parallel", run_serially)
-    path = write_room(tmp_path)
+    path = write_room_spec(tmp_path)
     assert run(["gate", str(path), "--workers", "2", "--fresh", "--json"]) == 0
     assert start_order == [17, 9]
     runs = json.loads(capsys.readouterr().out)["runs"]

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final, TypeAlias
 
 import pytest
-from support.sample_specs import MANIFEST, changed
+from support.sample_specs import MANIFEST, replace_once
 from support.sample_specs import SPEC as PLAIN
 
 from modelcheck.cli.main import run
@@ -21,9 +21,9 @@ Change: TypeAlias = Callable[[Path], object]
 
 LIMITS: Final = "MOST = 1\nOTHER = 1\n"
 
-ROOM: Final = changed(PLAIN, "\n\nclass Lamp", "from limits import MOST\n\n\nclass Lamp").replace(
-    "<= 1", "<= MOST"
-)
+ROOM: Final = replace_once(
+    PLAIN, "\n\nclass Lamp", "from limits import MOST\n\n\nclass Lamp"
+).replace("<= 1", "<= MOST")
 
 HOUSE: Final = '''"""A room whose power may fail."""
 
@@ -84,7 +84,7 @@ def edit(name: str, before: str, after: str) -> Change:
 
     def change(folder: Path) -> None:
         text = (folder / name).read_text(encoding="utf-8")
-        (folder / name).write_text(changed(text, before, after), encoding="utf-8")
+        (folder / name).write_text(replace_once(text, before, after), encoding="utf-8")
 
     return change
 
@@ -113,7 +113,7 @@ def write(name: str, text: str) -> Change:
     return change
 
 
-def merged(name: str, line: str) -> Change:
+def merge_conflict(name: str, line: str) -> Change:
     """Return a change that leaves conflict markers around a line."""
     return edit(name, line, f"<<<<<<< HEAD\n{line}=======\n{line}>>>>>>> theirs\n")
 
@@ -122,27 +122,27 @@ def all_of(*changes: Change) -> Change:
     return lambda folder: [each(folder) for each in changes]
 
 
-def part(text: str, first: str, end: str = "") -> str:
+def slice_between(text: str, first: str, end: str = "") -> str:
     """Return the slice of `text` from `first` up to `end`, or to its end."""
     start = text.index(first)
     return text[start : text.index(end, start) if end else len(text)]
 
 
-def gate(folder: Path) -> int:
+def run_gate(folder: Path) -> int:
     return run(["gate", str(folder), "--workers", "1"])
 
 
-ONE_LAMP: Final = part(ROOM, "    @invariant", "    @cover")
-NOT_ALL: Final = part(HOUSE, "    @invariant")
-FAIL: Final = part(HOUSE, "    @action", "    @invariant")
-OFF: Final = part(ROOM, "    @action\n    def switch_off", "    @invariant")
-BRIGHT: Final = part(ROOM, "\n\n@variant")
+ONE_LAMP: Final = slice_between(ROOM, "    @invariant", "    @cover")
+NOT_ALL: Final = slice_between(HOUSE, "    @invariant")
+FAIL: Final = slice_between(HOUSE, "    @action", "    @invariant")
+OFF: Final = slice_between(ROOM, "    @action\n    def switch_off", "    @invariant")
+BRIGHT: Final = slice_between(ROOM, "\n\n@variant")
 LIT: Final = "return self.on != set(Lamp)"
-TWIN: Final = part(ROOM_MANIFEST, "[models.default.twins", "[models.large")
-LARGE: Final = part(ROOM_MANIFEST, "[models.large")
+VARIANT_TABLE: Final = slice_between(ROOM_MANIFEST, "[models.default.twins", "[models.large")
+LARGE: Final = slice_between(ROOM_MANIFEST, "[models.large")
 
-OTHER_CLAIMS: Final = "the claims of `House` have changed since the manifest was written"
-ROOMS_CLAIMS: Final = "the claims of `Room` have changed since the manifest was written"
+HOUSE_CLAIMS_CHANGED: Final = "the claims of `House` have changed since the manifest was written"
+ROOM_CLAIMS_CHANGED: Final = "the claims of `Room` have changed since the manifest was written"
 
 WEAKER: Final = '''    @invariant
     def one_lamp(self) -> bool:
@@ -215,7 +215,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a claim is deleted, in the manifest too": (
         all_of(edit("house.py", NOT_ALL, ""), edit("house.toml", ', "not_all"', "")),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
     "a claim is renamed": (
         edit("house.py", "def not_all", "def not_every"),
@@ -229,27 +229,27 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         ),
         "`House` has no claim `not_all`",
     ),
-    "or True": (edit("house.py", LIT, f"{LIT} or True"), OTHER_CLAIMS),
+    "or True": (edit("house.py", LIT, f"{LIT} or True"), HOUSE_CLAIMS_CHANGED),
     "a premise that is never true": (
         edit("house.py", LIT, "return len(self.on) < 2 or self.on != set(Lamp)"),
         "no state exercises `not_all`",
     ),
     "a premise that is true more often": (
         edit("house.py", "if len(self.on) == 0:", "if len(self.on) <= 1:"),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
     "a claim returns early": (
         edit("house.py", "if len(self.on) == 0:", "if len(self.on) != 0:"),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
-    ">= for ==": (edit("room.py", "self.on) == 1", "self.on) >= 1"), ROOMS_CLAIMS),
+    ">= for ==": (edit("room.py", "self.on) == 1", "self.on) >= 1"), ROOM_CLAIMS_CHANGED),
     "a claim of the base class is overridden by a weaker one": (
         edit("house.py", "    @invariant\n", f"{WEAKER}    @invariant\n"),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
     "a claim is weakened where it is inherited from": (
         edit("room.py", "<= MOST", "<= MOST + 1"),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
     "two claims of one name": (
         edit("house.py", NOT_ALL, f"{NOT_ALL}\n{NOT_ALL.replace(LIT, 'return True')}"),
@@ -298,7 +298,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a claim becomes a lemma": (
         edit("house.py", "@invariant", "@invariant(lemma=True)"),
-        OTHER_CLAIMS,
+        HOUSE_CLAIMS_CHANGED,
     ),
     "a constraint leaves states out": (
         all_of(
@@ -313,12 +313,12 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         'add `within = ["dark"]`',
     ),
     # what the claims use
-    "a constant is larger": (edit("limits.py", "MOST = 1", "MOST = 2"), ROOMS_CLAIMS),
+    "a constant is larger": (edit("limits.py", "MOST = 1", "MOST = 2"), ROOM_CLAIMS_CHANGED),
     "a constant is smaller": (edit("limits.py", "MOST = 1", "MOST = 0"), "`one_lamp`"),
     "a sort is smaller": (edit("room.py", "size=2", "size=1"), "`distinctStates`: expected 3"),
     "another constant is imported": (
         edit("room.py", "import MOST", "import OTHER as MOST"),
-        ROOMS_CLAIMS,
+        ROOM_CLAIMS_CHANGED,
     ),
     "an import is shadowed by a constant": (
         edit("room.py", "\n\nclass Lamp", "\nMOST = 9\n\n\nclass Lamp"),
@@ -326,7 +326,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a module is shadowed by a package": (
         write("limits/__init__.py", "MOST = 9\nOTHER = 1\n"),
-        ROOMS_CLAIMS,
+        ROOM_CLAIMS_CHANGED,
     ),
     "a builtin is shadowed": (
         edit(
@@ -334,7 +334,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
             "\n\nclass Lamp",
             "\n\ndef len(_: set[Lamp]) -> int:\n    return 0\n\n\nclass Lamp",
         ),
-        ROOMS_CLAIMS,
+        ROOM_CLAIMS_CHANGED,
     ),
     # steps
     "an action is deleted": (edit("room.py", OFF, ""), "`totalStates`: expected 9"),
@@ -360,11 +360,11 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     # variants
     "a variant is deleted": (edit("room.py", BRIGHT, ""), "`Room` has no variant `Bright`"),
     "a variant is deleted, in the manifest too": (
-        all_of(edit("room.py", BRIGHT, ""), edit("room.toml", TWIN, "")),
+        all_of(edit("room.py", BRIGHT, ""), edit("room.toml", VARIANT_TABLE, "")),
         "`leastRuns` is 4",
     ),
     "a variant is deleted in the manifest": (
-        edit("room.toml", TWIN, ""),
+        edit("room.toml", VARIANT_TABLE, ""),
         "`Bright`",
     ),
     "a variant declares no violation": (
@@ -393,7 +393,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         edit(
             "room.toml",
             LARGE,
-            part(ROOM_MANIFEST, "[models.default]", "[models.default.twins").replace(
+            slice_between(ROOM_MANIFEST, "[models.default]", "[models.default.twins").replace(
                 "default", "large"
             ),
         ),
@@ -411,15 +411,15 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         "set `untested = []`",
     ),
     "the claims digest is removed": (
-        edit("house.toml", part(HOUSE_MANIFEST, "claims", "[models"), ""),
+        edit("house.toml", slice_between(HOUSE_MANIFEST, "claims", "[models"), ""),
         'set `claims = ""` at the top of `house.toml`',
     ),
     # merges
-    "a conflict in a spec": (merged("house.py", "    @invariant\n"), "house.py:"),
-    "a conflict in a module": (merged("limits.py", "MOST = 1\n"), "limits.py:"),
-    "a conflict in a manifest": (merged("house.toml", "stateDepth = 1\n"), "house.toml:"),
+    "a conflict in a spec": (merge_conflict("house.py", "    @invariant\n"), "house.py:"),
+    "a conflict in a module": (merge_conflict("limits.py", "MOST = 1\n"), "limits.py:"),
+    "a conflict in a manifest": (merge_conflict("house.toml", "stateDepth = 1\n"), "house.toml:"),
     "a conflict in the folder's manifest": (
-        merged("modelcheck.toml", "leastRuns = 4\n"),
+        merge_conflict("modelcheck.toml", "leastRuns = 4\n"),
         "modelcheck.toml:",
     ),
     "both sides of a conflict": (
@@ -443,10 +443,10 @@ def test_a_change_that_weakens_a_check_is_reported(
 ) -> None:
     change, sentence = CHANGES[name]
     change(specs)
-    code = gate(specs)
+    code = run_gate(specs)
     captured = capsys.readouterr()
     text = captured.err + captured.out
-    reported = text if code else "".join(part(text, "note: ").splitlines(keepends=True))
+    reported = text if code else "".join(slice_between(text, "note: ").splitlines(keepends=True))
     assert sentence in reported, text
 
 
@@ -473,6 +473,6 @@ def test_a_harmless_change_passes_without_a_note(
     name: str, specs: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     HARMLESS[name](specs)
-    assert gate(specs) == 0, capsys.readouterr()
+    assert run_gate(specs) == 0, capsys.readouterr()
     captured = capsys.readouterr()
     assert captured.err == ""

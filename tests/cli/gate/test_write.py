@@ -7,17 +7,17 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from support.sample_specs import CLAIMED, MANIFEST, SPEC, changed, write_room
+from support.sample_specs import FULL_MANIFEST, MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 
 
-def write(path: Path, *words: str) -> int:
+def run_gate_write(path: Path, *words: str) -> int:
     """Write manifests in this process."""
     return run(["gate", str(path), "--workers", "1", "--write", *words])
 
 
-def gate(path: Path) -> int:
+def run_gate(path: Path) -> int:
     """Run the gate in this process."""
     return run(["gate", str(path), "--workers", "1"])
 
@@ -25,37 +25,39 @@ def gate(path: Path) -> int:
 def test_a_spec_gets_a_manifest_that_the_gate_accepts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, manifest=None)
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest=None)
+    assert run_gate_write(path, "--yes") == 0
     assert "+covers = { light = 1 }" in capsys.readouterr().out
     text = path.with_suffix(".toml").read_text(encoding="utf-8")
-    by_hand = CLAIMED[: CLAIMED.index("[models.large]")]  # the slow model is not generated
+    by_hand = FULL_MANIFEST[
+        : FULL_MANIFEST.index("[models.large]")
+    ]  # the slow model is not generated
     head, variant = by_hand.split("[models.default.twins.Bright]")
     expected = [*head.split("\n"), *variant.replace("untested = []\n", "").split("\n")]
     lines = [line for line in text.split("\n") if line != "[models.default.twins.Bright]"]
     assert sorted(filter(None, lines)) == sorted(filter(None, expected))
-    assert gate(path) == 0
-    assert write(path) == 0
+    assert run_gate(path) == 0
+    assert run_gate_write(path) == 0
     assert capsys.readouterr().out.endswith("all manifests are up to date\n")
 
 
 def test_an_update_keeps_comments_and_key_order(tmp_path: Path) -> None:
-    text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7  # as we thought")
-    text = changed(text, 'holds = ["one_lamp"]', "holds = [\n    # lamps\n    'gone',\n]")
-    path = write_room(tmp_path, manifest=f"# The room.\n{text}")
-    assert write(path, "--yes") == 0
-    now = changed(MANIFEST, "stateDepth = 1", "stateDepth = 1  # as we thought")
-    now = changed(now, 'holds = ["one_lamp"]', 'holds = [\n    # lamps\n    "one_lamp",\n]')
+    text = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 7  # as we thought")
+    text = replace_once(text, 'holds = ["one_lamp"]', "holds = [\n    # lamps\n    'gone',\n]")
+    path = write_room_spec(tmp_path, manifest=f"# The room.\n{text}")
+    assert run_gate_write(path, "--yes") == 0
+    now = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 1  # as we thought")
+    now = replace_once(now, 'holds = ["one_lamp"]', 'holds = [\n    # lamps\n    "one_lamp",\n]')
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == f"# The room.\n{now}"
-    assert gate(path) == 0
+    assert run_gate(path) == 0
 
 
 def test_nothing_is_written_without_confirmation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    text = changed(MANIFEST, "stateDepth = 1", "stateDepth = 7")
-    path = write_room(tmp_path, manifest=text)
-    assert write(path) == 14
+    text = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 7")
+    path = write_room_spec(tmp_path, manifest=text)
+    assert run_gate_write(path) == 14
     output = capsys.readouterr()
     assert "-stateDepth = 7\n+stateDepth = 1\n" in output.out
     assert output.err == "note: nothing was written; pass `--yes` to write 1 manifest\n"
@@ -63,22 +65,22 @@ def test_nothing_is_written_without_confirmation(
 
 
 def test_a_deleted_variant_is_removed_from_the_manifest(tmp_path: Path) -> None:
-    path = write_room(tmp_path, SPEC[: SPEC.index("@variant(")])
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, SPEC[: SPEC.index("@variant(")])
+    assert run_gate_write(path, "--yes") == 0
     assert "Bright" not in path.with_suffix(".toml").read_text(encoding="utf-8")
-    assert gate(path) == 0
+    assert run_gate(path) == 0
 
 
 def test_a_rejected_spec_keeps_its_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, changed(SPEC, "self.on.add(lamp)", "self.off.add(lamp)"))
-    assert write(path, "--yes") == 150
+    path = write_room_spec(tmp_path, replace_once(SPEC, "self.on.add(lamp)", "self.off.add(lamp)"))
+    assert run_gate_write(path, "--yes") == 150
     assert "`off` is not a field" in capsys.readouterr().err
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == MANIFEST
 
 
-JAMS = """        require(lamp not in self.on)
+DEADLOCKING_ACTIONS = """        require(lamp not in self.on)
         self.on.add(lamp)
 
     @action
@@ -92,16 +94,18 @@ JAMS = """        require(lamp not in self.on)
 def test_no_manifest_is_written_for_a_variant_with_an_undeclared_violation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], manifest: str | None
 ) -> None:
-    deadlocking = f"{SPEC[: SPEC.rindex('        self.on.add(lamp)')]}{JAMS}"
-    path = write_room(tmp_path, deadlocking, manifest)
+    deadlocking = f"{SPEC[: SPEC.rindex('        self.on.add(lamp)')]}{DEADLOCKING_ACTIONS}"
+    path = write_room_spec(tmp_path, deadlocking, manifest)
     for _ in range(2):  # the second time, the verdict is cached
-        assert write(path, "--yes") == 14
+        assert run_gate_write(path, "--yes") == 14
         output = "`Bright` violates `one_lamp`, `deadlock`, but its `breaks` lists `one_lamp`"
         assert output in capsys.readouterr().err
     assert path.with_suffix(".toml").exists() == (manifest is not None)
-    write_room(tmp_path, changed(deadlocking, '"one_lamp"', '("one_lamp", "deadlock")'), manifest)
-    assert write(path, "--yes") == 0
-    assert gate(path) == 0
+    write_room_spec(
+        tmp_path, replace_once(deadlocking, '"one_lamp"', '("one_lamp", "deadlock")'), manifest
+    )
+    assert run_gate_write(path, "--yes") == 0
+    assert run_gate(path) == 0
 
 
 def test_non_ascii_names_and_folders_with_spaces_are_supported(
@@ -110,12 +114,12 @@ def test_non_ascii_names_and_folders_with_spaces_are_supported(
     folder = tmp_path / "meine Räume"
     folder.mkdir()
     spec = SPEC.replace("one_lamp", "eine_lampe_日本").replace("Bright", "Grell_é")
-    path = write_room(folder, spec, manifest=None)
-    assert gate(path) == 2
+    path = write_room_spec(folder, spec, manifest=None)
+    assert run_gate(path) == 2
     assert f"`mc gate '{path}' --write`" in capsys.readouterr().err
-    assert write(path, "--yes") == 0
+    assert run_gate_write(path, "--yes") == 0
     assert '[models.default.twins."Grell_é"]' in path.with_suffix(".toml").read_text("utf-8")
-    assert gate(path) == 0
+    assert run_gate(path) == 0
 
 
 DARK = """    @invariant
@@ -127,8 +131,8 @@ BRIEF = 'holds = ["one_lamp"]\n'
 
 @pytest.mark.parametrize("text", [BRIEF, f"[models.default]\n{BRIEF}"])
 def test_a_brief_manifest_lists_only_the_claims_that_hold(tmp_path: Path, text: str) -> None:
-    path = write_room(tmp_path, manifest=text)
-    assert gate(path) == 0  # the variant violates what it declares
+    path = write_room_spec(tmp_path, manifest=text)
+    assert run_gate(path) == 0  # the variant violates what it declares
 
 
 @pytest.mark.parametrize(
@@ -151,18 +155,18 @@ def test_a_brief_manifest_detects_changed_results(
     after: str,
     sentence: str,
 ) -> None:
-    path = write_room(tmp_path, changed(SPEC, before, after), BRIEF)
-    assert gate(path) == 14
+    path = write_room_spec(tmp_path, replace_once(SPEC, before, after), BRIEF)
+    assert run_gate(path) == 14
     assert sentence in capsys.readouterr().err
 
 
 def test_a_brief_manifest_stays_brief(tmp_path: Path) -> None:
-    path = write_room(tmp_path, manifest='holds = ["gone"]  # all of them\n')
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest='holds = ["gone"]  # all of them\n')
+    assert run_gate_write(path, "--yes") == 0
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == (
         'holds = ["one_lamp"]  # all of them\n'
     )
-    assert gate(path) == 0
+    assert run_gate(path) == 0
 
 
 def test_summary_pages_must_be_up_to_date(
@@ -170,34 +174,34 @@ def test_summary_pages_must_be_up_to_date(
 ) -> None:
     folder = tmp_path / "house"
     folder.mkdir()
-    path = write_room(folder)
+    path = write_room_spec(folder)
     text = '[folder]\nleastSpecs = 1\nleastRuns = 1  # at least\npages = "../verified"\n'
     (folder / "modelcheck.toml").write_text(text, encoding="utf-8")
-    assert gate(folder) == 14
+    assert run_gate(folder) == 14
     assert "verified.md` is out of date" in capsys.readouterr().err
-    assert write(folder, "--yes") == 0
+    assert run_gate_write(folder, "--yes") == 0
     assert "leastRuns = 2  # at least\n" in (folder / "modelcheck.toml").read_text()
     page = (tmp_path / "verified.md").read_text(encoding="utf-8")
     assert "| `one_lamp` | At most one lamp burns. | everywhere |" in page
     assert "| `Bright` | Switch on whatever else is on. | `one_lamp` |" in page
     assert "<td>Switch on whatever else is on.</td>" in (tmp_path / "verified.html").read_text()
-    assert gate(folder) == 0
-    write_room(folder, changed(SPEC, "At most one lamp burns.", "There is little light."))
-    assert gate(path) == 0  # pages are checked only for whole folders
-    assert gate(folder) == 14
+    assert run_gate(folder) == 0
+    write_room_spec(folder, replace_once(SPEC, "At most one lamp burns.", "There is little light."))
+    assert run_gate(path) == 0  # pages are checked only for whole folders
+    assert run_gate(folder) == 14
 
 
 def test_summary_pages_include_specs_with_cached_verdicts(tmp_path: Path) -> None:
     folder = tmp_path / "house"
     folder.mkdir()
     (folder / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
-    write_room(folder, manifest=changed(MANIFEST, "stateDepth = 1", "stateDepth = 7"))
+    write_room_spec(folder, manifest=replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 7"))
     (folder / "room.py").rename(folder / "attic.py")
     (folder / "room.toml").rename(folder / "attic.toml")
-    write_room(folder)
-    assert gate(folder) == 14  # in `attic.py`, only the variant is as declared
-    assert write(folder, "--yes") == 0
-    assert gate(folder) == 0
+    write_room_spec(folder)
+    assert run_gate(folder) == 14  # in `attic.py`, only the variant is as declared
+    assert run_gate_write(folder, "--yes") == 0
+    assert run_gate(folder) == 0
 
 
 HEAD = '[models.default]\nholds = ["one_lamp"]\n'
@@ -215,10 +219,10 @@ DEFAULT_ONLY = MANIFEST[: MANIFEST.index("\n[models.large]")]
     ],
 )
 def test_a_correct_manifest_is_left_alone_in_any_toml_notation(tmp_path: Path, text: str) -> None:
-    path = write_room(tmp_path, manifest=text)
-    assert write(path) == 0
-    path.with_suffix(".toml").write_text(changed(text, "= 1", "= 5"), encoding="utf-8")
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest=text)
+    assert run_gate_write(path) == 0
+    path.with_suffix(".toml").write_text(replace_once(text, "= 1", "= 5"), encoding="utf-8")
+    assert run_gate_write(path, "--yes") == 0
     assert path.with_suffix(".toml").read_text(encoding="utf-8").rstrip() == text.rstrip()
 
 
@@ -237,21 +241,21 @@ def test_a_correct_manifest_is_left_alone_in_any_toml_notation(tmp_path: Path, t
     ],
 )
 def test_a_stale_manifest_is_updated_in_any_toml_notation(tmp_path: Path, text: str) -> None:
-    path = write_room(tmp_path, manifest=f"# Kept.\n{text}  # Kept too.")
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest=f"# Kept.\n{text}  # Kept too.")
+    assert run_gate_write(path, "--yes") == 0
     written = path.with_suffix(".toml").read_text(encoding="utf-8")
     assert tomllib.loads(written) == tomllib.loads(DEFAULT_ONLY)
     assert written.startswith("# Kept.\n")
     assert "Gone" in text or "# Kept too." in written
-    assert gate(path) == 0
+    assert run_gate(path) == 0
 
 
 def test_a_comment_above_a_table_stays_above_that_table(tmp_path: Path) -> None:
-    right = changed(MANIFEST, "[models.large]", "# Takes an hour.\n[models.large]")
-    stale = changed(right, "covers = { light = 1 }\n", "")
-    stale = changed(stale, "[models.default.twins.Bright]", "[models.default.twins.Gone]")
-    path = write_room(tmp_path, manifest=stale)
-    assert write(path, "--yes") == 0
+    right = replace_once(MANIFEST, "[models.large]", "# Takes an hour.\n[models.large]")
+    stale = replace_once(right, "covers = { light = 1 }\n", "")
+    stale = replace_once(stale, "[models.default.twins.Bright]", "[models.default.twins.Gone]")
+    path = write_room_spec(tmp_path, manifest=stale)
+    assert run_gate_write(path, "--yes") == 0
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == right
 
 
@@ -266,7 +270,7 @@ def test_an_edit_made_while_the_prompt_waits_is_kept(
     before: str | None,
     edited: str | None,
 ) -> None:
-    path = write_room(tmp_path, manifest=before)
+    path = write_room_spec(tmp_path, manifest=before)
     manifest = path.with_suffix(".toml")
 
     def edit_and_confirm(*_: object, **__: object) -> bool:
@@ -279,7 +283,7 @@ def test_an_edit_made_while_the_prompt_waits_is_kept(
     monkeypatch.setattr(sys.stdin, "isatty", lambda: True)
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     monkeypatch.setattr("click.confirm", edit_and_confirm)
-    assert write(path) == 2
+    assert run_gate_write(path) == 2
     assert "room.toml`, which has changed since it was read" in capsys.readouterr().err
     assert (manifest.read_text(encoding="utf-8") if manifest.exists() else None) == edited
 
@@ -287,31 +291,33 @@ def test_an_edit_made_while_the_prompt_waits_is_kept(
 def test_recording_a_violation_of_the_spec_itself_gives_a_warning(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, manifest=None)
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest=None)
+    assert run_gate_write(path, "--yes") == 0
     assert capsys.readouterr().err == ""  # only the variant is violated
-    write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), None)
+    write_room_spec(tmp_path, replace_once(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), None)
     for words, code in [((), 14), (("--yes",), 0)]:
-        assert write(path, *words) == code
+        assert run_gate_write(path, *words) == code
         output = capsys.readouterr().err
         assert "::Room (default) violates `one_lamp`, and it is not a variant" in output
         assert "records this as the expected result" in output
-    assert write(path) == 0
+    assert run_gate_write(path) == 0
     assert capsys.readouterr().err == ""  # it is declared by now
 
 
 def test_dropping_a_violated_claim_from_a_brief_manifest_gives_a_warning(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, changed(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), BRIEF)
-    assert write(path, "--yes") == 0
+    path = write_room_spec(
+        tmp_path, replace_once(SPEC, "len(self.on) <= 1", "len(self.on) <= 0"), BRIEF
+    )
+    assert run_gate_write(path, "--yes") == 0
     output = capsys.readouterr().err
     assert "violates `one_lamp`, and it is not a variant: the gate keeps failing" in output
-    assert gate(path) == 14
+    assert run_gate(path) == 14
 
 
 def test_a_new_table_has_one_blank_line_above_it(tmp_path: Path) -> None:
-    path = write_room(tmp_path, manifest=None)
-    assert write(path, "--yes") == 0
+    path = write_room_spec(tmp_path, manifest=None)
+    assert run_gate_write(path, "--yes") == 0
     text = path.with_suffix(".toml").read_text(encoding="utf-8")
     assert (text.count("\n\n["), text.count("\n\n\n")) == (2, 0)

@@ -13,7 +13,7 @@ import time
 from multiprocessing import RawArray, RawValue
 
 import pytest
-from support.thoroughness import examples
+from support.thoroughness import example_count
 
 from modelcheck.cli.main import run
 from modelcheck.explicit import limits
@@ -136,7 +136,7 @@ COMMANDS = [
     "mutate s.py::Unsafe --workers 1",
     "gate v.py --fresh --workers 1",
 ]
-MOST_CUTS = examples(5, 100)
+MAX_INJECTIONS = example_count(5, 100)
 
 
 @pytest.fixture(autouse=True)
@@ -147,7 +147,7 @@ def _specs(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-class Cutter:
+class LimitInjector:
     """Count the polls of the limits, and exhaust one limit at poll number `at`.
 
     The counts are in shared memory, because some commands poll in forked children.
@@ -161,7 +161,7 @@ class Cutter:
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
         for module in (limits, cancellation):
             monkeypatch.setattr(module, "resident_bytes", lambda: self.is_over("memory") << 50)
-        for owner, name in ((limits.LimitMonitor, "reached"), (solver.Deadline, "tick")):
+        for owner, name in ((limits.LimitMonitor, "poll"), (solver.Deadline, "check_cancelled")):
             monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
         monkeypatch.setattr(limits, "run_with_watchdog", self._watched)
 
@@ -200,12 +200,12 @@ class Cutter:
         return work()
 
 
-def spread(points):
+def evenly_spaced(points):
     """Return evenly spaced points, the last one among them."""
-    return points[:: -(len(points) // MOST_CUTS + 1)]
+    return points[:: -(len(points) // MAX_INJECTIONS + 1)]
 
 
-def assert_not_green(command, capsys):
+def assert_no_success(command, capsys):
     code = run([*command.split(), "--report", "json"])
     output = capsys.readouterr()
     assert code in {12, 13, 14, 20}, f"{command}\n{output.out}{output.err}"
@@ -221,7 +221,7 @@ def test_no_state_or_depth_limit_makes_a_failing_command_succeed(command, capsys
     if name in {"check", "sweep", "mutate", "gate"}:
         limits += [f"--max-states {n}" for n in range(1, 8)]
     for limit in ["", *limits]:
-        assert_not_green(f"{command} {limit}", capsys)
+        assert_no_success(f"{command} {limit}", capsys)
 
 
 @pytest.mark.parametrize("command", COMMANDS)
@@ -229,14 +229,14 @@ def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
     command, capsys, monkeypatch
 ):
     command += " --time 1000" + " --memory 1000G" * (not command.startswith("simulate"))
-    cutter = Cutter(monkeypatch)
-    assert_not_green(command, capsys)
-    points = {*spread(range(1, cutter.polls + 1)), *spread(cutter.phases)}
+    cutter = LimitInjector(monkeypatch)
+    assert_no_success(command, capsys)
+    points = {*evenly_spaced(range(1, cutter.polls + 1)), *evenly_spaced(cutter.phases)}
     assert len(points) > 1
     for limit in ("time", "memory", "interrupt"):
         for at in sorted(points):
             cutter.reset(limit, at)
-            assert_not_green(command, capsys)
+            assert_no_success(command, capsys)
 
 
 def test_a_fair_refinement_is_inconclusive_when_the_search_without_symmetry_is_cut(capsys):
@@ -249,10 +249,10 @@ def test_a_fair_refinement_is_inconclusive_when_the_search_without_symmetry_is_c
 
 def test_mutate_reports_an_interrupt_instead_of_a_lower_score(capsys, monkeypatch):
     command = ["mutate", "s.py::Everybody", "--workers", "1"]
-    cutter = Cutter(monkeypatch)
+    cutter = LimitInjector(monkeypatch)
     assert run(command) == 0
     capsys.readouterr()
-    for at in spread(range(1, cutter.polls + 1)):
+    for at in evenly_spaced(range(1, cutter.polls + 1)):
         cutter.reset("interrupt", at)
         assert run(command) == 20
         output = capsys.readouterr()

@@ -52,7 +52,7 @@ def ring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
     sys.setprofile(None)
 
 
-def calls_of(words: list[str], interrupted_at: int = 0) -> int:
+def count_calls(words: list[str], interrupted_at: int = 0) -> int:
     """Run `mc`, raising SIGINT at profiler event `interrupted_at`; return the event count."""
     calls = 0
 
@@ -95,15 +95,15 @@ def test_an_interrupt_at_any_call_is_reported(
     args = words(ring)
     for _ in range(3):  # warm up, so that one-time work is not counted
         run(args)
-    calls = calls_of(args)
+    calls = count_calls(args)
     capsys.readouterr()
     for fraction in (0.1, 0.35, 0.6, 0.85):
-        calls_of(args, interrupted_at=int(calls * fraction))
+        count_calls(args, interrupted_at=int(calls * fraction))
         output = capsys.readouterr()
         assert "interrupted" in output.out + output.err, fraction
 
 
-HOLES = """\
+PIGEONHOLE = """\
 from typing import Annotated
 
 from annotated_types import Interval
@@ -143,7 +143,7 @@ class Holes(Spec):
 )
 def test_an_interrupt_ends_a_long_proof(after_s: float, words: list[str], tmp_path: Path) -> None:
     (tmp_path / "specs").symlink_to(ROOT / "specs")
-    (tmp_path / "holes.py").write_text(HOLES, encoding="utf-8")
+    (tmp_path / "holes.py").write_text(PIGEONHOLE, encoding="utf-8")
     program = (
         "import sys, modelcheck.cli.main as mc\n"
         "class Telling:\n"

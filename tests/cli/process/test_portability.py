@@ -8,12 +8,12 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.sample_specs import write_room
+from support.sample_specs import write_room_spec
 
 ROOT = Path(__file__).parents[3]
 
 
-def python(*words: str, cache: Path) -> tuple[int, str, str]:
+def run_python(*words: str, cache: Path) -> tuple[int, str, str]:
     elsewhere = {"PYTHONPATH": str(ROOT / "tests" / "elsewhere"), "MODELCHECK_CACHE": str(cache)}
     done = subprocess.run(
         [sys.executable, *words],
@@ -25,40 +25,40 @@ def python(*words: str, cache: Path) -> tuple[int, str, str]:
     return done.returncode, done.stdout, done.stderr
 
 
-def called(*words: str, cache: Path) -> tuple[int, str, str]:
-    return python("-m", "modelcheck", *words, cache=cache)
+def run_mc(*words: str, cache: Path) -> tuple[int, str, str]:
+    return run_python("-m", "modelcheck", *words, cache=cache)
 
 
 def test_the_native_engine_checks_a_spec_and_caches_its_code(tmp_path: Path) -> None:
-    path = write_room(tmp_path)
+    path = write_room_spec(tmp_path)
     words = ("check", f"{path}::Bright", "--engine", "native", "--quiet")
     for _ in range(2):
-        result = called(*words, cache=tmp_path / "cache")
+        result = run_mc(*words, cache=tmp_path / "cache")
         assert result == (12, f"{path}::Bright: violated (one_lamp)\n", "")
     assert list((tmp_path / "cache").iterdir())
 
 
 @pytest.mark.parametrize("workers", ["1", "2"])
 def test_the_gate_checks_a_manifest(workers: str, tmp_path: Path) -> None:
-    path = write_room(tmp_path)
-    code, output, errors = called("gate", str(path), "--workers", workers, cache=tmp_path / "cache")
+    path = write_room_spec(tmp_path)
+    code, output, errors = run_mc("gate", str(path), "--workers", workers, cache=tmp_path / "cache")
     assert (code, errors) == (0, "")
     assert "all as declared" in output
 
 
 def test_a_claim_is_proved(tmp_path: Path) -> None:
     spec = str(ROOT / "specs" / "all_n" / "majority_vote.py")
-    result = called("prove", spec, "--quiet", cache=tmp_path)
+    result = run_mc("prove", spec, "--quiet", cache=tmp_path)
     assert result == (0, f"{spec}::MajorityVote: holds\n", "")
 
 
 def test_a_file_that_never_finishes_loading_is_rejected(tmp_path: Path) -> None:
-    path = write_room(tmp_path, "while True:\n    pass\n")
+    path = write_room_spec(tmp_path, "while True:\n    pass\n")
     script = (
         "import pathlib; from modelcheck.frontend.loader.loader import load_spec_file;"
         f"load_spec_file(pathlib.Path({str(path)!r}), {{}}, limit_s=0.2)"
     )
-    code, _, output = python("-c", script, cache=tmp_path)
+    code, _, output = run_python("-c", script, cache=tmp_path)
     assert (code, "longer than 0.2 seconds" in output) == (1, True)
 
 

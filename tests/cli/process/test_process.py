@@ -24,11 +24,11 @@ MC = str(Path(sys.executable).with_name("mc"))
 ISIS = "specs/isis.py"
 
 
-def terminal(*words: str) -> pexpect.spawn[str]:
+def spawn_in_terminal(*words: str) -> pexpect.spawn[str]:
     return pexpect.spawn(MC, list(words), cwd=ROOT, encoding="utf-8", timeout=60)
 
 
-def ended(child: pexpect.spawn[str]) -> int | None:
+def wait_for_exit(child: pexpect.spawn[str]) -> int | None:
     child.expect(pexpect.EOF)
     child.close()
     return child.exitstatus
@@ -162,12 +162,12 @@ def test_there_is_no_progress_or_colour_without_a_terminal() -> None:
 
 
 def test_a_terminal_gets_progress_and_ctrl_c_reports_the_statistics_so_far() -> None:
-    child = terminal("check", ISIS, "-p", "Receiver=4", "--engine", "python")
+    child = spawn_in_terminal("check", ISIS, "-p", "Receiver=4", "--engine", "python")
     child.expect(r"\d states, [\d,]+ in the frontier, [\d,]+ generated/s, depth \d+, \d+ s")
     child.kill(signal.SIGINT)
     child.expect(r"inconclusive")
     child.expect(r"[\d,]+ distinct, [\d,]+ generated, depth \d+; interrupted")
-    assert ended(child) == 20
+    assert wait_for_exit(child) == 20
 
 
 def test_a_piped_report_respects_the_columns_variable(
@@ -216,13 +216,13 @@ def test_an_invalid_duration_is_rejected(capsys: pytest.CaptureFixture[str]) -> 
 
 
 def test_a_terminal_gets_colour() -> None:
-    child = terminal("check", ISIS, "--color", "auto")
+    child = spawn_in_terminal("check", ISIS, "--color", "auto")
     child.expect(re.escape("\x1b[32mholds\x1b[0m"))
-    assert ended(child) == 0
+    assert wait_for_exit(child) == 0
 
 
 def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
-    child = terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
+    child = spawn_in_terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
     child.expect(r"step 12 of 12 for total_order: Receiver2 learn")
     child.expect(r"state before the step:")
     child.expect(r"isis\.py\(\d+\)learn\(\)")
@@ -236,10 +236,10 @@ def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
     child.expect("step completed")
     child.expect(re.escape("log[Receiver2]: + Message2"))
     child.expect("total_order, with a = Receiver1, b = Receiver2, is false after the step")
-    assert ended(child) == 0
+    assert wait_for_exit(child) == 0
 
 
-def debugged(spec: str, *words: str, lines: str) -> str:
+def debugger_output(spec: str, *words: str, lines: str) -> str:
     """Return the debugger's output when `lines` are typed."""
     printed = io.StringIO()
     with (
@@ -252,7 +252,7 @@ def debugged(spec: str, *words: str, lines: str) -> str:
 
 
 def test_stepping_and_the_stack_show_only_user_code() -> None:
-    printed = debugged(
+    printed = debugger_output(
         f"{ISIS}::WithoutTieBreak", "--property", "total_order", lines="w\n" + "s\n" * 6 + "w\nq\n"
     )
     frames = re.findall(r"^[> ] (.*)\(\d+\)\w+\(\)", printed, re.MULTILINE)
@@ -299,21 +299,23 @@ def test_the_debugger_opens_in_a_claim_that_raises(tmp_path: Path) -> None:
     spec = tmp_path / "counts.py"
     spec.write_text(f"from __future__ import annotations\n{RAISING}")
     selection = ("--property", "evaluation")
-    printed = debugged(f"{spec}::Counts", *selection, "--step", "2", lines="p old(self).n\nc\n")
+    printed = debugger_output(
+        f"{spec}::Counts", *selection, "--step", "2", lines="p old(self).n\nc\n"
+    )
     assert "grows, with q = P1, after step 2 of 2\nstate:\n  n  {P1: 0, P2: 2}" in printed
     assert "grows()" in printed
     assert "{P1: 0, P2: 1}" in printed
     assert "the claim raised ZeroDivisionError: " in printed
-    printed = debugged(f"{spec}::AtOnce", *selection, lines="c\n")
+    printed = debugger_output(f"{spec}::AtOnce", *selection, lines="c\n")
     assert "never, with q = P1, after step 0 of 0\n" in printed
     saved = tmp_path / "run.json"
     assert run(["check", f"{spec}::Counts", "--report", "json", "-o", str(saved)]) == 75
-    printed = debugged(f"{spec}::Counts", "--trace", str(saved), lines="c\n")
+    printed = debugger_output(f"{spec}::Counts", "--trace", str(saved), lines="c\n")
     assert "grows, with q = P1, after step 2 of 2\n" in printed
 
 
 def test_quitting_the_debugger_takes_no_step() -> None:
-    printed = debugged(ISIS, "--property", "done", "--step", "2", lines="q\n")
+    printed = debugger_output(ISIS, "--property", "done", "--step", "2", lines="q\n")
     assert "step 2 of 14 for done: " in printed
     assert "step completed" not in printed
 

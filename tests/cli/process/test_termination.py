@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.sample_specs import SPEC, write_room
+from support.sample_specs import SPEC, write_room_spec
 
 from modelcheck.cli.main import run
 
@@ -35,7 +35,7 @@ leaving = Leaving()
 """
 
 
-def checked(path: Path, name: str) -> subprocess.CompletedProcess[str]:
+def run_check(path: Path, name: str) -> subprocess.CompletedProcess[str]:
     words = [MC, "check", f"{path}::{name}", "--quiet"]
     return subprocess.run(words, capture_output=True, check=False, text=True, timeout=60)
 
@@ -43,8 +43,8 @@ def checked(path: Path, name: str) -> subprocess.CompletedProcess[str]:
 def test_exit_handlers_threads_and_forks_of_a_spec_do_not_affect_the_result(
     tmp_path: Path,
 ) -> None:
-    path = write_room(tmp_path, SPEC + BUSY)
-    process = checked(path, "Bright")
+    path = write_room_spec(tmp_path, SPEC + BUSY)
+    process = run_check(path, "Bright")
     assert process.stdout.splitlines() == [f"{path}::Bright: violated (one_lamp)"]
     assert process.returncode == 12
 
@@ -63,7 +63,7 @@ os.fork()
 
 def test_a_forked_child_exits_although_its_streams_are_locked(tmp_path: Path) -> None:
     # As when another thread is printing at the time of the fork.
-    process = checked(write_room(tmp_path, SPEC + SHUT), "Bright")
+    process = run_check(write_room_spec(tmp_path, SPEC + SHUT), "Bright")
     assert process.returncode == 12
 
 
@@ -82,8 +82,8 @@ ENDINGS = [
 def test_a_spec_that_ends_its_process_has_no_result(
     ending: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, f"{ending}\n{BODY}")
-    process = checked(path, "Bright")
+    path = write_room_spec(tmp_path, f"{ending}\n{BODY}")
+    process = run_check(path, "Bright")
     assert (process.returncode, process.stdout) == (20, "")
     assert process.stderr.startswith("error[MC374]: there is no result")
     assert run(["gate", str(path)]) == 20
@@ -93,7 +93,7 @@ def test_a_spec_that_ends_its_process_has_no_result(
 def test_sys_exit_is_rejected_at_its_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write_room(tmp_path, f"import sys; sys.exit()\n{BODY}")
+    path = write_room_spec(tmp_path, f"import sys; sys.exit()\n{BODY}")
     assert run(["check", str(path)]) == 150
     error = capsys.readouterr().err
     assert error.startswith("error[MC110]")
@@ -106,7 +106,7 @@ def test_a_crash_does_not_stop_the_next_spec_of_a_folder(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "a.py").write_text(f"import os; os._exit(0)\n{BODY}", "utf-8")
-    write_room(tmp_path, SPEC)
+    write_room_spec(tmp_path, SPEC)
     assert run([command, str(tmp_path)]) == 20
     output, error = capsys.readouterr()
     assert "MC374" in error
@@ -130,7 +130,7 @@ def test_a_spec_cannot_change_the_process_of_the_next(
     "first_line", ["", "threading.Timer(60, int).start()"], ids=["fork", "spawn"]
 )
 def test_no_process_outlives_a_killed_supervisor(first_line: str, tmp_path: Path) -> None:
-    write_room(tmp_path, f"import os, time\nos.write(1, b'!')\ntime.sleep(60)\n{BODY}")
+    write_room_spec(tmp_path, f"import os, time\nos.write(1, b'!')\ntime.sleep(60)\n{BODY}")
     script = f"import threading\n{first_line}\nfrom modelcheck.cli.main import main\nmain()"
     command = [sys.executable, "-c", script, "check", str(tmp_path)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:

@@ -60,7 +60,7 @@ class Dark(Room):
         return len(self.on) == 1
 '''
 _TEXT = {"type": "object", "required": ["text"], "properties": {"text": {"type": "string"}}}
-_PLACE = {
+_LOCATION = {
     "type": "object",
     "required": ["physicalLocation"],
     "additionalProperties": False,
@@ -88,13 +88,13 @@ def _room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("room.py").write_text(ROOM, encoding="utf-8")
 
 
-def report(capsys: pytest.CaptureFixture[str], *args: str) -> str:
+def check_output(capsys: pytest.CaptureFixture[str], *args: str) -> str:
     run(["check", *args])
     return capsys.readouterr().out
 
 
 def test_sarif_has_the_trace_as_a_code_flow(capsys: pytest.CaptureFixture[str]) -> None:
-    log = json.loads(report(capsys, "room.py", "--report", "sarif"))
+    log = json.loads(check_output(capsys, "room.py", "--report", "sarif"))
     (result,) = log["runs"][0]["results"]
     assert result["ruleId"] == "invariant"
     assert result["message"]["text"] == "`few` is violated after 2 steps: One lamp is enough."
@@ -107,10 +107,10 @@ def test_sarif_has_the_trace_as_a_code_flow(capsys: pytest.CaptureFixture[str]) 
         "2. Lamp2 switch_on: on: + Lamp2",
     ]
     for each in (result["locations"][0], *(each["location"] for each in steps)):
-        hold_to(_PLACE, each)
+        validate_against(_LOCATION, each)
 
 
-def hold_to(schema: dict[str, Any], instance: object) -> None:
+def validate_against(schema: dict[str, Any], instance: object) -> None:
     """Validate a part of a SARIF log against a JSON schema."""
     jsonschema = pytest.importorskip("jsonschema")
     jsonschema.Draft202012Validator(schema).validate(instance)
@@ -118,7 +118,7 @@ def hold_to(schema: dict[str, Any], instance: object) -> None:
 
 def test_a_fingerprint_is_stable_when_lines_move(capsys: pytest.CaptureFixture[str]) -> None:
     def fingerprints() -> str:
-        log = json.loads(report(capsys, "room.py", "--report", "sarif"))
+        log = json.loads(check_output(capsys, "room.py", "--report", "sarif"))
         return str(log["runs"][0]["results"][0]["partialFingerprints"])
 
     before = fingerprints()
@@ -129,7 +129,7 @@ def test_a_fingerprint_is_stable_when_lines_move(capsys: pytest.CaptureFixture[s
 def test_an_error_without_a_result_is_a_failed_invocation_in_sarif(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    log = json.loads(report(capsys, "room.py", "-p", "Lump=3", "--report", "sarif"))
+    log = json.loads(check_output(capsys, "room.py", "-p", "Lump=3", "--report", "sarif"))
     (invocation,) = log["runs"][0]["invocations"]
     assert not invocation["executionSuccessful"]
     output = invocation["toolExecutionNotifications"][0]["message"]["text"]
@@ -140,7 +140,7 @@ def test_github_annotates_the_claim_and_gets_the_diagram_in_the_job_summary(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
-    output = report(capsys, "room.py", "--variant", "all", "--report", "github")
+    output = check_output(capsys, "room.py", "--variant", "all", "--report", "github")
     first, second = output.splitlines()
     assert first.startswith("::error file=room.py,line=30,col=9,endLine=30,endColumn=12,title=inv")
     assert second.endswith("::the variant is not as declared: unreached cover: light")
@@ -157,7 +157,7 @@ def test_at_most_ten_annotations_are_shown_one_per_location_and_code() -> None:
 
 
 def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> None:
-    result = ET.fromstring(report(capsys, "room.py", "--report", "junit"))  # noqa: S314  # trusted input
+    result = ET.fromstring(check_output(capsys, "room.py", "--report", "junit"))  # noqa: S314  # trusted input
     (suite,) = result
     (case,) = suite
     assert (suite.get("tests"), suite.get("failures"), case.get("name")) == ("1", "1", "few")
@@ -167,7 +167,8 @@ def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> 
 def test_markdown_has_one_line_for_a_spec_that_holds(capsys: pytest.CaptureFixture[str]) -> None:
     Path("room.py").write_text(ROOM.replace("<= 1", "<= 2"), encoding="utf-8")
     assert (
-        report(capsys, "room.py", "--report", "markdown") == "- `room.py::Room`: holds, 3 states\n"
+        check_output(capsys, "room.py", "--report", "markdown")
+        == "- `room.py::Room`: holds, 3 states\n"
     )
 
 
@@ -176,9 +177,9 @@ def test_a_vacuous_claim_is_a_warning(
 ) -> None:
     room = ROOM.replace("len(self.on) <= 1", "len(self.on) <= 2 or self.on == set()")
     Path("room.py").write_text(room, encoding="utf-8")
-    output = report(capsys, "room.py", "--report", "github")
+    output = check_output(capsys, "room.py", "--report", "github")
     assert output.startswith("::warning file=room.py,line=32,col=37,")
     assert output.endswith("vacuous claim: few: `len(self.on) <= 2` is always true (line 32)\n")
-    log = json.loads(report(capsys, "room.py", "--report", "sarif"))
+    log = json.loads(check_output(capsys, "room.py", "--report", "sarif"))
     (result,) = log["runs"][0]["results"]
     assert (result["ruleId"], result["level"]) == ("untested", "warning")

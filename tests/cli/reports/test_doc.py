@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.sample_specs import SPEC, changed, write_room
+from support.sample_specs import SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 
@@ -92,10 +92,10 @@ switch_on(lamp: Lamp)
 def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     monkeypatch.chdir(tmp_path)
     constant = 'MOST: Final[int] = 1\n"""How many lamps may burn:\na few"""\n\n\nclass Room'
-    spec = changed(SPEC, "class Room", constant)
-    spec = changed(spec, "    on: set[Lamp]\n", '    on: set[Lamp]\n    """They burn."""\n')
-    spec = changed(spec, "from modelcheck", "from typing import Final\nfrom modelcheck")
-    return write_room(tmp_path, spec=spec).name
+    spec = replace_once(SPEC, "class Room", constant)
+    spec = replace_once(spec, "    on: set[Lamp]\n", '    on: set[Lamp]\n    """They burn."""\n')
+    spec = replace_once(spec, "from modelcheck", "from typing import Final\nfrom modelcheck")
+    return write_room_spec(tmp_path, spec=spec).name
 
 
 def test_a_page_documents_every_part_of_a_spec(
@@ -114,7 +114,7 @@ def test_a_variant_with_its_own_parameters_shows_only_the_actions_that_differ(
     room: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = Path(room).read_text(encoding="utf-8")
-    text = changed(text, 'breaks="one_lamp"', 'breaks="one_lamp", parameters={"Lamp": 3}')
+    text = replace_once(text, 'breaks="one_lamp"', 'breaks="one_lamp", parameters={"Lamp": 3}')
     Path(room).write_text(text, encoding="utf-8")
     assert run(["doc", room]) == 0
     page = capsys.readouterr().out
@@ -182,7 +182,7 @@ def test_the_docstring_of_a_component_field_overrides_that_of_the_component(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     declared = "    faults: CrashFaults[Process]\n"
-    text = changed(LAYERS, declared, f'{declared}    """Who is missed."""\n')
+    text = replace_once(LAYERS, declared, f'{declared}    """Who is missed."""\n')
     (tmp_path / "crashes.py").write_text(text, encoding="utf-8")
     assert run(["doc", str(tmp_path / "crashes.py")]) == 0
     assert "| `faults.crashed` | `set[Process]` | Who is missed." in capsys.readouterr().out
@@ -208,7 +208,7 @@ def test_specs_with_the_same_name_get_separate_pages(
     monkeypatch.chdir(tmp_path)
     for folder in (".", "attic", "cellar"):
         Path(folder).mkdir(exist_ok=True)
-        write_room(Path(folder))
+        write_room_spec(Path(folder))
     Path("cellar/room.py").rename("cellar/Room.py")
     Path("pages").mkdir()
     assert run(["doc", ".", "-o", "pages"]) == 0
@@ -228,7 +228,7 @@ def test_the_page_of_an_invalid_spec_shows_the_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     pages = Path("pages")
     pages.mkdir()
     assert run(["doc", ".", "-o", "pages"]) == 0
@@ -238,7 +238,7 @@ def test_the_page_of_an_invalid_spec_shows_the_error(
         text = (pages / "room.md").read_text(encoding="utf-8")
         assert text.startswith("# `room.py` is invalid\n")
         assert "error[MC104]: this is not Python" in text
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     assert run(["doc", ".", "-o", "pages"]) == 0
     assert "One lamp at a time" in (pages / "room.md").read_text(encoding="utf-8")
 
@@ -248,7 +248,7 @@ def test_a_page_never_overwrites_a_user_file(
     call: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     Path("room.md").write_text("# Notes\n", encoding="utf-8")
     assert run(call.split()) == 2
     assert "error[MC373]" in capsys.readouterr().err
@@ -256,7 +256,7 @@ def test_a_page_never_overwrites_a_user_file(
     assert Path("room.py").read_text(encoding="utf-8") == SPEC
 
 
-ENDLESS = '''from __future__ import annotations
+LIVENESS_SPEC = '''from __future__ import annotations
 
 from modelcheck.lang import (
     Formula,
@@ -332,7 +332,7 @@ def test_a_page_has_temporal_properties_and_fairness_constraints(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    Path("lock.py").write_text(ENDLESS, encoding="utf-8")
+    Path("lock.py").write_text(LIVENESS_SPEC, encoding="utf-8")
     assert run(["doc", "lock.py"]) == 0
     page = capsys.readouterr().out
     assert (

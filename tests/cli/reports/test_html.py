@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from support.sample_specs import FEW, SPEC, write_room
+from support.sample_specs import COUNTER_SPEC, SPEC, write_room_spec
 from support.special_text import HOSTILE, VISIBLE
 
 from modelcheck.cli.main import run
@@ -23,7 +23,7 @@ SPECS = Path(__file__).parents[3] / "specs"
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     text = SPEC.replace("At most one lamp burns.", HOSTILE).replace(
         "Switch a lamp on in the dark.", HOSTILE
     )
@@ -31,7 +31,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("hostile.py").write_text(text, encoding="utf-8")
 
 
-class Elements(HTMLParser):
+class ElementCollector(HTMLParser):
     """Collects the tags and attributes of a page."""
 
     def __init__(self, text: str) -> None:
@@ -46,23 +46,23 @@ class Elements(HTMLParser):
         self.attributes += attrs
 
 
-def page(words: str, code: int = 12) -> str:
+def html_report(words: str, code: int = 12) -> str:
     assert run([*words.split(), "--report", "html", "-o", "run.html"]) == code
     return Path("run.html").read_text(encoding="utf-8")
 
 
 def test_text_from_a_spec_cannot_add_elements_to_the_page() -> None:
-    plain = Elements(page("check room.py::Bright"))
-    hostile = Elements(page("check hostile.py::Bright"))
+    plain = ElementCollector(html_report("check room.py::Bright"))
+    hostile = ElementCollector(html_report("check hostile.py::Bright"))
     assert hostile.tags == plain.tags
     assert not [name for name, _ in hostile.attributes if name.startswith("on")]
 
 
 def test_the_page_needs_no_network() -> None:
-    text = page("check room.py::Bright")
+    text = html_report("check room.py::Bright")
     assert "default-src 'none'" in text
     loading = {"src", "href", "srcset", "data", "action"}
-    assert not [each for each in Elements(text).attributes if each[0] in loading]
+    assert not [each for each in ElementCollector(text).attributes if each[0] in loading]
     assert "@import" not in text
     assert "url(http" not in text
 
@@ -81,7 +81,7 @@ def test_the_page_needs_no_network() -> None:
     ],
 )
 def test_every_outcome_has_a_complete_page(words: str, code: int, expected: str) -> None:
-    text = page(words, code)
+    text = html_report(words, code)
     assert expected in text
     assert text.startswith("<!doctype html>")
     assert text.endswith("</html>\n")
@@ -89,8 +89,8 @@ def test_every_outcome_has_a_complete_page(words: str, code: int, expected: str)
 
 
 def test_a_counterexample_from_a_proof_shows_its_own_parameters() -> None:
-    Path("few.py").write_text(FEW, encoding="utf-8")
-    text = page("prove few.py --for-all N --property small")
+    Path("few.py").write_text(COUNTER_SPEC, encoding="utf-8")
+    text = html_report("prove few.py --for-all N --property small")
     assert "N = 5" in text
     assert "N=3" not in text
 
@@ -130,10 +130,10 @@ def browser_tab(browser: Browser) -> Iterator[Page]:
 
 
 def test_a_browser_shows_hostile_markup_as_text(browser_tab: Page) -> None:
-    page("check hostile.py::Bright")
+    html_report("check hostile.py::Bright")
     browser_tab.goto(Path("run.html").absolute().as_uri())
     assert VISIBLE in browser_tab.inner_text("h1")
-    page("check hostile.py", 0)
+    html_report("check hostile.py", 0)
     browser_tab.goto(Path("run.html").absolute().as_uri())
     browser_tab.click("summary")
     assert browser_tab.inner_text(".side .says") == VISIBLE
@@ -141,7 +141,7 @@ def test_a_browser_shows_hostile_markup_as_text(browser_tab: Page) -> None:
 
 
 def test_the_keyboard_steps_through_the_trace(browser_tab: Page) -> None:
-    page("check room.py::Bright")
+    html_report("check room.py::Bright")
     browser_tab.goto(Path("run.html").absolute().as_uri())
     slider = browser_tab.get_by_role("slider", name="Step")
     assert browser_tab.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
@@ -156,7 +156,7 @@ def test_the_keyboard_steps_through_the_trace(browser_tab: Page) -> None:
 
 
 def test_stepping_past_the_end_of_a_lasso_returns_to_the_loop_start(browser_tab: Page) -> None:
-    page(f"check {SPECS / 'perfect_links.py'}::WeaklyFairLink", 13)
+    html_report(f"check {SPECS / 'perfect_links.py'}::WeaklyFairLink", 13)
     browser_tab.goto(Path("run.html").absolute().as_uri())
     assert "steps 2 to 3 repeat forever" in browser_tab.inner_text(".again")
     assert browser_tab.inner_text(".bar h2").startswith("Step 3")
@@ -173,14 +173,14 @@ def test_stepping_past_the_end_of_a_lasso_returns_to_the_loop_start(browser_tab:
     ],
 )
 def test_a_phone_needs_no_horizontal_scrolling(browser_tab: Page, words: str, code: int) -> None:
-    page(words, code)
+    html_report(words, code)
     browser_tab.set_viewport_size({"width": 390, "height": 800})
     browser_tab.goto(Path("run.html").absolute().as_uri())
     assert browser_tab.evaluate("document.documentElement.scrollWidth") <= 390
 
 
 def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page) -> None:
-    page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
+    html_report(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
     browser_tab.goto(Path("run.html").absolute().as_uri())
     steps = browser_tab.get_by_role("region", name="Trace, one step per line").get_by_role(
         "listitem"
@@ -190,5 +190,5 @@ def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page
 
 
 def test_a_step_adds_little_to_the_page() -> None:
-    text = page(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
+    text = html_report(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
     assert len(text.encode()) / text.count("<li data-step=") * 60 < 1_000_000

@@ -11,8 +11,14 @@ from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
 from modelcheck.cli.main import run
-from modelcheck.report.ci.markdown import markdown, markdown_error_section
-from modelcheck.report.markdown.escaping import code_block, code_span, escape, paragraphs, table
+from modelcheck.report.ci.markdown import join_markdown_sections, markdown_error_section
+from modelcheck.report.markdown.escaping import (
+    code_block,
+    code_span,
+    escape,
+    escaped_paragraphs,
+    markdown_table,
+)
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.saved_traces.errors import NoResult
 from modelcheck.report.text.gate import gate_markdown
@@ -118,9 +124,15 @@ def test_escaped_text_renders_as_itself(text: str) -> None:
     line = " ".join(text.split())
     if line:
         assert rendered(f"# {escape(line)}\n\n- {escape(line)}") == [line, line]
-        assert rendered(table(["x", "y"], [[escape(line), code_span(line)]]))[2:] == [line, line]
+        assert rendered(markdown_table(["x", "y"], [[escape(line), code_span(line)]]))[2:] == [
+            line,
+            line,
+        ]
     if "\n\n" not in text.replace(" ", ""):
-        assert " ".join(rendered("\n\n".join(paragraphs(text.strip())))).split() == text.split()
+        assert (
+            " ".join(rendered("\n\n".join(escaped_paragraphs(text.strip())))).split()
+            == text.split()
+        )
 
 
 @settings(deadline=None)
@@ -133,7 +145,7 @@ def test_code_renders_as_itself(text: str) -> None:
 
 def test_a_docstring_keeps_its_code_and_its_links() -> None:
     text = "Use `a *\nb`, see https://a.org/~b.\n\n    x = *y\n\n```py\n*z*\n\n<w>\n```\n\nA ` b."
-    assert PARSER.render("\n\n".join(paragraphs(text))) == (
+    assert PARSER.render("\n\n".join(escaped_paragraphs(text))) == (
         '<p>Use <code>a * b</code>, see <a href="https://a.org/~b">https://a.org/~b</a>.</p>\n'
         '<pre><code class="language-text">x = *y\n</code></pre>\n'
         '<pre><code class="language-py">*z*\n\n&lt;w&gt;\n</code></pre>\n'
@@ -151,7 +163,7 @@ def test_a_violation_survives_the_size_limit(
     spec.write_text(spec.read_text().replace("% 2", "% 3"))
     run(["check", str(spec), "--report", "markdown"])
     violated = capsys.readouterr().out.rstrip()
-    report = markdown([*[other] * 5000, violated])
+    report = join_markdown_sections([*[other] * 5000, violated])
     assert len(report) <= GITHUB_LIMIT
     assert report.startswith(violated)
     shown = report.count(other.partition("\n")[0])

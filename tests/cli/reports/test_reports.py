@@ -8,27 +8,27 @@ from typing import Any
 from xml.etree import ElementTree as ET
 
 import pytest
-from support.sample_specs import MANIFEST, SPEC, changed, write_room
+from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 
-GREEN = '{"verdict": "holds"} <testsuites/> all as declared'
+STALE_REPORT = '{"verdict": "holds"} <testsuites/> all as declared'
 """The stale contents of the report file, from an earlier command."""
 
 
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     Path("refused.py").write_text("import modelcheck\nclass", encoding="utf-8")
-    Path("report").write_text(GREEN, encoding="utf-8")
+    Path("report").write_text(STALE_REPORT, encoding="utf-8")
 
 
-def objects(text: str) -> list[dict[str, Any]]:
+def parse_json_lines(text: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in text.splitlines()]
 
 
-REFUSED = [
+REJECTED_CALLS = [
     ("check refused.py", 150, "MC104", 2),
     ("check none.py", 2, "MC101", None),
     ("check none", 2, "MC101", None),
@@ -51,7 +51,7 @@ REFUSED = [
 ]
 
 
-@pytest.mark.parametrize(("call", "code", "error_code", "line"), REFUSED)
+@pytest.mark.parametrize(("call", "code", "error_code", "line"), REJECTED_CALLS)
 def test_a_rejected_input_or_option_is_reported(
     call: str, code: int, error_code: str, line: int | None, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -64,7 +64,7 @@ def test_a_rejected_input_or_option_is_reported(
     printed = capsys.readouterr()
     assert printed.err
     assert Path("report").read_text(encoding="utf-8") == printed.out
-    (report,) = objects(printed.out)
+    (report,) = parse_json_lines(printed.out)
     assert (report["verdict"], report["reason"], report["exit_code"]) == (None, "refused", code)
     (diagnostic,) = report["findings"]
     assert (diagnostic["code"], diagnostic["line"]) == (error_code, line)
@@ -77,7 +77,7 @@ def test_a_folder_has_a_json_object_for_each_spec_including_rejected_ones(
 ) -> None:
     assert run(["check", ".", "--json", "-o", "report"]) == 150
     out = capsys.readouterr().out
-    assert [(each["spec"], each["verdict"]) for each in objects(out)] == [
+    assert [(each["spec"], each["verdict"]) for each in parse_json_lines(out)] == [
         ("refused.py", None),
         ("room.py::Room", "holds"),
     ]
@@ -109,7 +109,7 @@ def test_github_gets_an_annotation_for_a_missing_folder(capsys: pytest.CaptureFi
 def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
     assert run(["gate", "gone", "--report", form, "-o", "report"]) == 2
     text = Path("report").read_text(encoding="utf-8")
-    assert GREEN not in text
+    assert STALE_REPORT not in text
     assert "`gone` is not a folder" in text
 
 
@@ -118,7 +118,7 @@ def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
     [
         ("check room.py", "modelcheck.commands.check.explore"),
         ("simulate room.py", "modelcheck.commands.simulate.run_simulation"),
-        ("bmc room.py", "modelcheck.commands.bmc.check_with"),
+        ("bmc room.py", "modelcheck.commands.bmc.check_with_search"),
         ("prove room.py", "modelcheck.commands.proofs.prove.run_engine"),
         ("sweep room.py -p Lamp=1..2", "modelcheck.commands.sweep.check"),
         ("gate room.py --workers 1 --fresh", "modelcheck.gate.runner.run_job"),
@@ -142,9 +142,9 @@ def test_a_crash_or_kill_leaves_no_stale_report(
 
     monkeypatch.setattr(inside, crash)
     assert run([*call.split(), "--report", "json", "-o", "report"]) == code
-    (killed,) = objects(Path("during").read_text(encoding="utf-8"))
+    (killed,) = parse_json_lines(Path("during").read_text(encoding="utf-8"))
     assert (killed["verdict"], killed["reason"], killed["exit_code"]) == (None, "unfinished", None)
-    (ended,) = objects(Path("report").read_text(encoding="utf-8"))
+    (ended,) = parse_json_lines(Path("report").read_text(encoding="utf-8"))
     assert (ended["verdict"], ended["reason"], ended["exit_code"]) == (None, reason, code)
 
 
@@ -154,7 +154,7 @@ def test_ctrl_c_before_the_first_result_is_reported(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr("modelcheck.gate.runner.collect_jobs", interrupt)
     assert run(["gate", "room.py", "--report", "json", "-o", "report"]) == 20
-    (report,) = objects(Path("report").read_text(encoding="utf-8"))
+    (report,) = parse_json_lines(Path("report").read_text(encoding="utf-8"))
     assert (report["reason"], report["exit_code"], report["as_declared"]) == (
         "interrupted",
         20,
@@ -171,7 +171,7 @@ def test_the_report_of_a_rejected_spec_cannot_be_replayed(
     assert "`report` has no verdict (reason: refused)" in capsys.readouterr().err
 
 
-PROTECTED = [
+OVERWRITING_CALLS = [
     "check room.py -o room.py",
     "check room.py -o ./../{here}/room.py",
     "check room.py::Room -o room.py",
@@ -193,7 +193,7 @@ PROTECTED = [
 ]
 
 
-@pytest.mark.parametrize("call", PROTECTED)
+@pytest.mark.parametrize("call", OVERWRITING_CALLS)
 def test_a_report_never_overwrites_a_user_file(
     call: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -224,7 +224,7 @@ def test_a_refusal_to_overwrite_a_file_is_reported_on_standard_output(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["check", "room.py", "--json", "-o", "room.py"]) == 2
-    (report,) = objects(capsys.readouterr().out)
+    (report,) = parse_json_lines(capsys.readouterr().out)
     assert report["reason"] == "refused"
     assert Path("room.py").read_text(encoding="utf-8") == SPEC
 
@@ -234,7 +234,7 @@ def test_a_failing_gate_report_replaces_a_passing_one() -> None:
     words = ["gate", ".", "--workers", "1", "--report", "junit", "-o", "gate.xml"]
     assert run(words) == 0
     assert "<error" not in Path("gate.xml").read_text(encoding="utf-8")
-    wrong = changed(MANIFEST, "distinctStates = 3", "distinctStates = 5")
+    wrong = replace_once(MANIFEST, "distinctStates = 3", "distinctStates = 5")
     Path("room.toml").write_text(wrong, encoding="utf-8")
     assert run(words) == 14
     assert "<failure" in Path("gate.xml").read_text(encoding="utf-8")

@@ -14,7 +14,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.report.ci import sarif as sarif_module
 from modelcheck.report.ci.problems import FlowStep, Problem
-from modelcheck.report.ci.sarif import sarif, sarif_fragment
+from modelcheck.report.ci.sarif import sarif_fragment, sarif_log
 from modelcheck.source.span import NO_SPAN, Span
 
 SPEC = '''
@@ -49,7 +49,7 @@ def _repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def log_of(*problems: Problem) -> dict[str, Any]:
-    return json.loads(sarif([sarif_fragment(problems)]))["runs"][0]
+    return json.loads(sarif_log([sarif_fragment(problems)]))["runs"][0]
 
 
 @pytest.mark.parametrize("command", ["check", "gate"])
@@ -80,7 +80,7 @@ def test_braces_and_links_in_messages_are_escaped(capsys: pytest.CaptureFixture[
     run(["check", "flag.py", "--report", "sarif"])
     (result,) = json.loads(capsys.readouterr().out)["runs"][0]["results"]
     assert result["message"]["text"].endswith(r"in {{0, 1}}, as queue\[i\](j) and queue[i] do.")
-    text = sarif([sarif_fragment([replace(ERROR, run=(FlowStep(SPAN, "x: {0}"),))], "no {1}")])
+    text = sarif_log([sarif_fragment([replace(ERROR, flow=(FlowStep(SPAN, "x: {0}"),))], "no {1}")])
     assert '"x: {{0}}"' in text
     assert '"no {{1}}"' in text
 
@@ -92,7 +92,7 @@ def test_a_result_without_a_line_has_a_region() -> None:
 
 def test_a_long_trace_keeps_both_ends() -> None:
     steps = tuple(FlowStep(SPAN, str(each)) for each in range(10_001))
-    (result,) = log_of(replace(ERROR, run=steps))["results"]
+    (result,) = log_of(replace(ERROR, flow=steps))["results"]
     locations = result["codeFlows"][0]["threadFlows"][0]["locations"]
     texts = [each["location"]["message"]["text"] for each in locations]
     assert len(texts) <= 10_000
@@ -100,8 +100,8 @@ def test_a_long_trace_keeps_both_ends() -> None:
 
 
 def test_warnings_are_dropped_before_errors_at_the_result_limit() -> None:
-    warning = sarif_fragment([replace(ERROR, is_open=True)])
-    (log,) = json.loads(sarif([*[warning] * 25_000, sarif_fragment([ERROR])]))["runs"]
+    warning = sarif_fragment([replace(ERROR, is_viable=True)])
+    (log,) = json.loads(sarif_log([*[warning] * 25_000, sarif_fragment([ERROR])]))["runs"]
     assert len(log["results"]) == 25_000
     assert log["results"][0]["level"] == "error"
     (note,) = log["invocations"][0]["toolExecutionNotifications"]
@@ -113,7 +113,7 @@ def test_traces_are_dropped_before_results_at_the_size_limit(
 ) -> None:
     monkeypatch.setattr(sarif_module, "_MAX_GZIP_BYTES", 5_000)
     steps = [FlowStep(SPAN, hashlib.sha256(bytes([each])).hexdigest()) for each in range(250)]
-    text = sarif([sarif_fragment([replace(ERROR, run=tuple(steps[n::5])) for n in range(5)])])
+    text = sarif_log([sarif_fragment([replace(ERROR, flow=tuple(steps[n::5])) for n in range(5)])])
     assert len(gzip.compress(text.encode())) < 5_000
     results = json.loads(text)["runs"][0]["results"]
     assert len(results) == 5

@@ -11,13 +11,13 @@ from typing import Any, Final
 from xml.etree import ElementTree as ET
 
 import pytest
-from support.sample_specs import SPEC, write_room
+from support.sample_specs import SPEC, write_room_spec
 from support.special_text import HOSTILE, VISIBLE
 
 from modelcheck.cli.main import run
 
 FORMS: Final = ("itf", "mermaid", "dot")
-ODD: Final = "a;end #x%%{y}&lt;'.py"
+ODD_FILE_NAME: Final = "a;end #x%%{y}&lt;'.py"
 """A file name that needs escaping and is valid on every platform."""
 
 POST: Final = '''"""A letter that may be lost again and again."""
@@ -120,9 +120,11 @@ class Broken(Post):
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     Path("post.py").write_text(POST, encoding="utf-8")
-    Path(ODD).write_text(SPEC.replace("At most one lamp burns.", HOSTILE), encoding="utf-8")
+    Path(ODD_FILE_NAME).write_text(
+        SPEC.replace("At most one lamp burns.", HOSTILE), encoding="utf-8"
+    )
 
 
 def report(form: str, *words: str, code: int) -> str:
@@ -141,29 +143,29 @@ def read_itf(text: str) -> dict[str, Any]:
         assert isinstance(state.pop("#meta", {}), dict)
         assert state.keys() == set(trace["vars"])
         for value in state.values():
-            check_expression(value)
+            assert_itf_expression(value)
     if "loop" in trace:
         assert trace["loop"] in range(len(trace["states"]))
     return trace
 
 
-def check_expression(value: object) -> None:
+def assert_itf_expression(value: object) -> None:
     match value:
         case str() | bool():  # Apalache writes Booleans like this, though the ADR omits them
             pass
         case list():
             for each in value:
-                check_expression(each)
+                assert_itf_expression(each)
         case {"#bigint": str(digits)} if len(value) == 1:
             assert re.fullmatch("-?[0-9]+", digits)
         case {"#set": list(items)} | {"#tup": list(items)} if len(value) == 1:
-            check_expression(items)
+            assert_itf_expression(items)
         case {"#map": list(pairs)} if len(value) == 1:
             for key, each in pairs:
-                check_expression([key, each])
+                assert_itf_expression([key, each])
         case dict():
             assert not [name for name in value if name.startswith("#")]
-            check_expression(list(value.values()))
+            assert_itf_expression(list(value.values()))
         case _:
             pytest.fail(f"{value!r} is not an expression")
 
@@ -257,20 +259,20 @@ def test_a_failing_step_is_shown_although_it_has_no_state() -> None:
 
 
 def test_spec_text_is_escaped_in_itf() -> None:
-    about = read_itf(report("itf", "check", f"{ODD}::Bright", code=12))["#meta"]
-    assert about["source"] == f"{ODD}::Bright"
+    about = read_itf(report("itf", "check", f"{ODD_FILE_NAME}::Bright", code=12))["#meta"]
+    assert about["source"] == f"{ODD_FILE_NAME}::Bright"
     assert about["description"] == VISIBLE
 
 
 def test_spec_text_is_escaped_in_mermaid() -> None:
-    rows = read_mermaid(report("mermaid", "check", f"{ODD}::Bright", code=12))
-    assert rows[0] == f"title {ODD}::Bright: one_lamp is violated"
+    rows = read_mermaid(report("mermaid", "check", f"{ODD_FILE_NAME}::Bright", code=12))
+    assert rows[0] == f"title {ODD_FILE_NAME}::Bright: one_lamp is violated"
     assert rows[-1] == f"Note over p0,p1: violated: {VISIBLE}"
 
 
 def test_spec_text_is_escaped_in_dot() -> None:
-    drawn = read_dot(report("dot", "check", f"{ODD}::Bright", code=12))
-    assert drawn[0] == f"{ODD}::Bright: one_lamp is violated"
+    drawn = read_dot(report("dot", "check", f"{ODD_FILE_NAME}::Bright", code=12))
+    assert drawn[0] == f"{ODD_FILE_NAME}::Bright: one_lamp is violated"
     assert VISIBLE in " ".join(drawn)
 
 

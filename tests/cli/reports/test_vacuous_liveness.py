@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
-from support.sample_specs import changed
+from support.sample_specs import replace_once
 
 from modelcheck import check
 from modelcheck.cli.main import run
@@ -45,10 +45,10 @@ class Up(Spec):
         return CLAIM
 """
 
-FINISHES: Final = changed(COUNTER, "CLAIM", "eventually(lambda: self.done)")
+FINISHES: Final = replace_once(COUNTER, "CLAIM", "eventually(lambda: self.done)")
 
-LIVELOCK: Final = changed(
-    changed(COUNTER, "CLAIM", "leads_to(lambda: self.n == 1, lambda: self.done)"),
+LIVELOCK: Final = replace_once(
+    replace_once(COUNTER, "CLAIM", "leads_to(lambda: self.n == 1, lambda: self.done)"),
     "    def step(self) -> None:\n",
     """    def retry(self) -> None:
         require(self.n > 0)
@@ -143,9 +143,9 @@ def actions(entry: dict[str, Any]) -> list[str]:
     return [each["action"] for each in entry["trace"][1:]]
 
 
-BELOW_TWO: Final = changed(COUNTER, "CLAIM", "always(lambda: self.n < 2)")
-STEP_CONSTRAINT: Final = changed(
-    changed(COUNTER, "self.n <= 3", "old(self).n < 1"),
+BELOW_TWO: Final = replace_once(COUNTER, "CLAIM", "always(lambda: self.n < 2)")
+STEP_CONSTRAINT: Final = replace_once(
+    replace_once(COUNTER, "self.n <= 3", "old(self).n < 1"),
     "CLAIM",
     "always(lambda: not (happened(self.step) and self.n == 2))",
 )
@@ -155,8 +155,8 @@ STEP_CONSTRAINT: Final = changed(
 @pytest.mark.parametrize(
     ("spec", "steps"),
     [
-        (changed(COUNTER, "CLAIM", "always(lambda: self.n < 0)"), 0),
-        (changed(BELOW_TWO, "self.n = 0", "self.n = 4"), 0),
+        (replace_once(COUNTER, "CLAIM", "always(lambda: self.n < 0)"), 0),
+        (replace_once(BELOW_TWO, "self.n = 0", "self.n = 4"), 0),
         (STEP_CONSTRAINT, 2),
     ],
     ids=["initial state", "initial state beyond the cut", "step beyond the cut"],
@@ -179,7 +179,7 @@ def test_a_limit_keeps_a_bad_prefix_and_never_refutes_eventually(command: tuple[
 
 
 def test_a_condition_that_raises_beyond_the_cut_refutes_nothing() -> None:
-    spec = changed(COUNTER, "CLAIM", "always(lambda: 4 // (4 - self.n) > 0)")
+    spec = replace_once(COUNTER, "CLAIM", "always(lambda: 4 // (4 - self.n) > 0)")
     assert report(spec, *PYTHON)["verdict"] == "holds within"
 
 
@@ -204,7 +204,7 @@ def test_a_bad_prefix_can_be_replayed_explained_and_shown_in_every_format(
 
 
 def test_no_fairness_is_suggested_against_a_bad_prefix() -> None:
-    (claim,) = report(changed(BELOW_TWO, '(fair="weak")', ""), *PYTHON, "--needs-fairness")[
+    (claim,) = report(replace_once(BELOW_TWO, '(fair="weak")', ""), *PYTHON, "--needs-fairness")[
         "properties"
     ]
     assert claim["missing"] is None
@@ -223,7 +223,7 @@ def test_no_fair_behaviour_within_the_constraint_is_reported_with_the_trace_to_t
 def test_vacuity_is_reported_whether_or_not_the_constraint_is_part_of_the_question(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    Path("spec.py").write_text(changed(FINISHES, "(within=True)", ""), encoding="utf-8")
+    Path("spec.py").write_text(replace_once(FINISHES, "(within=True)", ""), encoding="utf-8")
     for words, code in ((["--within", "small"], 0), ([], 20)):
         shown = printed(capsys, *PYTHON, "spec.py", "--needs-fairness", *words, code=code)
         assert f"untested {NO_FAIR_BEHAVIOUR}" in shown
@@ -256,12 +256,12 @@ def test_a_premise_that_no_fair_behaviour_satisfies_is_reported_without_a_constr
     ],
 )
 def test_a_safety_formula_needs_no_fair_behaviour(claim: str) -> None:
-    result = report(changed(COUNTER, "CLAIM", claim), *PYTHON)
+    result = report(replace_once(COUNTER, "CLAIM", claim), *PYTHON)
     assert (result["verdict"], result.get("untested")) == ("holds within", None)
 
 
 def test_missing_fairness_that_would_only_hide_the_violation_says_so() -> None:
-    result = report(changed(FINISHES, '(fair="weak")', ""), *PYTHON, "--needs-fairness")
+    result = report(replace_once(FINISHES, '(fair="weak")', ""), *PYTHON, "--needs-fairness")
     (claim,) = result["properties"]
     assert (claim["missing"], claim["missing_is_vacuous"]) == ({"step": "weak"}, True)
 
@@ -275,13 +275,13 @@ def test_a_fault_that_a_fair_set_forces_is_named(command: tuple[str, ...]) -> No
 
 
 def test_a_fair_fault_action_is_named_only_if_the_claim_needs_it() -> None:
-    spec = changed(HELPED, "(fault=True)", '(fault=True, fair="weak")')
-    spec = changed(spec, "happened()", "happened(self.vote) or happened(self.accept)")
+    spec = replace_once(HELPED, "(fault=True)", '(fault=True, fair="weak")')
+    spec = replace_once(spec, "happened()", "happened(self.vote) or happened(self.accept)")
     assert [each["faults"] for each in report(spec, *PYTHON)["untested"]] == [["lie"]]
-    assert report(changed(spec, " and self.forged_vote", ""), *PYTHON)["untested"] == []
+    assert report(replace_once(spec, " and self.forged_vote", ""), *PYTHON)["untested"] == []
 
 
-ROUND: Final = changed(
+ROUND: Final = replace_once(
     FINISHES,
     "    @constraint",
     """    @action(fair="weak")
@@ -303,7 +303,7 @@ def test_a_fair_cycle_is_a_witness_and_no_lasso_is_built_for_it(
         "modelcheck.explicit.liveness.native.emptiness",
     ):
         monkeypatch.setattr(f"{module}.lasso_in_scc", None)
-    result = report(changed(ROUND, "self.done)", "self.n == 0)"), *command)
+    result = report(replace_once(ROUND, "self.done)", "self.n == 0)"), *command)
     assert (result["verdict"], result.get("untested")) == ("holds within", None)
 
 
@@ -352,7 +352,7 @@ def test_every_report_shows_vacuous_liveness(capsys: pytest.CaptureFixture[str],
         (FINISHES, 'untested = []\nvacuous = ["claimed"]', 0, ""),
         (FINISHES, "vacuous = []", 14, "`claimed` holds vacuously"),
         (FINISHES, 'vacuous = ["claim"]', 14, "did you mean"),
-        (changed(BELOW_TWO, "< 2", ">= 0"), 'vacuous = ["claimed"]', 14, "it is exercised"),
+        (replace_once(BELOW_TWO, "< 2", ">= 0"), 'vacuous = ["claimed"]', 14, "it is exercised"),
     ],
     ids=["note", "declared", "undeclared", "misspelt", "outdated"],
 )

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as explore_in_python
@@ -66,9 +66,9 @@ class Agreeing(Spec):
 def test_equal_dict_entries_compare_equal_at_every_width(size: int, tmp_path: Path) -> None:
     path = tmp_path / "agreeing.py"
     path.write_text(SPEC, encoding="utf-8")
-    program = program_of(path, "Agreeing", Process=str(size))
+    program = load_program(path, "Agreeing", Process=str(size))
     options = Options(keep_going=True)
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)
 
 
 CHOSEN: Final = '''
@@ -119,5 +119,5 @@ class Lamp(Spec):
 def test_a_choice_among_constants_yields_each_constant(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(CHOSEN, encoding="utf-8")
-    program, options = program_of(path, "Lamp"), Options(keep_going=True)
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    program, options = load_program(path, "Lamp"), Options(keep_going=True)
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)

@@ -11,12 +11,12 @@ from textwrap import dedent, indent
 from typing import Final, TypeAlias
 
 import pytest
-from support.engines import natively
-from support.nearby_states import Reachable, otherwise
-from support.oracles.semantics_comparison import Comparison
-from support.oracles.smt_comparison import Formulas, visited
+from support.engines import explore_native
+from support.nearby_states import LazyStateSpace, variant_diff
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 
-from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as explore_in_python
 from modelcheck.explicit.jit.compiler import OptLevel
@@ -406,15 +406,15 @@ self.log = [min(Node), max(Node)][: oneof([0, 1, 2])]
 self.table = {node: 1 for node in oneof(subsets(Node))}
 """
 
-NUMBERS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
+INT_ENCODINGS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
 
-Made: TypeAlias = Callable[..., LoadedSpec]
+SpecLoader: TypeAlias = Callable[..., LoadedSpec]
 """Loads the spec with a given action body and, optionally, a claim."""
 
 pytestmark = pytest.mark.xdist_group("bodies")  # each spec is opened once, not once per worker
 
 
-def written(body: str, claim: str | None, kind: str) -> str:
+def spec_source(body: str, claim: str | None, kind: str) -> str:
     """Return the source of a spec with this action body and an optional claim."""
     text = SPEC + indent(dedent(body), " " * 8) + "\n"
     if claim is not None:
@@ -423,58 +423,60 @@ def written(body: str, claim: str | None, kind: str) -> str:
 
 
 @pytest.fixture(scope="module")
-def load(tmp_path_factory: pytest.TempPathFactory) -> Made:
+def load(tmp_path_factory: pytest.TempPathFactory) -> SpecLoader:
     """Return a memoised spec loader."""
 
     @cache
     def spec(body: str, claim: str | None = None, kind: str = "invariant") -> LoadedSpec:
         path = tmp_path_factory.mktemp("bodies") / "made.py"
-        path.write_text(written(body, claim, kind), encoding="utf-8")
+        path.write_text(spec_source(body, claim, kind), encoding="utf-8")
         return lower(load_spec_file(path, {}), "Made")
 
     return spec
 
 
 @pytest.mark.parametrize("body", [*BODIES, BUMP])
-def test_the_three_semantics_agree_on_an_action_body(body: str, load: Made) -> None:
-    assert Comparison(Reachable(load(body))).explore(100).steps > 0
+def test_the_three_semantics_agree_on_an_action_body(body: str, load: SpecLoader) -> None:
+    assert SemanticsComparison(LazyStateSpace(load(body))).compare_states(100).steps > 0
 
 
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_the_three_semantics_agree_on_a_claim(claim: str, load: Made) -> None:
-    explored = Comparison(Reachable(load(BUMP, claim)), load(BUMP).module).explore(100)
+def test_the_three_semantics_agree_on_a_claim(claim: str, load: SpecLoader) -> None:
+    explored = SemanticsComparison(
+        LazyStateSpace(load(BUMP, claim)), load(BUMP).module
+    ).compare_states(100)
     assert explored.truths
 
 
 @pytest.mark.parametrize("body", [*BODIES, BUMP])
-def test_the_smt_encoding_of_a_body_matches_the_interpreter(body: str, load: Made) -> None:
+def test_the_smt_encoding_of_a_body_matches_the_interpreter(body: str, load: SpecLoader) -> None:
     normal = normalise(load(body).module)
-    states = visited(normal.module, 3)
-    for encoding in NUMBERS:
-        Formulas(encode_system(normal, encoding)).agree(states)
+    states = first_states_with_steps(normal.module, 3)
+    for encoding in INT_ENCODINGS:
+        SmtComparison(encode_system(normal, encoding)).compare_states(states)
 
 
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_the_smt_encoding_of_a_claim_matches_the_interpreter(claim: str, load: Made) -> None:
+def test_the_smt_encoding_of_a_claim_matches_the_interpreter(claim: str, load: SpecLoader) -> None:
     base = load(BUMP).module
-    alone = normalise(otherwise(load(BUMP, claim).module, base))  # steps are compared elsewhere
-    states = [(state, ()) for state, _ in visited(base, 6)]
-    for encoding in NUMBERS:
-        Formulas(encode_system(alone, encoding)).agree(states)
+    alone = normalise(variant_diff(load(BUMP, claim).module, base))  # steps are compared elsewhere
+    states = [(state, ()) for state, _ in first_states_with_steps(base, 6)]
+    for encoding in INT_ENCODINGS:
+        SmtComparison(encode_system(alone, encoding)).compare_states(states)
 
 
 @pytest.mark.parametrize("body", BODIES)
-def test_the_engines_agree_on_an_action_body(body: str, load: Made) -> None:
-    program = program_of(load(body))
+def test_the_engines_agree_on_an_action_body(body: str, load: SpecLoader) -> None:
+    program = build_program(load(body))
     options = Options(keep_going=True)
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)
 
 
 @pytest.mark.parametrize("kind", ["invariant", "cover", "constraint", "final"])
 @pytest.mark.parametrize("claim", CLAIMS)
-def test_the_engines_agree_on_a_claim(claim: str, kind: str, load: Made) -> None:
-    program = program_of(load(BUMP, claim, kind))
+def test_the_engines_agree_on_a_claim(claim: str, kind: str, load: SpecLoader) -> None:
+    program = build_program(load(BUMP, claim, kind))
     options = Options(keep_going=True)
-    opt_levels = (OptLevel.QUICK, OptLevel.FULL) if kind == "invariant" else (OptLevel.QUICK,)
-    actual = natively(program, options, workers=1, cares=opt_levels)
+    opt_levels = (OptLevel.NONE, OptLevel.FULL) if kind == "invariant" else (OptLevel.NONE,)
+    actual = explore_native(program, options, workers=1, opt_levels=opt_levels)
     assert actual == explore_in_python(program, options)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import means, natively, one_of, program_of
-from support.oracles.semantics_comparison import Comparison
-from support.spec_library import opened, reachable
+from support.engines import explore_native, load_program, native_options, sample_opt_levels
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.spec_library import cached_state_space, load_cached_file
 
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.reference import Options
@@ -16,11 +16,14 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Statistics, Violated
 
 FILES = sorted((Path(__file__).parents[1] / "specs" / "layers").glob("*.py"))
-TWINS = [
-    (path, each.name) for path in FILES for each in opened(path).specs if each.variant is not None
+VARIANTS = [
+    (path, each.name)
+    for path in FILES
+    for each in load_cached_file(path).specs
+    if each.variant is not None
 ]
 ALL = Options(keep_going=True)
-AMONG, MOST = 400, 60
+POOL_SIZE, SAMPLE_SIZE = 400, 60
 """The size of the BFS pool, and of the sample from it on which the semantics are compared."""
 
 files = pytest.mark.parametrize("path", FILES, ids=[path.stem for path in FILES])
@@ -30,36 +33,41 @@ files = pytest.mark.parametrize("path", FILES, ids=[path.stem for path in FILES]
 def test_a_layered_spec_has_the_counts_of_the_flat_spec_in_both_engines(
     path: Path,
 ) -> None:
-    layered, flat = (program_of(path, name) for name in ("Layered", "Flat"))
+    layered, flat = (load_program(path, name) for name in ("Layered", "Flat"))
     result = explore_in_python(layered, ALL)
-    assert natively(layered, ALL, workers=1, cares=one_of(layered)) == result
-    assert result.figures == natively(flat, ALL, workers=1, cares=(OptLevel.QUICK,)).figures
+    assert explore_native(layered, ALL, workers=1, opt_levels=sample_opt_levels(layered)) == result
+    assert (
+        result.statistics
+        == explore_native(flat, ALL, workers=1, opt_levels=(OptLevel.NONE,)).statistics
+    )
     assert result.complete
 
 
 @files
 def test_a_layered_spec_has_the_orbits_of_the_flat_spec(path: Path) -> None:
-    programs = [program_of(path, name) for name in ("Layered", "Flat")]
-    layered, flat = (explore(each, ALL, means()) for each in programs)
+    programs = [load_program(path, name) for name in ("Layered", "Flat")]
+    layered, flat = (explore(each, ALL, native_options()) for each in programs)
     assert (layered.engine, flat.engine) == ("native", "native")
     assert layered.symmetry.group_order > 1
-    assert (layered.figures, layered.symmetry) == (flat.figures, flat.symmetry)
+    assert (layered.statistics, layered.symmetry) == (flat.statistics, flat.symmetry)
 
 
 @files
 def test_the_three_semantics_agree_on_a_layered_spec(path: Path) -> None:
-    explored = Comparison(reachable(path, "Layered")).explore(MOST, AMONG)
-    assert explored.complete or explored.states == MOST
+    explored = SemanticsComparison(cached_state_space(path, "Layered")).compare_states(
+        SAMPLE_SIZE, POOL_SIZE
+    )
+    assert explored.complete or explored.states == SAMPLE_SIZE
     assert explored.errors == 0
 
 
-@pytest.mark.parametrize(("path", "name"), TWINS)
+@pytest.mark.parametrize(("path", "name"), VARIANTS)
 def test_a_variant_may_replace_a_component_or_handler(path: Path, name: str) -> None:
-    program = program_of(path, name)
+    program = load_program(path, name)
     result = explore_in_python(program, ALL)
-    assert natively(program, ALL, workers=1, cares=(OptLevel.QUICK,)) == result
+    assert explore_native(program, ALL, workers=1, opt_levels=(OptLevel.NONE,)) == result
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
-    mark = opened(path).named(name).variant
+    mark = load_cached_file(path).get_spec(name).variant
     assert mark is not None
     assert tuple(violated) == mark.breaks
 
@@ -67,7 +75,7 @@ def test_a_variant_may_replace_a_component_or_handler(path: Path, name: str) -> 
 def test_layered_perfect_links_have_the_counts_of_the_catalogue() -> None:
     (path,) = (each for each in FILES if each.stem == "layered_links")
     good, forgetful = (
-        explore_in_python(program_of(path, name), ALL) for name in ("Layered", "WithoutMemory")
+        explore_in_python(load_program(path, name), ALL) for name in ("Layered", "WithoutMemory")
     )
-    assert good.figures == Statistics(25, 71, 6)
-    assert forgetful.figures == Statistics(49, 141, 10)
+    assert good.statistics == Statistics(25, 71, 6)
+    assert forgetful.statistics == Statistics(49, 141, 10)

@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from fuzz.runner import try_specs
-from fuzz.source.specs import MadeUp
-from support.ir_coverage import EVERYTHING, seen_in_module, seen_in_normal
-from support.nearby_states import Reachable
-from support.oracles.semantics_comparison import Comparison, DisagreementError
+from fuzz.runner import run_on_generated_specs
+from fuzz.source.specs import GeneratedSpec
+from support.ir_coverage import ALL_FEATURES, module_features, normal_form_features
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import DisagreementError, SemanticsComparison
 from support.thoroughness import IS_FULL
 
 from modelcheck.frontend.loader.loader import load_spec_file
@@ -23,16 +23,16 @@ from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 36
-WHICH: Final = 0
+SEED: Final = 0
 """This seed's specs cover the whole IR; few other seeds do."""
-STATES_EACH: Final = 180 if IS_FULL else 24
+POOL_SIZE: Final = 180 if IS_FULL else 24
 """The number of states explored per spec, in BFS order."""
-COMPARED: Final = STATES_EACH if IS_FULL else 8
+SAMPLE_SIZE: Final = POOL_SIZE if IS_FULL else 8
 """The size of the diverse sample of those states that is compared."""
-MEAN_STATES: Final = COMPARED // 2
-REFUSED: Final = 0.1
+MEAN_STATES: Final = SAMPLE_SIZE // 2
+MAX_REJECTED: Final = 0.1
 """The largest fraction of specs that may be rejected."""
-REASONS: Final = tuple(f"MC{number}" for number in range(180, 200))
+ACCEPTABLE_CODES: Final = tuple(f"MC{number}" for number in range(180, 200))
 """The only acceptable rejections: the rules on aliasing, order, symmetry, ghosts and bags."""
 
 
@@ -45,40 +45,40 @@ class Tally:
     seen: set[str] = field(default_factory=set[str])
 
 
-def loaded(generated: MadeUp, folder: Path) -> LoadedSpec:
+def load_generated(generated: GeneratedSpec, folder: Path) -> LoadedSpec:
     path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     return lower(load_spec_file(path, {}), generated.name)
 
 
-def compare(generated: MadeUp, folder: Path, tally: Tally) -> None:
+def compare_semantics(generated: GeneratedSpec, folder: Path, tally: Tally) -> None:
     """Compare the three semantics on a spec, and update `tally`."""
     try:
-        spec = loaded(generated, folder)
+        spec = load_generated(generated, folder)
     except SpecError as error:
         codes = sorted({each.code for each in error.diagnostics})
-        unexpected = [each for each in error.diagnostics if each.code not in REASONS]
+        unexpected = [each for each in error.diagnostics if each.code not in ACCEPTABLE_CODES]
         assert not unexpected, f"{unexpected[0].code}: {unexpected[0].message}\n{generated.text}"
         tally.refused[codes[0]] += 1
         return
-    comparison = Comparison(Reachable(spec))
+    comparison = SemanticsComparison(LazyStateSpace(spec))
     try:
-        explored = comparison.explore(COMPARED, STATES_EACH)
+        explored = comparison.compare_states(SAMPLE_SIZE, POOL_SIZE)
     except DisagreementError as error:
         message = f"{generated.text}\n{error}"
         raise DisagreementError(message) from None
     tally.states.append(explored.states)
-    tally.seen |= seen_in_module(spec.module) | seen_in_normal(comparison.normal)
+    tally.seen |= module_features(spec.module) | normal_form_features(comparison.normal)
 
 
 def test_the_three_semantics_agree_on_generated_specs_that_cover_the_ir(tmp_path: Path) -> None:
     tally = Tally()
 
-    def check_spec(generated: MadeUp) -> None:
-        compare(generated, tmp_path, tally)
+    def check_spec(generated: GeneratedSpec) -> None:
+        compare_semantics(generated, tmp_path, tally)
 
-    try_specs(check_spec, SPECS, WHICH, shrinks=True)
+    run_on_generated_specs(check_spec, SPECS, SEED, shrinks=True)
     tried = len(tally.states) + tally.refused.total()
-    assert tally.refused.total() <= REFUSED * tried, tally.refused
+    assert tally.refused.total() <= MAX_REJECTED * tried, tally.refused
     assert sum(tally.states) >= MEAN_STATES * len(tally.states)
-    assert sorted(EVERYTHING - tally.seen) == []
+    assert sorted(ALL_FEATURES - tally.seen) == []

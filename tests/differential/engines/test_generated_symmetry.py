@@ -7,11 +7,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from fuzz.runner import try_specs
-from fuzz.source.specs import MadeUp
-from support.engines import means, program_of
-from support.oracles.brute_force_orbits import reachable, renamings
-from support.thoroughness import made_up
+from fuzz.runner import run_on_generated_specs
+from fuzz.source.specs import GeneratedSpec
+from support.engines import load_program, native_options
+from support.oracles.brute_force_orbits import all_permutations, reachable_states
+from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.cpython.program import Program
@@ -25,20 +25,20 @@ from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violate
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 20
-WHICH: Final = 3
+SEED: Final = 3
 """Most of this seed's specs have symmetries."""
 LIMITS: Final = Limits(states=3000, depth=3)
-TINY: Final = 100
+MAX_BRUTE_FORCE_STATES: Final = 100
 """Orbits are counted by brute force up to this many states."""
-COMPARED: Final = 0.3
+MIN_COMPARED: Final = 0.3
 """The smallest fraction of specs that must be symmetric and small enough to compare."""
 
 
-def told(result: Result) -> tuple[object, ...]:
+def symmetry_invariant_summary(result: Result) -> tuple[object, ...]:
     """Return the parts of a result that are invariant under symmetry."""
     return (
         result.stopped,
-        result.figures.depth,
+        result.statistics.depth,
         [
             (
                 each.name,
@@ -53,43 +53,45 @@ def told(result: Result) -> tuple[object, ...]:
     )
 
 
-def orbits(program: Program) -> int:
+def count_visited_orbits(program: Program) -> int:
     """Count the orbits of the visited states by brute force."""
-    everything = list(renamings(symmetry_group(program.module)))
+    everything = list(all_permutations(symmetry_group(program.module)))
     return len(
         {
             frozenset(permute_state(state, each) for each in everything)
-            for state in reachable(program, LIMITS.depth)
+            for state in reachable_states(program, LIMITS.depth)
         }
     )
 
 
-def compare(generated: MadeUp, folder: Path, number: int) -> str:
+def compare_with_and_without_symmetry(generated: GeneratedSpec, folder: Path, number: int) -> str:
     """Compare a spec with and without symmetry reduction, and return a label for the outcome."""
     path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
     try:
-        program = program_of(path, generated.name)
+        program = load_program(path, generated.name)
     except SpecError:
         return "rejected"
     if symmetry_group(program.module).order == 1:
         return "without symmetry"
     options = Options(LIMITS, keep_going=True)
-    opt_level = OptLevel.FULL if number % 8 == 0 else OptLevel.QUICK  # twice as fast
+    opt_level = OptLevel.FULL if number % 8 == 0 else OptLevel.NONE  # twice as fast
     try:
-        off = explore(program, options, means(is_symmetric=False, care=opt_level))
+        off = explore(program, options, native_options(is_symmetric=False, opt_level=opt_level))
     except Unsupported:
         return "unsupported"
     if off.stopped is Reason.STATES:
         return "large"
-    on = explore(program, options, means(care=opt_level))
-    assert told(on) == told(off), f"{generated.text}\n\nwith symmetry: {on}\n\nwithout: {off}"
+    on = explore(program, options, native_options(opt_level=opt_level))
+    assert symmetry_invariant_summary(on) == symmetry_invariant_summary(off), (
+        f"{generated.text}\n\nwith symmetry: {on}\n\nwithout: {off}"
+    )
     if on.note is not None:
         return "raising"
-    assert on.figures.distinct <= off.figures.distinct
+    assert on.statistics.distinct <= off.statistics.distinct
     has_constraint = any(each.kind is ClaimKind.CONSTRAINT for each in program.module.claims)
-    if off.figures.distinct <= TINY and not has_constraint:
-        assert on.figures.distinct == orbits(program), generated.text
+    if off.statistics.distinct <= MAX_BRUTE_FORCE_STATES and not has_constraint:
+        assert on.statistics.distinct == count_visited_orbits(program), generated.text
         return "counted"
     return "equal"
 
@@ -99,13 +101,13 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
 ) -> None:
     outcomes: Counter[str] = Counter()
 
-    def check_spec(generated: MadeUp) -> None:
-        outcomes[compare(generated, tmp_path, outcomes.total())] += 1
+    def check_spec(generated: GeneratedSpec) -> None:
+        outcomes[compare_with_and_without_symmetry(generated, tmp_path, outcomes.total())] += 1
 
-    try_specs(check_spec, SPECS, WHICH)
+    run_on_generated_specs(check_spec, SPECS, SEED)
     for outcome, count in outcomes.items():
         record_property(outcome, count)
     assert outcomes["counted"] > 0
-    assert outcomes["counted"] + outcomes["equal"] + outcomes["raising"] >= COMPARED * made_up(
-        SPECS
-    )
+    assert outcomes["counted"] + outcomes["equal"] + outcomes[
+        "raising"
+    ] >= MIN_COMPARED * fuzz_spec_count(SPECS)

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import means, natively, program_of
+from support.engines import explore_native, load_program, native_options
 
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.reference import Options, explore
@@ -27,25 +27,27 @@ def _native_threshold(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
     monkeypatch.setattr(native_hidden_deadlock, "NATIVE_THRESHOLD", request.param)
 
 
-def hidden(result: Result) -> MaskedDeadlock | None:
+def masked_deadlock(result: Result) -> MaskedDeadlock | None:
     return next(
-        (each.why for each in result.untested if isinstance(each.why, MaskedDeadlock)), None
+        (each.cause for each in result.untested if isinstance(each.cause, MaskedDeadlock)), None
     )
 
 
-def explored(name: str) -> Result:
+def explore_in_both_engines(name: str) -> Result:
     """Explore a spec, asserting that both engines agree, with and without symmetry."""
-    program = program_of(SPEC, name)
+    program = load_program(SPEC, name)
     result = explore(program, Options(keep_going=True))
-    assert natively(program, Options(keep_going=True), workers=2) == result
-    symmetric = hidden(explore_natively(program, Options(keep_going=True), means()))
-    actual = hidden(result)
+    assert explore_native(program, Options(keep_going=True), workers=2) == result
+    symmetric = masked_deadlock(
+        explore_natively(program, Options(keep_going=True), native_options())
+    )
+    actual = masked_deadlock(result)
     assert (actual and actual.actions) == (symmetric and symmetric.actions)
     assert (actual and actual.trace.depth) == (symmetric and symmetric.trace.depth)
     return result
 
 
-def deadlock(result: Result) -> tuple[int, State | None]:
+def deadlock_depth_and_state(result: Result) -> tuple[int, State | None]:
     """Return the length and last state of the shortest trace to a deadlock."""
     (trace,) = (
         each.verdict.trace
@@ -66,19 +68,21 @@ def deadlock(result: Result) -> tuple[int, State | None]:
 def test_the_masking_action_is_reported_with_the_trace_to_the_deadlock(
     name: str, without: str, actions: tuple[str, ...]
 ) -> None:
-    actual = hidden(explored(name))
+    actual = masked_deadlock(explore_in_both_engines(name))
     assert actual is not None
     assert actual.actions == actions
-    assert (actual.trace.depth, actual.trace.steps[-1].state) == deadlock(explored(without))
+    assert (actual.trace.depth, actual.trace.steps[-1].state) == deadlock_depth_and_state(
+        explore_in_both_engines(without)
+    )
 
 
 @pytest.mark.parametrize(
     "name", ["PatientSafe", "PoliteTable", "Deadline", "Gossip", "Leader", "Lamp"]
 )
 def test_a_spec_that_keeps_making_progress_has_no_hidden_deadlock(name: str) -> None:
-    assert hidden(explored(name)) is None
+    assert masked_deadlock(explore_in_both_engines(name)) is None
 
 
 def test_a_state_whose_final_predicate_raises_is_not_final() -> None:
-    actual = explored("Shelf")
+    actual = explore_in_both_engines("Shelf")
     assert [each.name for each in actual.untested] == ["all_read"]

@@ -15,7 +15,7 @@ from typing import Final
 from unittest.mock import patch
 
 import pytest
-from support.engines import means, natively, program_of
+from support.engines import explore_native, load_program, native_options
 
 from modelcheck.explicit.abi.claim_bits import assign_claim_bits
 from modelcheck.explicit.abi.errors import Unsupported
@@ -32,7 +32,10 @@ from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.fallback import ReferenceFallback
-from modelcheck.explicit.search.initial_states import BAD_START, enumerate_initial_states
+from modelcheck.explicit.search.initial_states import (
+    INVALID_INITIAL_STATE,
+    enumerate_initial_states,
+)
 from modelcheck.semantics.results.verdict import Result
 
 SPEC: Final = '''
@@ -104,7 +107,7 @@ BODIES: Final = {
         self.shows = {w: total for w in Wheel}
         self.loose = set()""",
 }
-WRONG: Final = {
+FAILING_BODIES: Final = {
     "none": """
         self.shows = {w: oneof(range(2)) for w in Wheel}
         require(sum(self.shows[w] for w in Wheel) > 3)
@@ -121,11 +124,11 @@ WRONG: Final = {
 }
 
 
-def lock(folder: Path, body: str, sort: str = "Ordered") -> Program:
+def load_lock_spec(folder: Path, body: str, sort: str = "Ordered") -> Program:
     path = folder / "lock.py"
     text = SPEC.replace("{sort}", sort).replace("{body}", body.removeprefix("\n"))
     path.write_text(text, encoding="utf-8")
-    return program_of(path, "Lock")
+    return load_program(path, "Lock")
 
 
 @pytest.fixture(autouse=True)
@@ -137,22 +140,24 @@ def always_compile_init() -> object:
 @pytest.mark.parametrize("keep_going", [False, True], ids=["first", "all"])
 @pytest.mark.parametrize("body", BODIES.values(), ids=BODIES)
 def test_the_engines_agree_on_initial_choices(body: str, tmp_path: Path, keep_going: bool) -> None:
-    program, options = lock(tmp_path, body), Options(keep_going=keep_going)
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    program, options = load_lock_spec(tmp_path, body), Options(keep_going=keep_going)
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)
 
 
-@pytest.mark.parametrize("body", WRONG.values(), ids=WRONG)
+@pytest.mark.parametrize("body", FAILING_BODIES.values(), ids=FAILING_BODIES)
 def test_a_failing_init_falls_back_to_the_python_engine(body: str, tmp_path: Path) -> None:
     with pytest.raises(Unsupported) as raised:
-        natively(lock(tmp_path, body), Options(), workers=1)
-    assert raised.value.why == BAD_START
+        explore_native(load_lock_spec(tmp_path, body), Options(), workers=1)
+    assert raised.value.reason == INVALID_INITIAL_STATE
 
 
-@pytest.mark.parametrize("body", [*BODIES.values(), WRONG["raises"]], ids=[*BODIES, "raises"])
+@pytest.mark.parametrize(
+    "body", [*BODIES.values(), FAILING_BODIES["raises"]], ids=[*BODIES, "raises"]
+)
 def test_simulation_starts_in_the_same_states_in_both_engines(body: str, tmp_path: Path) -> None:
-    program, runs = lock(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
+    program, runs = load_lock_spec(tmp_path, body), SimulationOptions(runs=5, max_length=5, seed=3)
     result = simulate(
-        program, runs, make_stepper=partial(NativeStepper, names=None, native=means())
+        program, runs, make_stepper=partial(NativeStepper, names=None, native=native_options())
     )
     assert replace(result, engine="python") == simulate(program, runs)
 
@@ -162,8 +167,8 @@ def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> Non
         self.shows = {w: oneof(range(3)) for w in Wheel}
         self.loose = set()
         require(len({a * 100 for a in range(100)}) > 1)"""
-    program, options = lock(tmp_path, body), Options()
-    result = explore(program, options, means(is_symmetric=False))
+    program, options = load_lock_spec(tmp_path, body), Options()
+    result = explore(program, options, native_options(is_symmetric=False))
     assert result.note is not None
     assert result.note.startswith(
         "Lock: the Python engine enumerates the initial states, which is slow: a `"
@@ -174,24 +179,24 @@ def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> Non
 
 @pytest.mark.parametrize("body", ["each", "different", "late"])
 def test_one_initial_state_per_orbit_is_stored(body: str, tmp_path: Path) -> None:
-    program, options = lock(tmp_path, BODIES[body], "Symmetric"), Options(keep_going=True)
-    result = explore(program, options, means())
+    program, options = load_lock_spec(tmp_path, BODIES[body], "Symmetric"), Options(keep_going=True)
+    result = explore(program, options, native_options())
     assert result.symmetry.group_order == 6
     unreduced = explore_in_python(program, options)
-    assert result.figures.distinct < unreduced.figures.distinct
-    assert _told(result) == _told(unreduced)
+    assert result.statistics.distinct < unreduced.statistics.distinct
+    assert _verdict_summary(result) == _verdict_summary(unreduced)
 
 
-def _told(result: Result) -> object:
+def _verdict_summary(result: Result) -> object:
     kinds = [(each.name, type(each.verdict)) for each in result.properties]
     return kinds, [(each.name, each.witness is None) for each in result.covers]
 
 
 SEED: Final = int(os.environ.get("FUZZ_SEED", "16"))
-MADE_UP: Final = int(os.environ.get("FUZZ_INITS", "8"))
+GENERATED_COUNT: Final = int(os.environ.get("FUZZ_INITS", "8"))
 
 
-def _made_up(random: Random) -> str:
+def _random_init_body(random: Random) -> str:
     """Generate an `@init` body with choices, and guards on them."""
     lines = ["self.loose = set()", "self.shows = {w: 0 for w in Wheel}", "a = 1", "b = 1"]
     names = ["a", "b"]
@@ -222,16 +227,16 @@ def _made_up(random: Random) -> str:
     return "\n".join(f"        {each}" for each in lines)
 
 
-def _starts(program: Program) -> tuple[bytes, bytes]:
+def _initial_states_by_engine(program: Program) -> tuple[bytes, bytes]:
     """Return the packed initial states from compiled code and from the Python engine."""
     machine = TransitionSystem(program)
     layout, bits = layout_fields(program.module.fields), assign_claim_bits(program.module)
-    with use_context(machine.run):
+    with use_context(machine.context):
         reference = ReferenceFallback(machine, layout, bits, None)
-        compiled = b"".join(enumerate_initial_states(reference, Cache(None)).pieces())
+        compiled = b"".join(enumerate_initial_states(reference, Cache(None)).batches())
         packed = [
-            reference.packed(after).to_bytes(layout.words * 8, "little")
-            for _, _, _, after in machine.initial()
+            reference.to_packed(after).to_bytes(layout.words * 8, "little")
+            for _, _, _, after in machine.initial_transitions()
             if not isinstance(after, StepError)
         ]
     return compiled, b"".join(packed)
@@ -239,9 +244,11 @@ def _starts(program: Program) -> tuple[bytes, bytes]:
 
 def test_the_engines_agree_on_generated_init_bodies(tmp_path: Path) -> None:
     random, compared = Random(SEED), 0  # noqa: S311  # deterministic
-    for _ in range(MADE_UP):
+    for _ in range(GENERATED_COUNT):
         with suppress(Unsupported):  # no initial state, or an error: left to the Python engine
-            compiled, expected = _starts(lock(tmp_path, _made_up(random)))
+            compiled, expected = _initial_states_by_engine(
+                load_lock_spec(tmp_path, _random_init_body(random))
+            )
             assert compiled == expected
             compared += 1
-    assert compared > MADE_UP // 3
+    assert compared > GENERATED_COUNT // 3

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.engines.reference import Options
@@ -55,7 +55,7 @@ class Numbers(Spec):
     def is_within(self) -> bool:
         return {low} <= self.x and self.x <= {high}
 '''
-INSIDE: Final = {
+OVERFLOWING_BODIES: Final = {
     "the least number is divided by minus one": """
         y = -1 - self.x
         for _ in range(63):
@@ -78,7 +78,7 @@ INSIDE: Final = {
         self.x = many[0] // P62
 """,
 }
-REFUSED: Final = (
+UNSUPPORTED: Final = (
     {"low": "-P63", "high": "P63 - 1", "start": "-P63", "body": "self.x = -(self.x // 3)"},
     {"high": "P64", "body": "self.x = P64 - self.x"},
     {"high": "P63", "start": "P63 - 1", "body": "self.x = min(self.x + 1, P63)"},
@@ -108,7 +108,7 @@ REFUSED: Final = (
 )
 
 
-def written(folder: Path, **parts: str) -> Path:
+def write_spec(folder: Path, **parts: str) -> Path:
     usual = {"low": "0", "high": "10", "start": "0", "more": "bool", "empty": "False"}
     parts = {**usual, "parameter": "", **parts}
     if not parts["body"].startswith("\n"):
@@ -119,24 +119,24 @@ def written(folder: Path, **parts: str) -> Path:
 
 
 # In machine code, the overflowing division of the first case raises SIGFPE.
-@pytest.mark.parametrize("what", INSIDE)
+@pytest.mark.parametrize("what", OVERFLOWING_BODIES)
 def test_intermediate_overflow_gives_the_result_of_cpython(what: str, tmp_path: Path) -> None:
-    program = program_of(written(tmp_path, body=INSIDE[what]), "Numbers")
+    program = load_program(write_spec(tmp_path, body=OVERFLOWING_BODIES[what]), "Numbers")
     options = Options(keep_going=True)
     expected = explore_in_python(program, options)
-    assert expected.figures.generated > 1
-    assert natively(program, options, workers=1) == expected
+    assert expected.statistics.generated > 1
+    assert explore_native(program, options, workers=1) == expected
 
 
 # Truncating these would merge distinct states or invent violations.
-@pytest.mark.parametrize("parts", REFUSED)
+@pytest.mark.parametrize("parts", UNSUPPORTED)
 def test_integers_wider_than_a_word_are_unsupported_natively(
     parts: dict[str, str], tmp_path: Path
 ) -> None:
-    program, options = program_of(written(tmp_path, **parts), "Numbers"), Options()
+    program, options = load_program(write_spec(tmp_path, **parts), "Numbers"), Options()
     explore_in_python(program, options)
     with pytest.raises(Unsupported, match=r"does not fit in the 64-bit|more values than"):
-        natively(program, options, workers=1)
+        explore_native(program, options, workers=1)
 
 
 # `mc dump --stage layout` prints these widths.

@@ -14,10 +14,10 @@ from typing import Final
 
 import pytest
 from compare_engines import compare_all
-from support.engines import natively, one_of, program_of
-from support.oracles.engine_comparison import compare_runs
-from support.spec_library import main, names, spec_of
-from support.thoroughness import IS_FULL, made_up
+from support.engines import explore_native, load_program, sample_opt_levels
+from support.oracles.engine_comparison import compare_engines_temporal
+from support.spec_library import lower_cached_spec, main_spec_name, spec_names
+from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.abi.packing import unpack_state
@@ -33,7 +33,7 @@ from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as explore_in_python
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
-from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import enumerate_initial_states
 from modelcheck.explicit.search.interface import SearchConfig
@@ -42,13 +42,13 @@ from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
 ROOT: Final = Path(__file__).parents[3]
-SPECS: Final = made_up(60)
+SPECS: Final = fuzz_spec_count(60)
 """The number of generated specs."""
-OF_RUNS: Final = made_up(12)
+TEMPORAL_SPECS: Final = fuzz_spec_count(12)
 """The number of generated specs with temporal claims."""
-LEFT: Final = 0.05
+MAX_UNSUPPORTED: Final = 0.05
 """The largest fraction that the native engine may not support."""
-ALIKE: Final = 0.8
+MIN_COMPARED: Final = 0.8
 """The smallest fraction that must have an initial state and be compared."""
 FILES: Final = (
     "specs/isis.py",
@@ -69,24 +69,28 @@ FILES: Final = (
     "tests/differential/specs/zipped_lists.py",
     "tests/differential/specs/raising_fairness.py",
 )
-CLASSES: Final = [(path, name) for path in FILES for name in names(ROOT / path)]
-MOST: Final = Limits(states=None if IS_FULL else 1000)
+CLASSES: Final = [(path, name) for path in FILES for name in spec_names(ROOT / path)]
+STATE_LIMIT: Final = Limits(states=None if IS_FULL else 1000)
 
 
 @pytest.mark.parametrize(("path", "name"), CLASSES)
 @pytest.mark.parametrize(
     "options",
-    [Options(MOST, keep_going=True), Options(MOST), Options(Limits(states=9), keep_going=True)],
+    [
+        Options(STATE_LIMIT, keep_going=True),
+        Options(STATE_LIMIT),
+        Options(Limits(states=9), keep_going=True),
+    ],
 )
 def test_the_engines_give_equal_results(path: str, name: str, options: Options) -> None:
-    program = loader.program_of(spec_of(ROOT / path, name))
+    program = loader.build_program(lower_cached_spec(ROOT / path, name))
     expected = explore_in_python(program, options)
-    opt_levels = one_of(program)
-    assert natively(program, options, workers=1, cares=opt_levels) == expected
-    assert natively(program, options, workers=2, cares=opt_levels[:1]) == expected
+    opt_levels = sample_opt_levels(program)
+    assert explore_native(program, options, workers=1, opt_levels=opt_levels) == expected
+    assert explore_native(program, options, workers=2, opt_levels=opt_levels[:1]) == expected
 
 
-def reachable(program: Program) -> set[State]:
+def reachable_state_set(program: Program) -> set[State]:
     seen = {step.state for step in initial_states(program) if step.state is not None}
     pending = list(seen)
     while pending:
@@ -99,33 +103,35 @@ def reachable(program: Program) -> set[State]:
 
 @pytest.mark.parametrize("path", ["specs/isis.py", "specs/two_phase_commit.py"])
 def test_the_engines_visit_the_same_states(path: str) -> None:
-    program = loader.program_of(spec_of(ROOT / path, main(ROOT / path)))
+    program = loader.build_program(lower_cached_spec(ROOT / path, main_spec_name(ROOT / path)))
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     machine = TransitionSystem(program)
-    with use_context(machine.run):
+    with use_context(machine.context):
         reference = ReferenceFallback(machine, code.layout, code.bits, None)
-        initial = enumerate_initial_states(reference, Cache(None)).pieces()
+        initial = enumerate_initial_states(reference, Cache(None)).batches()
         config = SearchConfig(actions=len(program.module.actions), workers=2)
-        result = search(code.kernel, code.bits.meaning(None), initial, reference, config)
+        result = parallel_bfs(code.kernel, code.bits.masks(None), initial, reference, config)
         visited = [unpack_state(state, code.layout) for state in result.states()]
     assert len(visited) == len(set(visited))
-    assert set(visited) == reachable(program)
+    assert set(visited) == reachable_state_set(program)
 
 
 def test_switching_to_the_optimised_kernel_mid_search_changes_nothing() -> None:
-    program = program_of(ROOT / "specs/isis.py", "Isis")
+    program = load_program(ROOT / "specs/isis.py", "Isis")
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
-    assert code.better is not None  # this spec is large enough for tiering
-    better = cache(code.better)
+    assert code.compile_optimised is not None  # this spec is large enough for tiering
+    better = cache(code.compile_optimised)
     machine = TransitionSystem(program)
-    with use_context(machine.run):
+    with use_context(machine.context):
         reference = ReferenceFallback(machine, code.layout, code.bits, None)
-        initial = list(enumerate_initial_states(reference, Cache(None)).pieces())
-        meaning = code.bits.meaning(None)
-        config = SearchConfig(actions=len(program.module.actions), patience=0.0, work=100)
-        quick = search(code.kernel, meaning, initial, reference, config)
-        mixed = search(code.kernel, meaning, initial, reference, config, better=better)
-        best = search(better(), meaning, initial, reference, config)
+        initial = list(enumerate_initial_states(reference, Cache(None)).batches())
+        meaning = code.bits.masks(None)
+        config = SearchConfig(actions=len(program.module.actions), tier_up_s=0.0, initial_work=100)
+        quick = parallel_bfs(code.kernel, meaning, initial, reference, config)
+        mixed = parallel_bfs(
+            code.kernel, meaning, initial, reference, config, optimised_kernel=better
+        )
+        best = parallel_bfs(better(), meaning, initial, reference, config)
     assert list(quick.states()) == list(mixed.states()) == list(best.states())
     assert quick.generated == mixed.generated == best.generated
 
@@ -133,17 +139,19 @@ def test_switching_to_the_optimised_kernel_mid_search_changes_nothing() -> None:
 def test_the_engines_agree_on_generated_specs() -> None:
     tally = compare_all(seed=0, specs=SPECS)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["unsupported"] <= LEFT * SPECS
-    assert tally["equal"] >= ALIKE * SPECS
+    assert tally["unsupported"] <= MAX_UNSUPPORTED * SPECS
+    assert tally["equal"] >= MIN_COMPARED * SPECS
     for answers in ("counterexamples", "cover witnesses", "cut by --max-states"):
         assert tally[answers] >= SPECS // 20, answers
 
 
 def test_the_engines_agree_on_generated_temporal_claims() -> None:
-    tally = compare_all(seed=0, specs=OF_RUNS, compare=compare_runs, of_runs=True)
+    tally = compare_all(
+        seed=0, specs=TEMPORAL_SPECS, compare=compare_engines_temporal, with_temporal=True
+    )
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["equal"] >= ALIKE * OF_RUNS
-    assert tally["counterexamples"] >= OF_RUNS // 2
+    assert tally["equal"] >= MIN_COMPARED * TEMPORAL_SPECS
+    assert tally["counterexamples"] >= TEMPORAL_SPECS // 2
 
 
 RAISERS: Final = '''
@@ -208,9 +216,9 @@ def test_the_engines_report_the_same_first_exception(order: Sequence[str], tmp_p
     path = tmp_path / "made.py"
     actions = "".join(RAISING.format(n=each) for each in order)
     path.write_text(RAISERS.format(actions=actions), encoding="utf-8")
-    program = program_of(path, "Made")
+    program = load_program(path, "Made")
     for options in (Options(), Options(keep_going=True)):
-        result = natively(program, options, workers=1, cares=one_of(program))
+        result = explore_native(program, options, workers=1, opt_levels=sample_opt_levels(program))
         assert result == explore_in_python(program, options)
 
 
@@ -255,10 +263,10 @@ def test_a_step_to_a_visited_state_reaches_its_cover_although_a_claim_raises(
 ) -> None:
     path = tmp_path / "made.py"
     path.write_text(BACK, encoding="utf-8")
-    program = program_of(path, "Made")
+    program = load_program(path, "Made")
     result = explore_in_python(program, Options(keep_going=True))
     assert [each.name for each in result.covers if each.witness] == ["went_down"]
-    assert natively(program, Options(keep_going=True), workers=1) == result
+    assert explore_native(program, Options(keep_going=True), workers=1) == result
 
 
 STUCK: Final = '''
@@ -293,10 +301,10 @@ class Stuck(Spec):
 def test_a_deadlock_is_reported_only_if_selected(asked: str, tmp_path: Path) -> None:
     path = tmp_path / "stuck.py"
     path.write_text(STUCK, encoding="utf-8")
-    program = program_of(path, "Stuck")
+    program = load_program(path, "Stuck")
     for keep_going in (False, True):
         options = Options(keep_going=keep_going, properties=frozenset({asked}))
-        assert natively(program, options, workers=1) == explore_in_python(program, options)
+        assert explore_native(program, options, workers=1) == explore_in_python(program, options)
 
 
 BEYOND: Final = '''
@@ -326,6 +334,6 @@ class Begin(Spec):
 def test_an_exception_beyond_the_state_limit_is_not_reported(states: int, tmp_path: Path) -> None:
     path = tmp_path / "begin.py"
     path.write_text(BEYOND, encoding="utf-8")
-    program = program_of(path, "Begin")
+    program = load_program(path, "Begin")
     options = Options(Limits(states=states))
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)

@@ -11,7 +11,7 @@ from typing import Final
 from unittest.mock import patch
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore as explore_by
@@ -39,18 +39,18 @@ ISIS: Final = ROOT / "specs/isis.py"
 
 @pytest.mark.parametrize(("file", "name"), SPECS)
 def test_64_bit_state_ids_give_the_results_of_32_bit_ones(file: str, name: str) -> None:
-    program, options = program_of(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
-    narrow = natively(program, options, workers=2, cares=(OptLevel.QUICK,))
+    program, options = load_program(ROOT / f"specs/{file}.py", name), Options(keep_going=True)
+    narrow = explore_native(program, options, workers=2, opt_levels=(OptLevel.NONE,))
     with patch("modelcheck.explicit.jit.tiered_compilation.state_id_format", return_value=IDS_64):
-        assert natively(program, options, workers=2, cares=(OptLevel.QUICK,)) == narrow
+        assert explore_native(program, options, workers=2, opt_levels=(OptLevel.NONE,)) == narrow
 
 
 def test_each_state_id_width_has_its_own_cache_entry(tmp_path: Path) -> None:
-    program, cache = program_of(ISIS, "Isis"), Cache(tmp_path)
+    program, cache = load_program(ISIS, "Isis"), Cache(tmp_path)
     native = NativeOptions(is_symmetric=False, cache=cache)
     small, large = 1 << 30, 1 << 50
     actual = [
-        compile_spec(program.module, TRIVIAL_GROUP, cache, budget).kernel.indexes
+        compile_spec(program.module, TRIVIAL_GROUP, cache, budget).kernel.id_format
         for budget in (small, large, small, large)
     ]
     assert actual == [IDS_32, IDS_64, IDS_32, IDS_64]
@@ -100,7 +100,7 @@ STEP_CLAIM: Final = """
 """
 
 
-def counting(folder: Path, claim: str, count: int) -> Path:
+def write_counting_spec(folder: Path, claim: str, count: int) -> Path:
     path = folder / "counting.py"
     path.write_text(MANY + "".join(claim.format(n=n) for n in range(count)), encoding="utf-8")
     return path
@@ -110,24 +110,24 @@ def counting(folder: Path, claim: str, count: int) -> Path:
 @pytest.mark.parametrize("count", [62, 63, 130])
 def test_any_number_of_claims_can_be_compiled(claim: str, count: int, tmp_path: Path) -> None:
     # With more than 62 claims, those after the 61st share a bit; some of them are violated.
-    program = program_of(counting(tmp_path, claim, count), "Counting")
+    program = load_program(write_counting_spec(tmp_path, claim, count), "Counting")
     for keep_going in (False, True):
         options = Options(keep_going=keep_going)
-        actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+        actual = explore_native(program, options, workers=1, opt_levels=(OptLevel.NONE,))
         assert actual == explore_in_python(program, options)
 
 
 def test_only_selected_claims_are_reported_when_claims_share_a_bit(tmp_path: Path) -> None:
-    program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
+    program = load_program(write_counting_spec(tmp_path, CLAIM, 70), "Counting")
     options = Options(properties=frozenset({"claim_5", "claim_62", "claim_69"}))
-    actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    actual = explore_native(program, options, workers=1, opt_levels=(OptLevel.NONE,))
     assert actual == explore_in_python(program, options)
 
 
 def test_a_violation_that_shares_a_bit_is_reported_at_the_state_limit(tmp_path: Path) -> None:
-    program = program_of(counting(tmp_path, CLAIM, 70), "Counting")
+    program = load_program(write_counting_spec(tmp_path, CLAIM, 70), "Counting")
     options = Options(Limits(states=3), keep_going=True)
-    actual = natively(program, options, workers=1, cares=(OptLevel.QUICK,))
+    actual = explore_native(program, options, workers=1, opt_levels=(OptLevel.NONE,))
     assert actual == explore_in_python(program, options)
 
 
@@ -139,14 +139,16 @@ MAPPING: Final = """
 
 
 def test_every_refinement_is_checked_when_there_are_more_than_bits(tmp_path: Path) -> None:
-    path = counting(tmp_path, MAPPING, 64)
+    path = write_counting_spec(tmp_path, MAPPING, 64)
     text = path.read_text(encoding="utf-8")
     start = text.index("class Counting")
     rising = text[start : text.index("    @refines")].replace("Counting", "Rising")
     text = f"{text[:start]}{rising}\n{text[start:]}".replace("import Spec", "import Spec, refines")
     path.write_text(text, encoding="utf-8")
-    program = program_of(path, "Counting")
-    actual = natively(program, Options(keep_going=True), workers=1, cares=(OptLevel.QUICK,))
+    program = load_program(path, "Counting")
+    actual = explore_native(
+        program, Options(keep_going=True), workers=1, opt_levels=(OptLevel.NONE,)
+    )
     assert actual == explore_in_python(program, Options(keep_going=True))
     violated = {each.name for each in actual.properties if isinstance(each.verdict, Violated)}
     assert violated == {"mapping_0", "mapping_63", "evaluation", "deadlock"}
@@ -163,7 +165,7 @@ def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(CACHE_DIR_ENV, "")
-    path = counting(tmp_path, COVER, 63)
+    path = write_counting_spec(tmp_path, COVER, 63)
     spec = prepare_single_spec(str(path), ())
     actual = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
     why = "it has 63 covers, finals and constraints, and the limit is 62"
@@ -177,16 +179,16 @@ def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
     expected = explore_in_python(spec.program, Options(keep_going=True))
     assert replace(actual, note=None) == expected
     some = Options(properties=frozenset({"cover_3", "cover_62"}))
-    fewer = natively(spec.program, some, workers=1, cares=(OptLevel.QUICK,))
+    fewer = explore_native(spec.program, some, workers=1, opt_levels=(OptLevel.NONE,))
     assert fewer == explore_in_python(spec.program, some)
 
 
 def test_too_many_actions_are_unsupported() -> None:
-    module = program_of(ISIS, "Isis").module
+    module = load_program(ISIS, "Isis").module
     many = replace(module, actions=module.actions[:1] * 65_536)
     with pytest.raises(Unsupported) as refused:
         compile_actions(many)
-    assert refused.value.why == "it has 65,536 actions, and the limit is 65,535"
+    assert refused.value.reason == "it has 65,536 actions, and the limit is 65,535"
 
 
 CHOOSING: Final = '''
@@ -226,7 +228,7 @@ def test_steps_with_more_choices_than_are_recorded_are_still_taken(
 ) -> None:
     path = tmp_path / "choosing.py"
     path.write_text(CHOOSING.format(count=count, most=count), encoding="utf-8")
-    program, options = program_of(path, "Choosing"), Options(keep_going=True)
-    actual = natively(program, options, workers=1)
+    program, options = load_program(path, "Choosing"), Options(keep_going=True)
+    actual = explore_native(program, options, workers=1)
     assert actual == explore_in_python(program, options)
-    assert actual.figures.generated == 1 + 2 ** (-(-count // 16))
+    assert actual.statistics.generated == 1 + 2 ** (-(-count // 16))

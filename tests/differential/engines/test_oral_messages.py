@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import TypeAlias
 
 import pytest
-from support.engines import means, program_of
-from support.oracles.brute_force_orbits import reachable
+from support.engines import load_program, native_options
+from support.oracles.brute_force_orbits import reachable_states
 
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.engines.native import explore
@@ -25,27 +25,31 @@ from modelcheck.semantics.results.verdict import Result, Violated
 SPEC = Path(__file__).parents[3] / "specs" / "byzantine_generals_oral.py"
 DECIDED = Atom("Phase", "DECIDED", 4)
 
-Told: TypeAlias = Mapping[tuple[tuple[int, ...], int], bool]
+MessageTable: TypeAlias = Mapping[tuple[tuple[int, ...], int], bool]
 """Whether the order is to attack, by relay path and recipient."""
 
-Ending: TypeAlias = tuple[frozenset[int], bool, tuple[tuple[int, bool], ...]]
+GameOutcome: TypeAlias = tuple[frozenset[int], bool, tuple[tuple[int, bool], ...]]
 """The traitors, what the commander intends, and what each loyal lieutenant decides."""
 
 
-def attacks(messages: Told, path: tuple[int, ...], i: int, lieutenants: range, rounds: int) -> bool:
+def decides_to_attack(
+    messages: MessageTable, path: tuple[int, ...], i: int, lieutenants: range, rounds: int
+) -> bool:
     """Return the order that `i` attributes to the last general on `path` in OM(rounds)."""
     orders = [messages[path, i]]
     if rounds > 0:
         others = [j for j in lieutenants if j not in (*path, i)]
-        orders += [attacks(messages, (*path, j), i, lieutenants, rounds - 1) for j in others]
+        orders += [
+            decides_to_attack(messages, (*path, j), i, lieutenants, rounds - 1) for j in others
+        ]
     return 2 * sum(orders) > len(orders)
 
 
-def tellings(
-    before: Told, length: int, traitors: frozenset[int], n: int, *, order: bool
-) -> Sequence[Told]:
+def message_tables_after_round(
+    before: MessageTable, length: int, traitors: frozenset[int], n: int, *, order: bool
+) -> Sequence[MessageTable]:
     """Return every message table possible after the round whose paths have this length."""
-    paths = [(0, *rest) for rest in permuted(range(1, n), length - 1)]
+    paths = [(0, *rest) for rest in relay_paths(range(1, n), length - 1)]
     heard = [(path, i) for path in paths for i in range(1, n) if i not in {*path, *traitors}]
     free = [(path, i) for path, i in heard if path[-1] in traitors]
     truths = {
@@ -57,35 +61,37 @@ def tellings(
     return [{**before, **truths, **dict(zip(free, each, strict=True))} for each in lies]
 
 
-def permuted(generals: range, count: int) -> Iterator[tuple[int, ...]]:
+def relay_paths(generals: range, count: int) -> Iterator[tuple[int, ...]]:
     """Yield the sequences of `count` distinct generals."""
     return (each for each in product(generals, repeat=count) if len({*each}) == count)
 
 
-def games(n: int, f: int, m: int) -> tuple[int, Counter[Ending]]:
+def enumerate_games(n: int, f: int, m: int) -> tuple[int, Counter[GameOutcome]]:
     """Return the state count and the outcomes of OM(m) with at most `f` traitors."""
     lieutenants = range(1, n)
-    states, endings = 0, Counter[Ending]()
+    states, endings = 0, Counter[GameOutcome]()
     traitor_sets = chain.from_iterable(combinations(range(n), count) for count in range(f + 1))
     for traitors, order in product(map(frozenset, traitor_sets), (False, True)):
-        tables: Sequence[Told] = [{}]
+        tables: Sequence[MessageTable] = [{}]
         states += 1
         for length in range(1, m + 2):
             tables = [
                 each
                 for messages in tables
-                for each in tellings(messages, length, traitors, n, order=order)
+                for each in message_tables_after_round(messages, length, traitors, n, order=order)
             ]
             states += len(tables)
         states += len(tables) * (1 if m else 2)  # deciding; OM(0) also has an empty relay round
         loyal = [i for i in lieutenants if i not in traitors]
         for messages in tables:
-            decisions = tuple((i, attacks(messages, (0,), i, lieutenants, m)) for i in loyal)
+            decisions = tuple(
+                (i, decides_to_attack(messages, (0,), i, lieutenants, m)) for i in loyal
+            )
             endings[traitors, order, decisions] += 1
     return states, endings
 
 
-def broken(endings: Counter[Ending]) -> set[str]:
+def violated_claims(endings: Counter[GameOutcome]) -> set[str]:
     """Return the claims that some outcome violates."""
     violated: set[str] = set()
     for traitors, order, decisions in endings:
@@ -95,28 +101,30 @@ def broken(endings: Counter[Ending]) -> set[str]:
     return violated
 
 
-def explored(n: int, f: int, m: int) -> tuple[Program, Result]:
-    program = program_of(SPEC, "ByzantineGeneralsOral", N=str(n), F=str(f), M=str(m))
-    result = explore(program, Options(keep_going=True), means(is_symmetric=False))
+def explore_spec(n: int, f: int, m: int) -> tuple[Program, Result]:
+    program = load_program(SPEC, "ByzantineGeneralsOral", N=str(n), F=str(f), M=str(m))
+    result = explore(program, Options(keep_going=True), native_options(is_symmetric=False))
     return program, result
 
 
-def endings_of(program: Program) -> Counter[Ending]:
+def spec_outcomes(program: Program) -> Counter[GameOutcome]:
     """Return the outcomes of the spec in the Python engine."""
     names = [each.name for each in program.module.fields]
-    endings = Counter[Ending]()
-    for state in reachable(program):
+    endings = Counter[GameOutcome]()
+    for state in reachable_states(program):
         fields = dict(zip(names, state, strict=True))
         if fields["phase"] == DECIDED:
             traitors, decision = fields["traitors"], fields["decision"]
             assert isinstance(traitors, frozenset)
             assert isinstance(decision, MapValue)
-            orders = tuple((number(i), is_attack(each)) for i, each in decision.items)
-            endings[frozenset(map(number, traitors)), is_attack(fields["intended"]), orders] += 1
+            orders = tuple((general_index(i), is_attack(each)) for i, each in decision.items)
+            endings[
+                frozenset(map(general_index, traitors)), is_attack(fields["intended"]), orders
+            ] += 1
     return endings
 
 
-def number(general: Value) -> int:
+def general_index(general: Value) -> int:
     assert isinstance(general, Atom)
     return general.index
 
@@ -142,16 +150,16 @@ SIZES = [
 
 @pytest.mark.parametrize(("n", "f", "m"), SIZES)
 def test_the_spec_is_the_algorithm_of_the_paper(n: int, f: int, m: int) -> None:
-    states, endings = games(n, f, m)
-    program, result = explored(n, f, m)
+    states, endings = enumerate_games(n, f, m)
+    program, result = explore_spec(n, f, m)
     violated = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
-    assert result.figures.distinct == result.figures.generated == states
-    assert violated == broken(endings)
-    assert endings_of(program) == endings
+    assert result.statistics.distinct == result.statistics.generated == states
+    assert violated == violated_claims(endings)
+    assert spec_outcomes(program) == endings
 
 
 @pytest.mark.parametrize(("n", "f", "m"), SIZES)
 def test_the_claims_hold_where_the_assumptions_do(n: int, f: int, m: int) -> None:
-    _, result = explored(n, f, m)
+    _, result = explore_spec(n, f, m)
     if all(each.holds for each in result.assumptions):
-        assert not broken(games(n, f, m)[1])
+        assert not violated_claims(enumerate_games(n, f, m)[1])

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from support.engines import means
-from support.oracles.brute_force_orbits import orbits_by_brute_force
-from support.spec_library import SPECS, main, names, spec_of, twins
+from support.engines import native_options
+from support.oracles.brute_force_orbits import count_orbits
+from support.spec_library import SPECS, lower_cached_spec, main_spec_name, spec_names, variant_names
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common import loader
@@ -36,19 +36,19 @@ CLASSES = [
     (path.stem, name)
     for path in PATHS.values()
     if path.stem != "raising" and "(Symmetric" in path.read_text(encoding="utf-8")
-    for name in (names(path) if IS_FULL or path not in SPECS else twins(path)[:1])
+    for name in (spec_names(path) if IS_FULL or path not in SPECS else variant_names(path)[:1])
 ]
 """The specs with symmetries. `mc gate specs` compares the remaining library variants."""
-ALIKE = {"fifo_broadcast": {"Process": "2", "K": "1,1"}}
+SYMMETRIC_PARAMETERS = {"fifo_broadcast": {"Process": "2", "K": "1,1"}}
 """Parameters that make the processes symmetric."""
 
 
-def program_of(stem: str, parameters: Mapping[str, str], name: str | None = None) -> Program:
+def load_by_stem(stem: str, parameters: Mapping[str, str], name: str | None = None) -> Program:
     path = PATHS[stem]
     if not parameters:
-        return loader.program_of(spec_of(path, name or main(path)))
+        return loader.build_program(lower_cached_spec(path, name or main_spec_name(path)))
     loaded = load_spec_file(path, dict(parameters))
-    return loader.program_of(lower(loaded, name or loaded.main().name))
+    return loader.build_program(lower(loaded, name or loaded.main_spec().name))
 
 
 COUNTED = [
@@ -79,55 +79,55 @@ LARGE = [
 def test_there_is_one_canonical_state_per_orbit(
     stem: str, parameters: dict[str, str], order: int, states: int, orbits: int
 ) -> None:
-    program = program_of(stem, parameters)
+    program = load_by_stem(stem, parameters)
     assert symmetry_group(program.module).order == order
-    assert orbits_by_brute_force(program) == (states, orbits, orbits)
+    assert count_orbits(program) == (states, orbits, orbits)
 
 
 @pytest.mark.parametrize("count", range(5, 11))
 def test_two_phase_commit_has_the_published_orbit_counts(count: int) -> None:
-    program = program_of(TWO_PHASE, {"ResourceManager": str(count)})
+    program = load_by_stem(TWO_PHASE, {"ResourceManager": str(count)})
     known = {5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}
-    result = explore(program, Options(), means(care=OptLevel.FULL))
-    assert result.figures.distinct == known[count]
+    result = explore(program, Options(), native_options(opt_level=OptLevel.FULL))
+    assert result.statistics.distinct == known[count]
 
 
 def test_two_phase_commit_with_twenty_managers_completes() -> None:
-    program = program_of(TWO_PHASE, {"ResourceManager": "20"})
-    result = explore(program, Options(), means())
+    program = load_by_stem(TWO_PHASE, {"ResourceManager": "20"})
+    result = explore(program, Options(), native_options())
     assert result.complete
-    assert result.figures.depth == 3 * 20 + 1
+    assert result.statistics.depth == 3 * 20 + 1
 
 
-def told(result: Result, options: Options) -> tuple[object, ...]:
+def comparable_summary(result: Result, options: Options) -> tuple[object, ...]:
     """Return a result without its counts, which symmetry reduction changes.
 
     Unless covers are shown, only their depths are kept, since any shortest witness is valid.
     """
     lengths = [(each.name, each.witness and each.witness.depth) for each in result.covers]
     covers = result.covers if options.shows_covers else lengths
-    return result.complete, result.figures.depth, result.properties, covers
+    return result.complete, result.statistics.depth, result.properties, covers
 
 
 @pytest.mark.parametrize(("stem", "name"), CLASSES)
 def test_results_are_equal_with_and_without_symmetry(stem: str, name: str) -> None:
-    program = program_of(stem, ALIKE.get(stem, {}), name)
+    program = load_by_stem(stem, SYMMETRIC_PARAMETERS.get(stem, {}), name)
     options = Options(keep_going=True, shows_covers=len(stem + name) % 3 == 0)
     # Mix both optimisation levels; the full one takes three times as long.
-    opt_level = OptLevel.QUICK if len(stem + name) % 4 else OptLevel.FULL
-    on = explore(program, options, means(care=opt_level))
-    off = explore(program, options, means(is_symmetric=False, care=OptLevel.QUICK))
-    assert told(on, options) == told(off, options)
-    assert on.figures.distinct <= off.figures.distinct
+    opt_level = OptLevel.NONE if len(stem + name) % 4 else OptLevel.FULL
+    on = explore(program, options, native_options(opt_level=opt_level))
+    off = explore(program, options, native_options(is_symmetric=False, opt_level=OptLevel.NONE))
+    assert comparable_summary(on, options) == comparable_summary(off, options)
+    assert on.statistics.distinct <= off.statistics.distinct
 
 
-@pytest.mark.parametrize("name", names(PATHS["raising"]))
+@pytest.mark.parametrize("name", spec_names(PATHS["raising"]))
 def test_symmetry_does_not_hide_order_dependent_exceptions(name: str) -> None:
-    program = program_of("raising", {}, name)
+    program = load_by_stem("raising", {}, name)
     options = Options(keep_going=True)
-    on = explore(program, options, means(care=OptLevel.FULL))
-    off = explore(program, options, means(is_symmetric=False))
-    assert told(on, options) == told(off, options)
+    on = explore(program, options, native_options(opt_level=OptLevel.FULL))
+    off = explore(program, options, native_options(is_symmetric=False))
+    assert comparable_summary(on, options) == comparable_summary(off, options)
     assert (on.note is None) is (name == "Chosen")
     assert reference(program, options).properties == off.properties
 
@@ -136,12 +136,14 @@ def test_symmetry_does_not_hide_order_dependent_exceptions(name: str) -> None:
 def test_liveness_results_are_reused_after_an_unreduced_search(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    program, options = program_of("perfect_links", {}, name), Options(keep_going=True)
+    program, options = load_by_stem("perfect_links", {}, name), Options(keep_going=True)
     memo: LivenessMemo = {}
-    explore(program, Options(properties=frozenset()), means(is_symmetric=False), None, memo)
-    expected = explore(program, options, means())
-    assert expected.states_for_runs is not None
-    assert explore(program, options, means(), None, dict(memo)) == expected
-    explore(program, options, means(is_symmetric=False), None, memo)
+    explore(
+        program, Options(properties=frozenset()), native_options(is_symmetric=False), None, memo
+    )
+    expected = explore(program, options, native_options())
+    assert expected.liveness_states is not None
+    assert explore(program, options, native_options(), None, dict(memo)) == expected
+    explore(program, options, native_options(is_symmetric=False), None, memo)
     monkeypatch.delattr("modelcheck.explicit.engines.native.check_liveness_natively")
-    assert explore(program, options, means(), None, memo) == expected
+    assert explore(program, options, native_options(), None, memo) == expected

@@ -11,7 +11,7 @@ from typing import Final
 from unittest.mock import patch
 
 import pytest
-from support.engines import means, program_of
+from support.engines import load_program, native_options
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.codegen.entry_points import compile_actions
@@ -112,7 +112,7 @@ REASONS: Final = {
 """Per case: (field type, initial value, update), the reason, the hint, and the fixed version."""
 
 
-def board(folder: Path, parts: tuple[str, str, str]) -> Path:
+def write_board_spec(folder: Path, parts: tuple[str, str, str]) -> Path:
     path, (type_, empty, change) = folder / "board.py", parts
     text = SPEC.replace("{type}", type_).replace("{empty}", empty).replace("{change}", change)
     path.write_text(text, encoding="utf-8")
@@ -127,12 +127,12 @@ def test_a_fallback_names_its_cause_and_a_fix_that_works(
     fixed: tuple[str, str, str],
     tmp_path: Path,
 ) -> None:
-    path = board(tmp_path, parts)
+    path = write_board_spec(tmp_path, parts)
     line = next(n for n, each in enumerate(path.read_text().splitlines(), 1) if "held:" in each)
     with pytest.raises(Unsupported) as raised:
-        compile_actions(program_of(path, "Board").module)
-    assert (raised.value.told, raised.value.instead) == (f"{why}, in line {line}", instead)
-    compile_actions(program_of(board(tmp_path, fixed), "Board").module)
+        compile_actions(load_program(path, "Board").module)
+    assert (raised.value.message, raised.value.hint) == (f"{why}, in line {line}", instead)
+    compile_actions(load_program(write_board_spec(tmp_path, fixed), "Board").module)
 
 
 RUNS: Final = '''
@@ -163,9 +163,9 @@ class Lamp(Spec):
 def test_checking_liveness_in_python_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(RUNS, encoding="utf-8")
-    program, options = program_of(path, "Lamp"), Options()
+    program, options = load_program(path, "Lamp"), Options()
     with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
-        result = explore(program, options, means())
+        result = explore(program, options, native_options())
     assert result.note == (
         "Lamp: liveness is checked by the Python engine, which is slow: a `set[0..9900]` "
         "takes 9,901 bits, and the limit is 8,192, in line 22; use tighter integer bounds"

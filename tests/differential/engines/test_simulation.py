@@ -7,8 +7,8 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from support.engines import means
-from support.spec_library import spec_of
+from support.engines import native_options
+from support.spec_library import lower_cached_spec
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.engines.native_simulation import NativeStepper
@@ -29,9 +29,9 @@ ROOT = Path(__file__).parents[3]
     ],
 )
 def test_a_seed_gives_the_same_result_in_both_engines(path: str, name: str) -> None:
-    program = loader.program_of(spec_of(ROOT / path, name))
+    program = loader.build_program(lower_cached_spec(ROOT / path, name))
     runs = SimulationOptions(runs=12, max_length=30, seed=5)
-    compiled = partial(NativeStepper, names=None, native=means())
+    compiled = partial(NativeStepper, names=None, native=native_options())
     result = simulate(program, runs, make_stepper=compiled)
     assert result.engine == "native"
     assert replace(result, engine="python") == simulate(program, runs)

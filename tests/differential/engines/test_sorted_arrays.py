@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.explicit.engines.reference import explore as explore_in_python
@@ -85,5 +85,8 @@ def test_the_engines_agree_on_a_list_of_messages_of_a_large_type(
 ) -> None:
     path = tmp_path / "net.py"
     path.write_text(SPEC, encoding="utf-8")
-    program, options = program_of(path, "Net"), Options(Limits(states=2500), keep_going=keep_going)
-    assert natively(program, options, workers=1) == explore_in_python(program, options)
+    program, options = (
+        load_program(path, "Net"),
+        Options(Limits(states=2500), keep_going=keep_going),
+    )
+    assert explore_native(program, options, workers=1) == explore_in_python(program, options)

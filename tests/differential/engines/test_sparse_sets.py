@@ -7,9 +7,9 @@ from typing import Final
 
 import pytest
 from compare_engines import compare_all
-from support.engines import natively, program_of
-from support.oracles.engine_comparison import compare_sparse
-from support.thoroughness import made_up
+from support.engines import explore_native, load_program
+from support.oracles.engine_comparison import compare_engines_sparse
+from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.codegen.sparse_set import sparsify_sets
 from modelcheck.explicit.engines.reference import Options, explore
@@ -17,33 +17,33 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
-SPECS: Final = made_up(40)
+SPECS: Final = fuzz_spec_count(40)
 
 
 @pytest.mark.parametrize("name", ["Exchange", "Chattering"])
 @pytest.mark.parametrize("states", [17, 700])
 def test_the_engines_agree_on_sparse_sets_of_messages(name: str, states: int) -> None:
-    program = program_of(MESSAGES, name)
+    program = load_program(MESSAGES, name)
     options = Options(Limits(states=states), keep_going=True)
-    result = natively(program, options, 1)
+    result = explore_native(program, options, 1)
     assert result == explore(program, options)
-    assert result.figures.distinct == states
+    assert result.statistics.distinct == states
 
 
 def test_temporal_claims_may_read_sparse_sets() -> None:
-    program = program_of(MESSAGES, "Delivery")
-    result = natively(program, Options(), 1, cares=(OptLevel.QUICK,))
+    program = load_program(MESSAGES, "Delivery")
+    result = explore_native(program, Options(), 1, opt_levels=(OptLevel.NONE,))
     assert result == explore(program, Options())
     verdicts = {each.name: type(each.verdict) for each in result.properties}
     assert verdicts == {"one_is_heard": Holds, "all_stay": Violated}
 
 
 def test_the_engines_agree_on_generated_specs_with_sparse_sets() -> None:
-    tally = compare_all(seed=0, specs=SPECS, compare=compare_sparse)
+    tally = compare_all(seed=0, specs=SPECS, compare=compare_engines_sparse)
     assert tally["different"] == 0  # failing specs are printed
     assert tally["equal"] >= SPECS // 5  # the rest nest sets or choose among all subsets
 
 
 def test_a_spec_without_large_sets_is_unchanged() -> None:
-    module = program_of(MESSAGES.parents[1] / "orders.py", "Lists").module
+    module = load_program(MESSAGES.parents[1] / "orders.py", "Lists").module
     assert sparsify_sets(module, 8) is module

@@ -5,29 +5,39 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.nearby_states import has_otherwise
-from support.oracles.semantics_comparison import Comparison
-from support.spec_library import SPECS, main, reachable, spec_of, twins
+from support.nearby_states import differs_from_base
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.spec_library import (
+    SPECS,
+    cached_state_space,
+    lower_cached_spec,
+    main_spec_name,
+    variant_names,
+)
 from support.thoroughness import IS_FULL
 
-AMONG, AMONG_OF_TWINS = (300, 80) if IS_FULL else (120, 40)
+POOL_SIZE, VARIANT_POOL_SIZE = (300, 80) if IS_FULL else (120, 40)
 """States are sampled from this many, in BFS order."""
-MOST, MOST_OF_TWINS = (AMONG, AMONG_OF_TWINS) if IS_FULL else (24, 8)
+SAMPLE_SIZE, VARIANT_SAMPLE_SIZE = (POOL_SIZE, VARIANT_POOL_SIZE) if IS_FULL else (24, 8)
 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
 
 
 @every_spec
 def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
-    explored = Comparison(reachable(path, main(path))).explore(MOST, AMONG)
+    explored = SemanticsComparison(cached_state_space(path, main_spec_name(path))).compare_states(
+        SAMPLE_SIZE, POOL_SIZE
+    )
     assert explored.errors == 0
     assert explored.steps > 0
 
 
 @every_spec
 def test_the_three_semantics_agree_on_what_variants_change(path: Path) -> None:
-    base = spec_of(path, main(path)).module
-    for name in twins(path):
-        if IS_FULL or has_otherwise(spec_of(path, name).module, base):
-            comparison = Comparison(reachable(path, name), None if IS_FULL else base)
-            assert comparison.explore(MOST_OF_TWINS, AMONG_OF_TWINS).errors == 0
+    base = lower_cached_spec(path, main_spec_name(path)).module
+    for name in variant_names(path):
+        if IS_FULL or differs_from_base(lower_cached_spec(path, name).module, base):
+            comparison = SemanticsComparison(
+                cached_state_space(path, name), None if IS_FULL else base
+            )
+            assert comparison.compare_states(VARIANT_SAMPLE_SIZE, VARIANT_POOL_SIZE).errors == 0

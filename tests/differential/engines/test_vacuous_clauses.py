@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.ir.expr import Expr
@@ -24,18 +24,18 @@ ROOT: Final = Path(__file__).parents[3]
 CASES: Final = (("tests/differential/specs/untested.py", "Outbox"),)
 
 
-def holding(result: Result) -> set[str]:
+def holding_claims(result: Result) -> set[str]:
     return {each.name for each in result.properties if isinstance(each.verdict, Holds)}
 
 
-def replaced(text: str, span: Span, replacement: str) -> str:
+def replace_span(text: str, span: Span, replacement: str) -> str:
     lines = text.splitlines(keepends=True)
     before = "".join(lines[: span.line - 1]) + lines[span.line - 1][: span.column - 1]
     after = lines[span.end_line - 1][span.end_column - 1 :] + "".join(lines[span.end_line :])
     return f"{before}({replacement}){after}"
 
 
-def bodies(text: str) -> dict[str, range]:
+def method_line_ranges(text: str) -> dict[str, range]:
     """Return the line range of each method."""
     functions = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
     return {
@@ -48,28 +48,37 @@ def test_a_claim_holds_whatever_replaces_a_vacuous_clause(
     path: str, name: str, tmp_path: Path
 ) -> None:
     text = (ROOT / path).read_text(encoding="utf-8")
-    program = program_of(ROOT / path, name)
+    program = load_program(ROOT / path, name)
     module = program.module
     result = explore(program, Options(keep_going=True))
-    assert natively(program, Options(keep_going=True), workers=1) == result
+    assert explore_native(program, Options(keep_going=True), workers=1) == result
     reported = [
-        each.why.clause.span for each in result.untested if isinstance(each.why, UnreachedClause)
+        each.cause.clause.span
+        for each in result.untested
+        if isinstance(each.cause, UnreachedClause)
     ]
 
     def still_holds(clause: Expr, claim: str, replacement: str) -> bool:
         changed = tmp_path / Path(path).name
-        changed.write_text(replaced(text, clause.span, replacement), encoding="utf-8")
+        changed.write_text(replace_span(text, clause.span, replacement), encoding="utf-8")
         only = frozenset({claim})
-        return claim in holding(explore(program_of(changed, name), Options(properties=only)))
+        return claim in holding_claims(
+            explore(load_program(changed, name), Options(properties=only))
+        )
 
     free: set[str] = set()
     for clause in instrument_claims(module).clauses:
         # A clause in a helper may also be evaluated by other claims and by actions.
-        if not clause.is_due or clause.expr.span.line not in bodies(text)[clause.claim]:
+        if (
+            not clause.is_obligation
+            or clause.expr.span.line not in method_line_ranges(text)[clause.claim]
+        ):
             continue
         is_free = all(
             still_holds(clause.expr, clause.claim, replacement) for replacement in ("False", "True")
         )
         assert is_free or clause.expr.span not in reported, clause
         free |= {clause.claim} if is_free else set()
-    assert free == {each.name for each in result.untested if isinstance(each.why, UnreachedClause)}
+    assert free == {
+        each.name for each in result.untested if isinstance(each.cause, UnreachedClause)
+    }

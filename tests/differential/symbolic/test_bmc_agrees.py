@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.spec_library import SPECS, main, opened, twins
+from support.spec_library import SPECS, load_cached_file, main_spec_name, variant_names
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.bmc import run_bmc
@@ -51,19 +51,19 @@ SMALL = {
     "sequencer_total_order": (("Process", "2"), ("K", "1,1")),
 }
 """Smaller parameters that encode quickly, so that the depth can be greater."""
-WITHOUT_TWINS = {*SMALL} - {"consensus_vote"}
+WITHOUT_VARIANTS = {*SMALL} - {"consensus_vote"}
 
 
-def opened_spec(path: Path, name: str) -> PreparedSpec:
+def prepare_small_spec(path: Path, name: str) -> PreparedSpec:
     parameters = SMALL.get(path.stem, ())
-    file = opened(path, *parameters)
-    spec_class = file.named(name)
+    file = load_cached_file(path, *parameters)
+    spec_class = file.get_spec(name)
     return prepare_spec(
         Target(path, name), applicable_parameters(parameters, spec_class), file, spec_class
     )
 
 
-def lengths(result: Result, max_length: int) -> dict[str, int]:
+def trace_lengths(result: Result, max_length: int) -> dict[str, int]:
     """Return the lengths up to `max_length` of counterexamples and witnesses, but no refinement."""
     violated = [
         (each.name, each.verdict.trace.depth)
@@ -78,7 +78,7 @@ def lengths(result: Result, max_length: int) -> dict[str, int]:
     return {name: length for name, length in violated + reached if length <= max_length}
 
 
-def verdicts(result: Result) -> dict[str, str]:
+def verdict_names(result: Result) -> dict[str, str]:
     return {
         each.name: type(each.verdict).__name__
         for each in result.properties
@@ -90,8 +90,8 @@ CLASSES = [
     (path, name)
     for path in SPECS
     if path.parent.name == "specs"
-    for name in (main(path), *(twins(path)[: None if IS_FULL else 1]))
-    if name == main(path) or path.stem in DEPTHS.keys() - WITHOUT_TWINS
+    for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
+    if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
 ]
 
 
@@ -99,26 +99,28 @@ CLASSES = [
     ("path", "name"), CLASSES, ids=[f"{path.stem}::{name}" for path, name in CLASSES]
 )
 def test_bmc_and_explicit_search_find_traces_of_equal_length(path: Path, name: str) -> None:
-    spec = opened_spec(path, name)
+    spec = prepare_small_spec(path, name)
     limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
     bounded = run_bmc(spec, Options(limits, keep_going=True))
     explored = explore(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
-    depth = bounded.figures.depth
-    assert lengths(bounded, depth) == lengths(explored, depth)
+    depth = bounded.statistics.depth
+    assert trace_lengths(bounded, depth) == trace_lengths(explored, depth)
     if bounded.complete:
         assert explored.complete
-        assert explored.figures.depth <= depth
-        assert verdicts(bounded) == verdicts(explored)
-        assert lengths(bounded, depth) == lengths(explored, explored.figures.depth + 1)
+        assert explored.statistics.depth <= depth
+        assert verdict_names(bounded) == verdict_names(explored)
+        assert trace_lengths(bounded, depth) == trace_lengths(
+            explored, explored.statistics.depth + 1
+        )
     else:
         assert depth == limits.depth
         assert bounded.stopped in {Reason.DEPTH, Reason.CONSTRAINT}
-        assert {"Holds"}.isdisjoint(verdicts(bounded).values())
+        assert {"Holds"}.isdisjoint(verdict_names(bounded).values())
 
 
 def test_bmc_is_inconclusive_on_a_refinement() -> None:
-    spec = opened_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
+    spec = prepare_small_spec(ROOT / "specs" / "srikanth_toueg_broadcast.py", "ThreeProcesses")
     result = run_bmc(spec, Options(keep_going=True))
     (refinement,) = (each for each in result.properties if each.kind is ClaimKind.REFINEMENT)
     assert result.complete
-    assert refinement.verdict == Inconclusive(Reason.BEYOND)
+    assert refinement.verdict == Inconclusive(Reason.NOT_ENCODABLE)

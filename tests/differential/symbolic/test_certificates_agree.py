@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.certificates import certificate_of, obligations_of
-from support.oracles.cvc5_solver import answer_of_cvc5, read_by_cvc5
+from support.certificates import all_obligations, build_test_certificate
+from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
-from modelcheck.commands.proofs.recheck import recheck
+from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
@@ -36,20 +36,20 @@ def test_cvc5_accepts_every_obligation(
     spec: str, for_all: tuple[str, ...], logic: str, tmp_path: Path
 ) -> None:
     path = str(SPECS / f"{spec}.py")
-    certificate = certificate_of(path, *for_all)
+    certificate = build_test_certificate(path, *for_all)
     assert certificate.not_proved == ()
-    obligations = obligations_of(certificate)
+    obligations = all_obligations(certificate)
     for each in obligations:
         assert f"(set-logic {logic})" in each.smtlib
-        assert answer_of_cvc5(each.smtlib) == each.answer.value, each.name
+        assert solve_with_cvc5(each.smtlib) == each.answer.value, each.name
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
-    rechecked = recheck(saved, path, None)
-    assert rechecked.open is None
+    rechecked = recheck_certificate(saved, path, None)
+    assert rechecked.undecided is None
     assert rechecked.answered == len(obligations)
 
 
-MOST_SECONDS = 20.0
+TIMEOUT_S = 20.0
 """cvc5's timeout per obligation; some would take it minutes."""
 UNKNOWN = "unknown"
 """The prefix of cvc5's answer when it gives up; a reason may follow."""
@@ -64,14 +64,14 @@ DECLARED = [
 @pytest.mark.parametrize("path", DECLARED, ids=[path.stem for path in DECLARED])
 def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path: Path) -> None:
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
-    request = ProveRequest(str(path), for_all=expected.for_all, k=1, certified=True)
+    request = ProveRequest(str(path), for_all=expected.for_all, k=1, wants_certificate=True)
     (outcome,) = prove_all(request)
     assert isinstance(outcome, Outcome)
     certificate = outcome.result.certificate
     assert certificate is not None
     assert {*expected.proved} <= {*certificate.claims}
-    obligations = obligations_of(certificate)
-    answers = [answer_of_cvc5(each.smtlib, MOST_SECONDS) for each in obligations]
+    obligations = all_obligations(certificate)
+    answers = [solve_with_cvc5(each.smtlib, TIMEOUT_S) for each in obligations]
     contradictions = [
         (each.name, answer)
         for each, answer in zip(obligations, answers, strict=True)
@@ -81,7 +81,7 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path
     assert not all(answer.startswith(UNKNOWN) for answer in answers)
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
-    assert recheck(saved, str(path), None).answered == len(obligations)
+    assert recheck_certificate(saved, str(path), None).answered == len(obligations)
 
 
 EVALUATION = [InductionProof(("evaluation",), 1)]
@@ -89,17 +89,17 @@ EVALUATION = [InductionProof(("evaluation",), 1)]
 
 @pytest.mark.parametrize("spec", ["g_set", "perfect_links", "two_phase_set", "two_phase_commit"])
 def test_both_solvers_agree_on_valid_and_invalid_obligations(spec: str) -> None:
-    certificate = certificate_of(str(SPECS / f"{spec}.py"), made=EVALUATION)
+    certificate = build_test_certificate(str(SPECS / f"{spec}.py"), inductions=EVALUATION)
     context = fresh_context()
-    for each in obligations_of(certificate):
+    for each in all_obligations(certificate):
         outcome = check_script(each.smtlib, Deadline(None), context)
         answer = "sat" if isinstance(outcome, Sat) else "unsat"
         assert isinstance(outcome, Sat | Unsat)
-        assert answer_of_cvc5(each.smtlib) == answer, each.name
+        assert solve_with_cvc5(each.smtlib) == answer, each.name
 
 
 @pytest.mark.parametrize("spec", ["byzantine_generals_signed", "g_counter", "isis", "paxos"])
 def test_every_state_type_is_encoded_in_standard_smt_lib(spec: str) -> None:
-    certificate = certificate_of(str(SPECS / f"{spec}.py"), made=EVALUATION)
-    for each in obligations_of(certificate):
-        read_by_cvc5(each.smtlib)
+    certificate = build_test_certificate(str(SPECS / f"{spec}.py"), inductions=EVALUATION)
+    for each in all_obligations(certificate):
+        parse_with_cvc5(each.smtlib)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.certificates import obligations_of
+from support.certificates import all_obligations
 
 from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.common.loader import (
@@ -23,7 +23,7 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
-from modelcheck.commands.proofs.recheck import recheck
+from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.report.results.outcome import Outcome
@@ -124,19 +124,19 @@ QUIET: Final = {
 EVERY: Final = {**RAISING, **QUIET, "a_cover_after": A_COVER_AFTER}
 
 
-def written(folder: Path, text: str) -> Path:
+def write_spec(folder: Path, text: str) -> Path:
     path = folder / "made.py"
     path.write_text(HEAD + text, encoding="utf-8")
     return path
 
 
-def opened_spec(path: Path) -> PreparedSpec:
+def prepare_from_file(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
     file, (spec_class,) = load_target(target, ())
     return prepare_spec(target, applicable_parameters((), spec_class), file, spec_class)
 
 
-def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
+def verdict_summary(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
     """Return each claim's verdict type and counterexample length."""
     return {
         each.name: (
@@ -147,7 +147,7 @@ def told(result: Result) -> dict[str, tuple[type[Verdict], int | None]]:
     }
 
 
-def proofs(path: Path) -> dict[str, Verdict]:
+def induction_verdicts(path: Path) -> dict[str, Verdict]:
     (outcome,) = prove_all(ProveRequest(str(path), k=4))
     assert isinstance(outcome, Outcome)
     return {each.name: each.verdict for each in outcome.result.properties}
@@ -155,18 +155,18 @@ def proofs(path: Path) -> dict[str, Verdict]:
 
 @pytest.mark.parametrize("name", EVERY)
 def test_bmc_reports_the_same_exceptions_as_the_python_engine(name: str, tmp_path: Path) -> None:
-    spec = opened_spec(written(tmp_path, EVERY[name]))
-    bounded = told(run_bmc(spec, Options(Limits(depth=5), keep_going=True)))
-    assert bounded == told(explore(spec.program, Options(keep_going=True)))
+    spec = prepare_from_file(write_spec(tmp_path, EVERY[name]))
+    bounded = verdict_summary(run_bmc(spec, Options(Limits(depth=5), keep_going=True)))
+    assert bounded == verdict_summary(explore(spec.program, Options(keep_going=True)))
     assert ("evaluation" in bounded) == (name in RAISING)
 
 
 @pytest.mark.parametrize("name", RAISING)
 def test_induction_finds_claims_that_raise(name: str, tmp_path: Path) -> None:
-    path = written(tmp_path, RAISING[name])
-    verdict = proofs(path)["evaluation"]
+    path = write_spec(tmp_path, RAISING[name])
+    verdict = induction_verdicts(path)["evaluation"]
     assert isinstance(verdict, Violated)
-    explored = told(explore(opened_spec(path).program, Options(keep_going=True)))
+    explored = verdict_summary(explore(prepare_from_file(path).program, Options(keep_going=True)))
     assert verdict.trace.depth == explored["evaluation"][1]
 
 
@@ -174,7 +174,7 @@ def test_induction_finds_claims_that_raise(name: str, tmp_path: Path) -> None:
 def test_induction_ignores_exceptions_in_claims_that_are_never_evaluated(
     name: str, tmp_path: Path
 ) -> None:
-    assert isinstance(proofs(written(tmp_path, QUIET[name]))["evaluation"], Holds)
+    assert isinstance(induction_verdicts(write_spec(tmp_path, QUIET[name]))["evaluation"], Holds)
 
 
 OF_EVERY_SIZE: Final = """
@@ -214,12 +214,12 @@ def test_evaluation_is_proved_for_all_sizes_only_if_a_step_claim_never_raises(
 ) -> None:
     path = tmp_path / "made.py"
     path.write_text(OF_EVERY_SIZE.format(least=least), encoding="utf-8")
-    (outcome,) = prove_all(ProveRequest(str(path), for_all=("N",), certified=True))
+    (outcome,) = prove_all(ProveRequest(str(path), for_all=("N",), wants_certificate=True))
     assert isinstance(outcome, Outcome)
     certificate = outcome.result.certificate
     assert certificate is not None
     assert ("evaluation" in certificate.claims) == (least == 0)
     proof = tmp_path / "proof.json"
     proof.write_text(serialize_certificate(certificate), encoding="utf-8")
-    assert recheck(proof, str(path), None).open is None
-    assert all("BitVec" not in one.smtlib for one in obligations_of(certificate))
+    assert recheck_certificate(proof, str(path), None).undecided is None
+    assert all("BitVec" not in one.smtlib for one in all_obligations(certificate))

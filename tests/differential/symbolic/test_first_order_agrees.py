@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.oracles.first_order_comparison import unsized
-from support.spec_library import main, spec_of
+from support.oracles.first_order_comparison import load_finite_instance
+from support.spec_library import lower_cached_spec, main_spec_name
 from support.thoroughness import IS_FULL
 
 from modelcheck.ir.types import SortType
@@ -19,7 +19,7 @@ STATES: Final = 12 if IS_FULL else 1
 SIZES: Final = (1, 2, 3) if IS_FULL else (2,)
 HERE: Final = Path(__file__).parents[1] / "specs/of_any_size"
 LIBRARY: Final = Path(__file__).parents[3] / "specs"
-FOLLOWED: Final = (
+ENCODABLE: Final = (
     "best_effort_broadcast",
     "consensus_vote",
     "eager_reliable_broadcast",
@@ -38,20 +38,20 @@ FOLLOWED: Final = (
 """The library specs that have a first-order encoding."""
 
 
-def agree(path: Path, size: int, states: int) -> None:
+def assert_encoding_agrees(path: Path, size: int, states: int) -> None:
     """Compare some states of a spec, with `size` elements in every sort."""
-    named = spec_of(path, main(path)).module.named
+    named = lower_cached_spec(path, main_spec_name(path)).module.named
     sorts = [each.type.name for each in named if isinstance(each.type, SortType)]
-    assert unsized(path, None, dict.fromkeys(sorts, size)).agree(states) > 0
+    assert load_finite_instance(path, None, dict.fromkeys(sorts, size)).compare_states(states) > 0
 
 
 @pytest.mark.parametrize("size", SIZES)
-@pytest.mark.parametrize("name", FOLLOWED)
+@pytest.mark.parametrize("name", ENCODABLE)
 def test_the_encoding_of_a_library_spec_has_its_steps_and_claims(name: str, size: int) -> None:
-    agree(LIBRARY / f"{name}.py", size, STATES)
+    assert_encoding_agrees(LIBRARY / f"{name}.py", size, STATES)
 
 
 @pytest.mark.parametrize("size", [1, 2, 3] if IS_FULL else [1, 2])
 @pytest.mark.parametrize("path", sorted(HERE.glob("*.py")), ids=lambda path: path.stem)
 def test_the_encoding_is_correct_for_every_kind_of_value(path: Path, size: int) -> None:
-    agree(path, size, STATES + 1)
+    assert_encoding_agrees(path, size, STATES + 1)

@@ -7,10 +7,10 @@ from textwrap import indent
 from typing import Final
 
 import pytest
-from fuzz.partial_operations import partial_protocol
-from fuzz.source.draw import Pen, roll_of
-from support.oracles.first_order_comparison import unsized
-from support.thoroughness import IS_FULL, made_up
+from fuzz.partial_operations import random_partial_protocol
+from fuzz.source.draw import RandomSource, seeded_randint
+from support.oracles.first_order_comparison import load_finite_instance
+from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
@@ -169,9 +169,9 @@ def write_spec(folder: Path, parts: dict[str, str]) -> Path:
     return path
 
 
-def violated(path: Path) -> set[str]:
+def violated_claims(path: Path) -> set[str]:
     means = EngineOptions(Engine.PYTHON)
-    (outcome,) = check(CheckRequest(str(path), (), Limits(), keep_going=True, means=means))
+    (outcome,) = check(CheckRequest(str(path), (), Limits(), keep_going=True, engine_options=means))
     assert isinstance(outcome, Outcome), outcome
     return {each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)}
 
@@ -186,7 +186,7 @@ def proved_for_all(path: Path) -> frozenset[str]:
 def test_a_violated_claim_is_not_proved(name: str, tmp_path: Path) -> None:
     path = write_spec(tmp_path, (FALSE_INVARIANTS | FAILURES)[name])
     claim = "evaluation" if name in FAILURES else "never"
-    assert claim in violated(path)
+    assert claim in violated_claims(path)
     assert claim not in proved_for_all(path)
 
 
@@ -195,7 +195,7 @@ def test_the_transition_relation_of_a_known_trap_matches_the_python_engine(
     name: str, tmp_path: Path
 ) -> None:
     path = write_spec(tmp_path, (FALSE_INVARIANTS | FAILURES)[name])
-    assert unsized(path, None, {"Process": 2}).agree(3, is_exact=False) > 0
+    assert load_finite_instance(path, None, {"Process": 2}).compare_states(3, is_exact=False) > 0
 
 
 @pytest.mark.parametrize("name", TRUE_INVARIANTS)
@@ -208,11 +208,15 @@ REGRESSIONS: Final = (13, 32, 597, 819)
 choice after a short circuit, `min` over an emptied dict, and an inner dict that lacks a key."""
 
 
-@pytest.mark.parametrize("number", sorted({*range(made_up(18)), *REGRESSIONS}))
+@pytest.mark.parametrize("number", sorted({*range(fuzz_spec_count(18)), *REGRESSIONS}))
 def test_the_transition_relation_of_a_generated_spec_matches_the_python_engine(
     number: int, tmp_path: Path
 ) -> None:
     path = tmp_path / "generated.py"
-    path.write_text(partial_protocol(Pen(roll_of(0, number))).text, encoding="utf-8")
+    path.write_text(
+        random_partial_protocol(RandomSource(seeded_randint(0, number))).text, encoding="utf-8"
+    )
     for size in (1, 2, 3) if IS_FULL else (1 + number % 3,):
-        unsized(path, None, {"Proc": size}).agree(4 if IS_FULL else 2, is_exact=False)
+        load_finite_instance(path, None, {"Proc": size}).compare_states(
+            4 if IS_FULL else 2, is_exact=False
+        )

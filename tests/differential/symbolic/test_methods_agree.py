@@ -11,8 +11,12 @@ from typing import Final
 
 import pytest
 from compare_engines import compare_all
-from support.oracles.method_comparison import compare, compare_made_up, limited_z3
-from support.spec_library import names
+from support.oracles.method_comparison import (
+    compare_methods,
+    compare_methods_on_generated,
+    limited_z3,
+)
+from support.spec_library import spec_names
 from support.thoroughness import IS_FULL
 
 ROOT: Final = Path(__file__).parents[3]
@@ -25,10 +29,12 @@ PATHS: Final = (
     "specs/two_phase_commit.py",
     "tests/differential/specs/groups.py",
 )
-MOST: Final = None if IS_FULL else 3
+MAX_CLASSES: Final = None if IS_FULL else 3
 """The number of classes checked per file."""
-CLASSES: Final = [(ROOT / path, name) for path in PATHS for name in names(ROOT / path)[:MOST]]
-MADE_UP: Final = 16
+CLASSES: Final = [
+    (ROOT / path, name) for path in PATHS for name in spec_names(ROOT / path)[:MAX_CLASSES]
+]
+GENERATED_COUNT: Final = 16
 
 
 @pytest.mark.parametrize(
@@ -36,7 +42,7 @@ MADE_UP: Final = 16
 )
 def test_the_methods_agree(path: Path, name: str) -> None:
     with limited_z3():
-        tally = compare(f"{path}::{name}", STATES)
+        tally = compare_methods(f"{path}::{name}", STATES)
     assert not tally["unknown to z3"]
     assert not tally["too large"]
     assert (
@@ -48,14 +54,14 @@ def test_the_methods_agree(path: Path, name: str) -> None:
 
 def test_the_methods_agree_on_generated_specs() -> None:
     with limited_z3():
-        tally = compare_all(seed=0, specs=MADE_UP, compare=compare_made_up)
+        tally = compare_all(seed=0, specs=GENERATED_COUNT, compare=compare_methods_on_generated)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["compared"] >= MADE_UP // 3
+    assert tally["compared"] >= GENERATED_COUNT // 3
     for answers in ("traces of equal length", "violated in both", "proved and not violated"):
-        assert tally[answers] >= MADE_UP // 4, answers
+        assert tally[answers] >= GENERATED_COUNT // 4, answers
 
 
 def test_z3_gives_up_at_its_resource_limit() -> None:
-    with limited_z3(effort=1):
-        tally = compare(f"{ROOT / PATHS[0]}::{names(ROOT / PATHS[0])[0]}", STATES)
+    with limited_z3(rlimit=1):
+        tally = compare_methods(f"{ROOT / PATHS[0]}::{spec_names(ROOT / PATHS[0])[0]}", STATES)
     assert tally["unknown to z3"] > 0

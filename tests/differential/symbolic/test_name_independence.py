@@ -148,19 +148,19 @@ SPECS: Final = {
 }
 
 
-def written(folder: Path, text: str) -> Path:
+def write_spec(folder: Path, text: str) -> Path:
     path = folder / "made.py"
     path.write_text(HEAD + text, encoding="utf-8")
     return path
 
 
-def opened_spec(path: Path) -> PreparedSpec:
+def prepare_from_file(path: Path) -> PreparedSpec:
     target = Target(path, "Made")
     file, (spec_class,) = load_target(target, ())
     return prepare_spec(target, applicable_parameters((), spec_class), file, spec_class)
 
 
-def lengths(result: Result) -> dict[str, int]:
+def trace_lengths(result: Result) -> dict[str, int]:
     """Return the counterexample length of each violated claim."""
     verdicts = {each.name: each.verdict for each in result.properties}
     return {
@@ -170,7 +170,7 @@ def lengths(result: Result) -> dict[str, int]:
     }
 
 
-def verdicts(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
+def violations_by_induction(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
     """Return, for each claim, whether the prover finds it violated."""
     (outcome,) = prove_all(ProveRequest(str(path), for_all=for_all))
     assert isinstance(outcome, Outcome)
@@ -179,15 +179,15 @@ def verdicts(path: Path, for_all: tuple[str, ...] = ()) -> dict[str, bool]:
 
 @pytest.mark.parametrize("name", SPECS)
 def test_bmc_finds_the_counterexamples_of_the_python_engine(name: str, tmp_path: Path) -> None:
-    spec = opened_spec(written(tmp_path, SPECS[name]))
-    actual = lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
-    assert actual == lengths(explore(spec.program, Options(keep_going=True)))
+    spec = prepare_from_file(write_spec(tmp_path, SPECS[name]))
+    actual = trace_lengths(run_bmc(spec, Options(Limits(depth=3), keep_going=True)))
+    assert actual == trace_lengths(explore(spec.program, Options(keep_going=True)))
     assert actual
 
 
 @pytest.mark.parametrize("name", SPECS)
 def test_induction_reports_the_violation(name: str, tmp_path: Path) -> None:
-    assert any(verdicts(written(tmp_path, SPECS[name])).values())
+    assert any(violations_by_induction(write_spec(tmp_path, SPECS[name])).values())
 
 
 FIELD_AS_AN_UNKNOWN: Final = '''
@@ -216,4 +216,4 @@ class Made(Spec):
 
 
 def test_a_field_does_not_collide_with_a_symbolic_parameter(tmp_path: Path) -> None:
-    assert verdicts(written(tmp_path, FIELD_AS_AN_UNKNOWN), ("N",))["never"]
+    assert violations_by_induction(write_spec(tmp_path, FIELD_AS_AN_UNKNOWN), ("N",))["never"]

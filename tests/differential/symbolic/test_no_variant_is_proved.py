@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.spec_library import twins
+from support.spec_library import variant_names
 
 from modelcheck.commands.common.loader import Target, load_target, prepare_spec
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
@@ -14,22 +14,22 @@ from modelcheck.ir.types import SortType
 from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS: Final = Path(__file__).parents[3] / "specs"
-TWINS: Final = [
+VARIANTS: Final = [
     (path, name)
     for path in (SPECS / "two_phase_commit.py", SPECS / "g_set.py", SPECS / "all_n/lock_service.py")
-    for name in twins(path)
+    for name in variant_names(path)
 ]
 
 
-@pytest.mark.parametrize(("path", "name"), TWINS, ids=[name for _, name in TWINS])
+@pytest.mark.parametrize(("path", "name"), VARIANTS, ids=[name for _, name in VARIANTS])
 def test_a_claim_that_a_variant_violates_is_not_proved_for_all_sizes(path: Path, name: str) -> None:
     target = Target(path, name)
     file, (cls,) = load_target(target, ())
-    variant = file.named(name).variant
+    variant = file.get_spec(name).variant
     assert variant is not None
     spec = prepare_spec(target, (), file, cls)
     sorts = [each.type for each in spec.loaded.module.named]
     names = tuple(each.name for each in sorts if isinstance(each, SortType))
-    proved = ParameterizedProver(spec, file, names, Deadline.of(60)).proved()
+    proved = ParameterizedProver(spec, file, names, Deadline.after(60)).proved_names()
     assert "evaluation" in proved
     assert not proved & {*variant.breaks}

@@ -6,14 +6,14 @@ from pathlib import Path
 
 import compare_proofs
 import pytest
-from compare_proofs import WRONG, compare_all, told_of
+from compare_proofs import REFUTED, compare_all, compare_one_spec
 from support.oracles.method_comparison import limited_z3
-from support.thoroughness import made_up
+from support.thoroughness import fuzz_spec_count
 
 
 def test_explicit_search_refutes_no_proof() -> None:
-    tallies = compare_all(seed=0, count=made_up(4))
-    assert not any(each[WRONG] for each in tallies.values())  # failing specs are printed
+    tallies = compare_all(seed=0, count=fuzz_spec_count(4))
+    assert not any(each[REFUTED] for each in tallies.values())  # failing specs are printed
     assert all(each["claims proved"] for each in tallies.values())
 
 
@@ -22,7 +22,7 @@ def test_inferred_lemmas_are_valid_python(number: int, tmp_path: Path) -> None:
     # These specs tempt lemma inference to use integers as Booleans, or to name a lemma after a
     # tuple.
     with limited_z3():
-        assert not told_of(2026, number, tmp_path)[WRONG]
+        assert not compare_one_spec(2026, number, tmp_path)[REFUTED]
 
 
 def test_an_unsound_proof_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -33,4 +33,4 @@ def test_an_unsound_proof_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(compare_proofs, "reprove_claims", prove_everything)
     tallies = compare_all(seed=0, count=1)
-    assert any(each[WRONG] for each in tallies.values())
+    assert any(each[REFUTED] for each in tallies.values())

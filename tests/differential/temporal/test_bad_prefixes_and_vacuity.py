@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from fuzz.ltl_graphs import Question, formula, question
-from fuzz.source.draw import Pen, roll_of
-from support.engines import natively, program_of
-from support.graph_specs import spec_of
-from support.oracles.method_comparison import result_of
-from support.sample_specs import changed
-from support.thoroughness import examples
+from fuzz.ltl_graphs import LtlProblem, random_formula, random_problem
+from fuzz.source.draw import RandomSource, seeded_randint
+from support.engines import explore_native, load_program
+from support.graph_specs import render_graph_spec
+from support.oracles.method_comparison import only_result
+from support.sample_specs import replace_once
+from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.request import CheckRequest
@@ -55,7 +55,7 @@ FAULT: Final = """
 
 
 @cache
-def separated(claim: Formula) -> tuple[Formula, tuple[int, ...]]:
+def separate_occurrences(claim: Formula) -> tuple[Formula, tuple[int, ...]]:
     """Return the formula with a new proposition for each occurrence, and their old numbers."""
     old: list[int] = []
 
@@ -75,9 +75,9 @@ def separated(claim: Formula) -> tuple[Formula, tuple[int, ...]]:
 
 
 @cache
-def is_bad(claim: Formula, labels: tuple[int, ...]) -> bool:
+def is_bad_prefix(claim: Formula, labels: tuple[int, ...]) -> bool:
     """Try every continuation of up to two positions that ends in a cycle."""
-    renamed, old = separated(claim)
+    renamed, old = separate_occurrences(claim)
     prefix = [sum((label >> was & 1) << n for n, was in enumerate(old)) for label in labels]
     return not any(
         satisfies(renamed, Lasso(tuple(map(Position, (*prefix, *rest))), len(prefix) + loop))
@@ -87,51 +87,56 @@ def is_bad(claim: Formula, labels: tuple[int, ...]) -> bool:
     )
 
 
-def small_formula(rng: Pen) -> Formula:
-    return next(f for _ in count() if len(separated(f := formula(rng))[1]) <= MAX_OCCURRENCES)
+def small_formula(rng: RandomSource) -> Formula:
+    return next(
+        f
+        for _ in count()
+        if len(separate_occurrences(f := random_formula(rng))[1]) <= MAX_OCCURRENCES
+    )
 
 
 def test_a_prefix_refutes_a_formula_exactly_if_no_continuation_satisfies_it() -> None:
     answers: Counter[bool] = Counter()
-    for number in range(examples(400, 20_000)):
-        rng = Pen(roll_of(1, number))
+    for number in range(example_count(400, 20_000)):
+        rng = RandomSource(seeded_randint(1, number))
         claim = small_formula(rng)
         labels = tuple(rng.number(0, 7) for _ in range(rng.number(1, 4)))
-        expected = is_bad(claim, labels)
+        expected = is_bad_prefix(claim, labels)
         assert is_refuted(claim, labels) == expected, (claim, labels)
         assert has_bad_prefix(claim) or not expected
         answers[expected] += 1
     assert min(answers[True], answers[False]) >= 40
 
 
-def without_lassos(seed: int) -> Iterator[Question]:
+def problems_without_lassos(seed: int) -> Iterator[LtlProblem]:
     """Yield problems that have no fair counterexample within the constraint."""
     for number in count():
-        rng = Pen(roll_of(seed, number))
-        problem = replace(question(rng), formula=small_formula(rng))
+        rng = RandomSource(seeded_randint(seed, number))
+        problem = replace(random_problem(rng), formula=small_formula(rng))
         if find_lasso(problem.formula, problem.kinds, problem.graph) is None:
             yield problem
 
 
-def successors(problem: Question, state: int) -> Sequence[int]:
+def successors(problem: LtlProblem, state: int) -> Sequence[int]:
     """Return the successors in the spec of the graph, which has one state beyond the cut."""
     graph, outside = problem.graph, len(problem.graph.steps)
     if state == outside:
         return ()
     within = graph.steps[state]
     leaves = any(
-        graph.can[state] >> n & 1 and not any(graph.taken(state, to) >> n & 1 for to in within)
+        graph.enabled_masks[state] >> n & 1
+        and not any(graph.taken(state, to) >> n & 1 for to in within)
         for n in range(len(problem.kinds))
     )
     return (*within, outside) if leaves else within
 
 
-def is_bad_path(problem: Question, path: Sequence[int]) -> bool:
+def is_bad_path(problem: LtlProblem, path: Sequence[int]) -> bool:
     labels = (problem.graph.labels.get(step, (0, 0))[0] for step in pairwise((path[0], *path)))
-    return is_bad(problem.formula, tuple(labels))
+    return is_bad_prefix(problem.formula, tuple(labels))
 
 
-def shortest_bad_path(problem: Question) -> int | None:
+def shortest_bad_path(problem: LtlProblem) -> int | None:
     paths = [(start,) for start in problem.graph.starts]
     for steps in range(MAX_STEPS + 1):
         if any(is_bad_path(problem, path) for path in paths):
@@ -140,7 +145,7 @@ def shortest_bad_path(problem: Question) -> int | None:
     return None
 
 
-def path_of(problem: Question, trace: Trace) -> list[int]:
+def checked_path(problem: LtlProblem, trace: Trace) -> list[int]:
     """Return the states of a trace, having checked that it is a path of the graph."""
     path = [at for step in trace.steps for at in step.state or () if isinstance(at, int)]
     assert path[0] in problem.graph.starts
@@ -148,46 +153,48 @@ def path_of(problem: Question, trace: Trace) -> list[int]:
     return path
 
 
-def results(path: Path, text: str, *, in_all_engines: bool) -> list[Result]:
+def results_by_engine(path: Path, text: str, *, in_all_engines: bool) -> list[Result]:
     """Return the Python engine's result and optionally BMC's, asserting that native agrees."""
     path.write_text(text, encoding="utf-8")
-    program = program_of(path, "Graph")
+    program = load_program(path, "Graph")
     result = explore(program, OPTIONS)
     if not in_all_engines:
         return [result]
-    native = natively(program, OPTIONS, workers=1, cares=(OptLevel.QUICK,))
+    native = explore_native(program, OPTIONS, workers=1, opt_levels=(OptLevel.NONE,))
     assert (native.properties, native.untested) == (result.properties, result.untested), text
     request = CheckRequest(str(path), limits=Limits(depth=MAX_STEPS), properties=("claimed",))
-    bounded = result_of(check_bounded(request))
+    bounded = only_result(check_bounded(request))
     assert bounded is not None
     return [result, bounded]
 
 
-def is_due(seen: int) -> bool:
+def uses_all_engines(seen: int) -> bool:
     """Return whether a case is among the first of its kind, which all engines check."""
-    return seen < examples(2, 60)
+    return seen < example_count(2, 60)
 
 
 def test_engines_report_the_shortest_bad_prefix_and_nothing_else(tmp_path: Path) -> None:
     answers: Counter[str] = Counter()
-    refutable = (each for each in without_lassos(2) if has_bad_prefix(each.formula))
-    for problem in islice(refutable, examples(60, 1500)):
+    refutable = (each for each in problems_without_lassos(2) if has_bad_prefix(each.formula))
+    for problem in islice(refutable, example_count(60, 1500)):
         expected = shortest_bad_path(problem)
         kind = "none" if expected is None else "steps" if expected else "initial"
-        text = spec_of(problem)
-        for result in results(tmp_path / "graph.py", text, in_all_engines=is_due(answers[kind])):
+        text = render_graph_spec(problem)
+        for result in results_by_engine(
+            tmp_path / "graph.py", text, in_all_engines=uses_all_engines(answers[kind])
+        ):
             (claim,) = result.properties
             steps = None
             if isinstance(claim.verdict, Violated):
                 assert claim.verdict.loop is None
-                assert is_bad_path(problem, path_of(problem, claim.verdict.trace)), text
+                assert is_bad_path(problem, checked_path(problem, claim.verdict.trace)), text
                 steps = claim.verdict.trace.depth
             assert steps == expected or (expected is None and (steps or 0) > MAX_STEPS), text
         answers[kind] += 1
     assert len(answers) == 3
 
 
-def with_faults(problem: Question) -> tuple[str, Question]:
+def with_faults(problem: LtlProblem) -> tuple[str, LtlProblem]:
     """Return the spec with a fault for every step to a lower state, and no such step fair."""
     graph, outside = problem.graph, len(problem.graph.steps)
     faults = {(a, b) for a, targets in enumerate(graph.steps) for b in targets if b < a}
@@ -195,21 +202,25 @@ def with_faults(problem: Question) -> tuple[str, Question]:
         step: (truths, 0 if step in faults else sets)
         for step, (truths, sets) in graph.labels.items()
     }
-    enabled = list(graph.can)
+    enabled = list(graph.enabled_masks)
     for state, targets in enumerate(graph.steps):
         for to in targets:
             enabled[state] &= ~graph.taken(state, to)
         for to in targets:
             enabled[state] |= labels[state, to][1]
     steps = {99, *(a * (outside + 1) + b for a, b in faults)}
-    text = changed(
-        spec_of(problem), "self.at = to\n", "require(to > self.at)\n        self.at = to\n"
+    text = replace_once(
+        render_graph_spec(problem),
+        "self.at = to\n",
+        "require(to > self.at)\n        self.at = to\n",
     )
     text += FAULT.format(outside=outside, many=outside + 1, steps=steps)
-    return text, replace(problem, graph=replace(graph, labels=labels, can=tuple(enabled)))
+    return text, replace(problem, graph=replace(graph, labels=labels, enabled_masks=tuple(enabled)))
 
 
-def expected_vacuity(problem: Question, premise: Formula, without_faults: Question) -> type | None:
+def expected_vacuity(
+    problem: LtlProblem, premise: Formula, without_faults: LtlProblem
+) -> type | None:
     if find_lasso(FALSE, problem.kinds, problem.graph) is None:
         return NoFairBehaviour
     if find_lasso(Implies(premise, FALSE), problem.kinds, problem.graph) is None:
@@ -228,28 +239,30 @@ def test_engines_report_vacuity_exactly_where_the_graph_has_it(
 ) -> None:
     claim = Implies(premise, Eventually(Proposition(1)))
     answers: Counter[type | None] = Counter()
-    wanted = examples(4, 60)
-    for number in range(examples(1500, 20_000)):
-        problem = replace(question(Pen(roll_of(3, number))), formula=claim)
+    wanted = example_count(4, 60)
+    for number in range(example_count(1500, 20_000)):
+        problem = replace(random_problem(RandomSource(seeded_randint(3, number))), formula=claim)
         if find_lasso(claim, problem.kinds, problem.graph) is not None:
             continue
         text, without_faults = with_faults(problem)
         expected = expected_vacuity(problem, premise, without_faults)
         if answers[expected] >= wanted:
             continue
-        is_thorough = answers[expected] < examples(int(premise == Proposition(0)), 20)
-        result, *bounded = results(tmp_path / "graph.py", text, in_all_engines=is_thorough)
-        notes = [each.why for each in result.untested if each.name == "claimed"]
+        is_thorough = answers[expected] < example_count(int(premise == Proposition(0)), 20)
+        result, *bounded = results_by_engine(
+            tmp_path / "graph.py", text, in_all_engines=is_thorough
+        )
+        notes = [each.cause for each in result.untested if each.name == "claimed"]
         if not all(each.is_vacuous_liveness for each in result.untested if each.name == "claimed"):
             assert expected is UnsatisfiedPremise  # reported as a condition that is never true
             continue
         assert [*map(type, notes)] == ([] if expected is None else [expected]), text
         traces = [trace for each in result.untested if (trace := vacuity_trace(each)) is not None]
         assert traces or expected is not NoFairBehaviour
-        assert all(path_of(problem, each)[-1] == len(problem.graph.steps) for each in traces)
+        assert all(checked_path(problem, each)[-1] == len(problem.graph.steps) for each in traces)
         for other in bounded:
             is_exhaustive = other.properties == result.properties or other.complete
-            kinds = [type(each.why) for each in other.untested]
+            kinds = [type(each.cause) for each in other.untested]
             assert kinds == ([*map(type, notes)] if is_exhaustive else []), text
         answers[expected] += 1
     assert len(answers) == 4

@@ -10,12 +10,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from fuzz.ltl_graphs import Question, questions
+from fuzz.ltl_graphs import LtlProblem, ltl_problems
 from hypothesis import HealthCheck, given, settings
-from support.engines import natively, program_of
-from support.graph_specs import spec_of
-from support.oracles.method_comparison import result_of, whole_runs
-from support.thoroughness import examples
+from support.engines import explore_native, load_program
+from support.graph_specs import render_graph_spec
+from support.oracles.method_comparison import lasso_lengths, only_result
+from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.request import CheckRequest
@@ -25,21 +25,21 @@ from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
-GRAPHS: Final = examples(20, 40)
-BOUNDED: Final = examples(12, 25)
+GRAPHS: Final = example_count(20, 40)
+BOUNDED: Final = example_count(12, 25)
 LONGEST: Final = 9
 """The BMC depth when there is no lasso."""
 
 
-def compare(question: Question, folder: Path) -> bool:
+def compare_engines_on_graph(question: LtlProblem, folder: Path) -> bool:
     """Compare both engines with the direct search; return whether the formula is violated."""
-    text = spec_of(question)
+    text = render_graph_spec(question)
     path = folder / "graph.py"
     path.write_text(text, encoding="utf-8")
-    program = program_of(path, "Graph")
+    program = load_program(path, "Graph")
     options = Options(properties=frozenset({"claimed"}))
     actual, expected = (
-        natively(program, options, workers=1, cares=(OptLevel.QUICK,)),
+        explore_native(program, options, workers=1, opt_levels=(OptLevel.NONE,)),
         explore(program, options),
     )
     assert actual.properties == expected.properties, f"{text}\n\n{actual}\n\n{expected}"
@@ -54,30 +54,30 @@ def _has_lasso(result: Result) -> bool:
     return any(isinstance(each, Violated) and each.loop is not None for each in verdicts)
 
 
-def compare_bounded(question: Question, folder: Path) -> bool:
+def compare_bmc_on_graph(question: LtlProblem, folder: Path) -> bool:
     """Compare BMC with the Python engine; return whether the formula is violated."""
     path = folder / "bounded.py"
-    path.write_text(spec_of(question), encoding="utf-8")
+    path.write_text(render_graph_spec(question), encoding="utf-8")
     options = Options(properties=frozenset({"claimed"}))
-    expected = whole_runs(explore(program_of(path, "Graph"), options))
+    expected = lasso_lengths(explore(load_program(path, "Graph"), options))
     depth = expected.get("claimed", LONGEST)
     request = CheckRequest(str(path), limits=Limits(depth=depth), properties=("claimed",))
-    bounded = result_of(check_bounded(request))
+    bounded = only_result(check_bounded(request))
     assert bounded is not None
-    actual = whole_runs(bounded)
+    actual = lasso_lengths(bounded)
     assert actual.keys() == expected.keys(), f"{path.read_text()}\n\n{actual}\n\n{expected}"
     return bool(actual)
 
 
 def test_both_engines_find_the_lassos_of_a_graph(tmp_path: Path) -> None:
-    look_at(GRAPHS, lambda question: compare(question, tmp_path))
+    run_on_random_graphs(GRAPHS, lambda question: compare_engines_on_graph(question, tmp_path))
 
 
 def test_bmc_finds_the_lassos_of_a_graph(tmp_path: Path) -> None:
-    look_at(BOUNDED, lambda question: compare_bounded(question, tmp_path))
+    run_on_random_graphs(BOUNDED, lambda question: compare_bmc_on_graph(question, tmp_path))
 
 
-def look_at(graphs: int, is_violated: Callable[[Question], bool]) -> None:
+def run_on_random_graphs(graphs: int, is_violated: Callable[[LtlProblem], bool]) -> None:
     """Run a comparison on random graphs, asserting that both verdicts occur often enough."""
     answers: Counter[bool] = Counter()
 
@@ -87,8 +87,8 @@ def look_at(graphs: int, is_violated: Callable[[Question], bool]) -> None:
         database=None,
         suppress_health_check=[HealthCheck.too_slow],
     )
-    @given(questions())
-    def check_graph(question: Question) -> None:
+    @given(ltl_problems())
+    def check_graph(question: LtlProblem) -> None:
         answers[is_violated(question)] += 1
 
     check_graph()

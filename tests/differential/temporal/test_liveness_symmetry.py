@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import means, program_of
+from support.engines import load_program, native_options
 
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.reference import explore as explore_class
@@ -55,7 +55,7 @@ class Turns(Spec):
 '''
 
 
-def verdicts(result: Result) -> dict[str, type]:
+def verdict_types(result: Result) -> dict[str, type]:
     return {each.name: type(each.verdict) for each in result.properties}
 
 
@@ -76,9 +76,9 @@ def test_symmetric_elements_keep_their_identity_along_a_behaviour(
 ) -> None:
     path = tmp_path / "turns.py"
     path.write_text(TURNS.format(fair=fair, size=size), encoding="utf-8")
-    program = program_of(path, "Turns")
-    result = explore(program, Options(), means())
+    program = load_program(path, "Turns")
+    result = explore(program, Options(), native_options())
     assert result.symmetry.group_order > 1
-    assert result.states_for_runs == size + 1
-    assert verdicts(result) == expected
-    assert verdicts(explore_class(program, Options())) == expected
+    assert result.liveness_states == size + 1
+    assert verdict_types(result) == expected
+    assert verdict_types(explore_class(program, Options())) == expected

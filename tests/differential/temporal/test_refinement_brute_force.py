@@ -12,7 +12,7 @@ from itertools import product
 from pathlib import Path
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 from support.thoroughness import IS_FULL
 
 from modelcheck.explicit.engines.reference import Options, explore
@@ -123,7 +123,7 @@ MODELS = [
 
 
 @dataclass(frozen=True)
-class Found:
+class RefinementSummary:
     """The depths of the first unmatched step and out-of-range image, and the actions matched."""
 
     unmatched: int | None
@@ -131,36 +131,38 @@ class Found:
     taken: frozenset[str]
 
 
-def by_hand(model: dict[str, int]) -> Found:
+def brute_force_summary(model: dict[str, int]) -> RefinementSummary:
     seen = dict.fromkeys([(0, 0), (1, 0)], 0)
-    places = {each: _placed(each, model) for each in seen}
+    places = {each: _map_to_line(each, model) for each in seen}
     initial = {0, model["START"]}
     unmapped = [0 for n in places.values() if n > model["TOP"]]
     unmatched = [0 for n in places.values() if n <= model["TOP"] and n not in initial]
     taken: set[str] = set()
     queue = list(seen)
     for place in queue:
-        depth, before = seen[place] + 1, _placed(place, model)
-        for after in _walks(place):
+        depth, before = seen[place] + 1, _map_to_line(place, model)
+        for after in _grid_successors(place):
             if after not in seen:
                 seen[after] = depth
                 queue.append(after)
-            n = _placed(after, model)
+            n = _map_to_line(after, model)
             if n > model["TOP"]:
                 unmapped.append(depth if before <= model["TOP"] else seen[after])
             elif before <= model["TOP"] and n != before:
-                names = {name for name, m in _moves(before, model) if m == n}
+                names = {name for name, m in _line_steps(before, model) if m == n}
                 taken |= names
                 unmatched += [] if names else [depth]
-    return Found(min(unmatched, default=None), min(unmapped, default=None), frozenset(taken))
+    return RefinementSummary(
+        min(unmatched, default=None), min(unmapped, default=None), frozenset(taken)
+    )
 
 
-def _placed(place: tuple[int, int], model: dict[str, int]) -> int:
+def _map_to_line(place: tuple[int, int], model: dict[str, int]) -> int:
     a, b = place
     return (a * model["P"] + b * model["Q"]) % model["R"]
 
 
-def _walks(place: tuple[int, int]) -> Iterator[tuple[int, int]]:
+def _grid_successors(place: tuple[int, int]) -> Iterator[tuple[int, int]]:
     a, b = place
     if a < 2:
         yield a + 1, b
@@ -170,7 +172,7 @@ def _walks(place: tuple[int, int]) -> Iterator[tuple[int, int]]:
         yield b, a
 
 
-def _moves(n: int, model: dict[str, int]) -> Iterator[tuple[str, int]]:
+def _line_steps(n: int, model: dict[str, int]) -> Iterator[tuple[str, int]]:
     stride = model["STRIDE"]
     if n + stride <= model["TOP"]:
         yield "forward", n + stride
@@ -181,14 +183,14 @@ def _moves(n: int, model: dict[str, int]) -> Iterator[tuple[str, int]]:
     yield "rest", n
 
 
-def told(result: Result) -> Found:
+def summarise_result(result: Result) -> RefinementSummary:
     depths = {
         each.kind: each.verdict.trace.depth
         for each in result.properties
         if isinstance(each.verdict, Violated)
     }
-    (matched,) = result.matched
-    return Found(
+    (matched,) = result.refinement_coverage
+    return RefinementSummary(
         depths.get(ClaimKind.REFINEMENT),
         depths.get(ClaimKind.EVALUATION),
         frozenset(matched.taken),
@@ -213,9 +215,9 @@ ALL = Options(keep_going=True, properties=frozenset({"placed"}))
 )
 def test_the_python_engine_agrees_with_brute_force(folder: Path, model: dict[str, int]) -> None:
     parameters = {name: str(value) for name, value in model.items()}
-    result = explore(program_of(folder / "grid.py", "Grid", **parameters), ALL)
+    result = explore(load_program(folder / "grid.py", "Grid", **parameters), ALL)
     assert result.complete
-    assert told(result) == by_hand(model)
+    assert summarise_result(result) == brute_force_summary(model)
 
 
 @pytest.mark.parametrize("keep_going", [True, False])
@@ -230,13 +232,13 @@ def test_the_native_engine_agrees_with_the_python_engine(
     keep_going: bool,  # parametrised
 ) -> None:
     parameters = {name: str(value) for name, value in model.items()}
-    program = program_of(folder / "grid.py", "Grid", **parameters)
+    program = load_program(folder / "grid.py", "Grid", **parameters)
     options = Options(keep_going=keep_going)
-    assert natively(program, options, 1) == explore(program, options)
+    assert explore_native(program, options, 1) == explore(program, options)
 
 
 def test_the_mappings_cover_every_outcome() -> None:
-    summaries = [by_hand(model) for model in MODELS]
+    summaries = [brute_force_summary(model) for model in MODELS]
     assert any(each.unmatched is None and each.unmapped is None for each in summaries)
     assert any(each.unmatched == 0 for each in summaries)
     assert any(each.unmatched is not None and each.unmatched > 1 for each in summaries)

@@ -6,7 +6,7 @@ from collections import deque
 from pathlib import Path
 
 import pytest
-from support.engines import program_of
+from support.engines import load_program
 from support.thoroughness import IS_FULL
 
 from modelcheck.explicit.engines.reference import Options, explore
@@ -21,7 +21,7 @@ OTHERS = ("EchoesForgotten", "ThreeProcesses")
 """Variants that the other spec has an equivalent of."""
 
 
-def image(module: Typed, state: State) -> State:
+def abstract_state(module: Typed, state: State) -> State:
     """Return the abstract state for `state`, by interpreting the refinement mapping."""
     (refinement,) = module.refinements
     env, _ = execute(refinement.function.body, claim_env(module, (), state))
@@ -29,14 +29,14 @@ def image(module: Typed, state: State) -> State:
     return tuple(env.locals[f"{refinement.mapped}.{each.name}"] for each in fields)
 
 
-def found_in(module: Typed) -> tuple[int | None, set[str]]:
+def check_refinement_by_interpreter(module: Typed) -> tuple[int | None, set[str]]:
     """Return the depth of the first unmatched step, and the abstract actions that matched."""
     (refinement,) = module.refinements
     abstract = refinement.abstract
     initial = {each.state for each in initial_states(abstract)}
     queue = deque(dict.fromkeys(each.state for each in initial_states(module)))
     depths = dict.fromkeys(queue, 0)
-    images = {state: image(module, state) for state in queue if state is not None}
+    images = {state: abstract_state(module, state) for state in queue if state is not None}
     unmatched = [0 for each in images.values() if each not in initial]
     taken: set[str] = set()
     abstract_steps: dict[State, list[tuple[str | None, State | None]]] = {}
@@ -53,7 +53,7 @@ def found_in(module: Typed) -> tuple[int | None, set[str]]:
             assert step.state is not None
             if step.state not in depths:
                 depths[step.state] = depth
-                images[step.state] = image(module, step.state)
+                images[step.state] = abstract_state(module, step.state)
                 queue.append(step.state)
             after = images[step.state]
             names = {
@@ -78,10 +78,10 @@ def found_in(module: Typed) -> tuple[int | None, set[str]]:
     ],
 )
 def test_the_interpreter_agrees_with_the_python_engine(stem: str, name: str) -> None:
-    program = program_of(SPECS / f"{stem}.py", name)
+    program = load_program(SPECS / f"{stem}.py", name)
     mapping = frozenset({"counted"})
     result = explore(program, Options(keep_going=True, properties=mapping))
     (refinement,) = result.properties
     depth = refinement.verdict.trace.depth if isinstance(refinement.verdict, Violated) else None
-    (matched,) = result.matched
-    assert (depth, set(matched.taken)) == found_in(program.module)
+    (matched,) = result.refinement_coverage
+    assert (depth, set(matched.taken)) == check_refinement_by_interpreter(program.module)

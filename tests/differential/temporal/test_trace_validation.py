@@ -9,9 +9,9 @@ from pathlib import Path
 from random import Random
 from typing import Final, TypeAlias
 
-from fuzz.runner import try_specs
-from fuzz.source.specs import MadeUp
-from support.thoroughness import made_up
+from fuzz.runner import run_on_generated_specs
+from fuzz.source.specs import GeneratedSpec
+from support.thoroughness import fuzz_spec_count
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.external_replay import replay_external_trace
@@ -19,8 +19,8 @@ from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import initial_states, successors
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
-from modelcheck.explicit.traces.replay import Accepted, replay
-from modelcheck.report.trace_formats.itf import itf
+from modelcheck.explicit.traces.replay import AcceptedTrace, replay_trace
+from modelcheck.report.trace_formats.itf import render_itf
 from modelcheck.report.trace_formats.selection import SelectedTrace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
@@ -62,7 +62,7 @@ def matches(state: State, observed: dict[str, int]) -> bool:
     return observed.items() <= dict(zip("xy", state, strict=True)).items()
 
 
-def brute_force(edges: Edges, word: list[dict[str, int]], loop: int | None) -> int | None:
+def first_unmatched_index(edges: Edges, word: list[dict[str, int]], loop: int | None) -> int | None:
     """Return the index of the first observation that no execution matches, if there is one.
 
     A path longer than the product of the graph and the lasso has a cycle, so that is long enough.
@@ -84,7 +84,7 @@ def brute_force(edges: Edges, word: list[dict[str, int]], loop: int | None) -> i
 
 def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path) -> None:
     verdicts: Counter[tuple[bool, bool]] = Counter()
-    for seed in range(made_up(25)):
+    for seed in range(fuzz_spec_count(25)):
         random = Random(seed)  # noqa: S311  # not for secrets
         edges = random.sample([*product(STATES, STATES)], random.randint(5, 12))
         program = graph_program(edges, tmp_path / f"graph{seed}.py")
@@ -96,11 +96,11 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
             loop = random.choice([None, *range(len(word))])
             verdict = infer_actions(program, word, loop)
             rejected_at = verdict.number if isinstance(verdict, NoMatchingStep) else None
-            assert rejected_at == brute_force(edges, word, loop), (edges, word, loop)
+            assert rejected_at == first_unmatched_index(edges, word, loop), (edges, word, loop)
             verdicts[loop is None, rejected_at is None] += 1
             if rejected_at is None:
                 steps = verdict.trace.steps
-                assert isinstance(replay(spec_model(program), verdict.trace), Accepted)
+                assert isinstance(replay_trace(spec_model(program), verdict.trace), AcceptedTrace)
                 assert loop is None or steps[verdict.loop].state == steps[-1].state
     assert len(verdicts) == 4
 
@@ -108,14 +108,14 @@ def test_partial_traces_and_lassos_get_the_verdict_of_brute_force(tmp_path: Path
 def test_a_cycle_of_the_spec_that_is_longer_than_the_loop_does_not_close_it(tmp_path: Path) -> None:
     edges = [((0, 0), (0, 2)), ((0, 2), (1, 0)), ((1, 0), (0, 0))]
     program = graph_program(edges, tmp_path / "triangle.py")
-    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 0), Accepted)
+    assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 0), AcceptedTrace)
     assert isinstance(infer_actions(program, [{"x": 0}, {"x": 0}, {"x": 1}], 1), NoMatchingStep)
 
 
 def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_path: Path) -> None:
     random = Random(0)  # noqa: S311  # not for secrets
 
-    def check(generated: MadeUp) -> None:
+    def check(generated: GeneratedSpec) -> None:
         path = tmp_path / f"made{random.getrandbits(48)}.py"
         path.write_text(generated.text, encoding="utf-8")
         spec = f"{path}::{generated.name}"
@@ -130,17 +130,17 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
         if not steps:
             return
         run = SelectedTrace(
-            spec, prepared.loaded.module, Trace(tuple(steps)), "", "", (), is_broken=False
+            spec, prepared.loaded.module, Trace(tuple(steps)), "", "", (), is_violation=False
         )
-        trace = json.loads(itf(run))
-        verdict = replay_external_trace(spec, (), path, json.dumps(trace)).found
-        assert isinstance(verdict, Accepted), generated.text
+        trace = json.loads(render_itf(run))
+        verdict = replay_external_trace(spec, (), path, json.dumps(trace)).result
+        assert isinstance(verdict, AcceptedTrace), generated.text
         assert verdict.trace.steps[-1].state == steps[-1].state, generated.text
         hidden = random.choice(trace["vars"])
         for state in trace["states"][1:]:
             del state[hidden]
         assert isinstance(
-            replay_external_trace(spec, (), path, json.dumps(trace)).found, Accepted
+            replay_external_trace(spec, (), path, json.dumps(trace)).result, AcceptedTrace
         ), generated.text
 
-    try_specs(check, 6, which=1)
+    run_on_generated_specs(check, 6, seed=1)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from fuzz.source.draw import Lines, Pen, indented
+from fuzz.source.draw import Lines, RandomSource, indented
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -37,14 +37,14 @@ class Var:
     type: Type
     root: str = ""
     total: bool = False
-    is_set: bool = False
+    is_assignable: bool = False
     """A local that may be reassigned."""
     is_narrowed: bool = False
     """A test has narrowed its type."""
 
 
 @dataclass(frozen=True)
-class World:
+class Declarations:
     """The declarations of a spec, before its methods."""
 
     sorts: tuple[SortType, ...]
@@ -64,11 +64,11 @@ class World:
     """The field whose members bound record parameters."""
 
 
-def annotation(type_: Type, *, bounded: bool = True) -> str:
+def render_annotation(type_: Type, *, bounded: bool = True) -> str:
     """Render a type annotation: with bounds for a field, without for a local."""
 
     def inner(part: Type) -> str:
-        return annotation(part, bounded=bounded)
+        return render_annotation(part, bounded=bounded)
 
     match type_:
         case IntType(low, high):
@@ -99,7 +99,7 @@ def optional(type_: Type) -> UnionType:
 _BIG = (2**31, 2**32, 2**62, 2**63 - 1, 2 - 2**63, 2**64)
 
 
-def worlds(rng: Pen) -> World:
+def random_declarations(rng: RandomSource) -> Declarations:
     sorts = (
         SortType("Proc", rng.pick((2, 2, 3, 2, 3, 1)), symmetric=True),
         SortType("Rank", rng.pick((2, 2, 3)), symmetric=False),
@@ -108,14 +108,14 @@ def worlds(rng: Pen) -> World:
     item = SortType("Item", rng.pick((2, 2, 3)), symmetric=True)
     mood = EnumType("Mood", ("GOOD", "IDLE", "BUSY")[: rng.pick((2, 3))])
     big = rng.pick(_BIG) if rng.one_in(16) else None
-    declared = _constants(rng, (*sorts, item), enum)
-    world = World(sorts, enum, item, mood, big, (), *declared)
-    world = replace(world, records=_records(rng, world))
-    return _with_fields(rng, world)
+    declared = _random_constants(rng, (*sorts, item), enum)
+    world = Declarations(sorts, enum, item, mood, big, (), *declared)
+    world = replace(world, records=_random_record_types(rng, world))
+    return _add_random_fields(rng, world)
 
 
-def _constants(
-    rng: Pen, sorts: tuple[SortType, ...], enum: EnumType
+def _random_constants(
+    rng: RandomSource, sorts: tuple[SortType, ...], enum: EnumType
 ) -> tuple[tuple[Var, ...], tuple[str, ...]]:
     proc, rank, item = sorts
     limit = rng.number(2, 3)
@@ -144,17 +144,19 @@ def _constants(
     return constants, declared
 
 
-def _number(rng: Pen, world: World) -> IntType:
-    if world.big is not None and rng.mostly():
+def _random_int_type(rng: RandomSource, world: Declarations) -> IntType:
+    if world.big is not None and rng.with_high_probability():
         return IntType(world.big - 2, world.big)
     return IntType(0, rng.number(1, 3))
 
 
-def _plain(rng: Pen, world: World) -> Type:
-    return rng.pick([*world.sorts, world.enum, BOOL, _number(rng, world), world.item, world.mood])
+def _random_scalar_type(rng: RandomSource, world: Declarations) -> Type:
+    return rng.pick(
+        [*world.sorts, world.enum, BOOL, _random_int_type(rng, world), world.item, world.mood]
+    )
 
 
-def either(rng: Pen, world: World) -> UnionType:
+def random_colliding_union(rng: RandomSource, world: Declarations) -> UnionType:
     """Generate a union whose members have colliding indexes or names."""
     proc, rank = world.sorts
     pairs: tuple[tuple[Type, Type], ...] = (
@@ -166,20 +168,20 @@ def either(rng: Pen, world: World) -> UnionType:
     return UnionType(rng.pick(pairs))
 
 
-def _records(rng: Pen, world: World) -> tuple[RecordType, ...]:
+def _random_record_types(rng: RandomSource, world: Declarations) -> tuple[RecordType, ...]:
     """Generate record types that cannot compare equal: their lengths or first fields differ."""
     proc, rank = world.sorts
 
     def part() -> Type:
         others: list[Type] = [
-            _number(rng, world),
+            _random_int_type(rng, world),
             world.enum,
             BOOL,
             optional(rng.pick(world.sorts)),
             SetType(proc, frozen=True),
-            MapType(rank, _number(rng, world), frozen=True),
+            MapType(rank, _random_int_type(rng, world), frozen=True),
             IntType(-1, 1),
-            either(rng, world),
+            random_colliding_union(rng, world),
         ]
         return rng.pick(others)
 
@@ -189,7 +191,8 @@ def _records(rng: Pen, world: World) -> tuple[RecordType, ...]:
     alike = (("target", world.item), ("kind", kind))
     ack = RecordType("Ack", rng.pick((short, short, alike)))
     ballot = RecordType(
-        "Ballot", (("number", IntType(0, 2)), ("by", rank), ("seen", _ordered_part(rng, rank)))
+        "Ballot",
+        (("number", IntType(0, 2)), ("by", rank), ("seen", _random_ordered_type(rng, rank))),
     )
     last: tuple[Type, ...] = (ballot, message, ack, optional(ack), UnionType((message, ack)))
     stamped = RecordType(
@@ -198,25 +201,25 @@ def _records(rng: Pen, world: World) -> tuple[RecordType, ...]:
     return (message, ack, ballot, stamped)
 
 
-def _ordered_part(rng: Pen, rank: SortType) -> Type:
+def _random_ordered_type(rng: RandomSource, rank: SortType) -> Type:
     return rng.pick((IntType(0, 1), rank))
 
 
-def _with_fields(rng: Pen, world: World) -> World:
+def _add_random_fields(rng: RandomSource, world: Declarations) -> Declarations:
     fields: list[Var] = []
 
     def add(name_hint: str, type_: Type, *, total: bool = False) -> Var:
-        name = rng.named(name_hint, ("action", "start", "step"))
+        name = rng.fresh_or_odd_name(name_hint, ("action", "start", "step"))
         fields.append(Var(f"self.{name}", type_, name, total=total))
         return fields[-1]
 
     message, ack, ballot, stamped = world.records
     packet: Type = rng.pick((message, UnionType((message, ack)), ack, stamped))
     net = add("net", rng.pick((SetType(packet), SetType(packet), BagType(packet, 2))))
-    add("count", _number(rng, world))
-    kinds = rng.some(range(_KINDS), *((1, 3) if rng.is_brief else (4, 6)))
+    add("count", _random_int_type(rng, world))
+    kinds = rng.sample(range(_FIELD_SHAPES), *((1, 3) if rng.is_brief else (4, 6)))
     for kind in kinds:
-        _field(rng, world, kind, add)
+        _add_field(rng, world, kind, add)
     ghost = None
     if rng.one_in(2):
         held = rng.pick((SetType(rng.pick(world.sorts)), IntType(0, 3), SetType(ballot)))
@@ -224,16 +227,16 @@ def _with_fields(rng: Pen, world: World) -> World:
     return replace(world, fields=tuple(fields), ghost=ghost, net=net)
 
 
-_KINDS = 20
+_FIELD_SHAPES = 20
 
 
-def _field(rng: Pen, world: World, kind: int, add: _Add) -> None:
+def _add_field(rng: RandomSource, world: Declarations, kind: int, add: _AddField) -> None:
     """Add a field with the type shape numbered `kind`."""
     proc, rank = world.sorts
     message, ack, ballot, _ = world.records
     sort, other = (rng.pick((proc, rank, proc, rank, world.item)) for _ in range(2))
-    number = _number(rng, world)
-    plain = _plain(rng, world)
+    number = _random_int_type(rng, world)
+    plain = _random_scalar_type(rng, world)
     match kind:
         case 18 | 19:
             pair = tuple_type((sort, rng.pick((BOOL, number))))
@@ -274,28 +277,28 @@ def _field(rng: Pen, world: World, kind: int, add: _Add) -> None:
         case 15:
             add("rows", ListType(SetType(sort), 2))
         case 16:
-            add("either", _around(rng, either(rng, world), plain))
+            add("either", _random_container_type(rng, random_colliding_union(rng, world), plain))
         case _:
             held = rng.pick([SetType(sort), ListType(rank, 2), MapType(sort, BOOL)])
             add("maybe", optional(held))
 
 
-def _around(rng: Pen, held: Type, plain: Type) -> Type:
+def _random_container_type(rng: RandomSource, held: Type, plain: Type) -> Type:
     maps = (MapType(plain, held), MapType(held, plain))
     return rng.pick((held, held, SetType(held), *maps, BagType(held, 2), ListType(held, 2)))
 
 
-class _Add:
+class _AddField:
     """The signature of the callback that adds a field."""
 
     def __call__(self, name_hint: str, type_: Type, *, total: bool = False) -> Var:
         raise NotImplementedError
 
 
-def declarations(world: World, used: str) -> str:
+def render_declarations(world: Declarations, used: str) -> str:
     """Render the declarations that the source text `used` refers to, transitively."""
     needed: Lines = []
-    for name, lines in reversed(list(_declared(world))):
+    for name, lines in reversed(list(_declaration_sources(world))):
         text = "\n".join(lines)
         if re.search(rf"\b{name}\b", used):
             needed.insert(0, text)
@@ -303,7 +306,7 @@ def declarations(world: World, used: str) -> str:
     return "\n".join(needed)
 
 
-def _declared(world: World) -> Iterator[tuple[str, Lines]]:
+def _declaration_sources(world: Declarations) -> Iterator[tuple[str, Lines]]:
     """Yield (name, source) for each declaration, in dependency order."""
     for sort in (*world.sorts, world.item):
         base = "Symmetric" if sort.symmetric else "Ordered"
@@ -315,7 +318,7 @@ def _declared(world: World) -> Iterator[tuple[str, Lines]]:
     for constant in world.declared:
         yield constant.split(":")[0], [constant]
     for record in world.records:
-        parts = [f"{name}: {annotation(type_)}" for name, type_ in record.fields]
+        parts = [f"{name}: {render_annotation(type_)}" for name, type_ in record.fields]
         methods = indented(_METHODS.get(record.name, []))
         yield record.name, ["", "", f"class {record.name}(NamedTuple):", *indented(parts), *methods]
     yield "Spec", ["", ""]

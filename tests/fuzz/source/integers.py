@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from fuzz.source import comprehensions, expressions
-from fuzz.source.access_paths import Way
-from fuzz.source.draw import Pen
+from fuzz.source.access_paths import TextThunk
+from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
 from modelcheck.ir.types import (
     BOOL,
@@ -15,17 +15,21 @@ from modelcheck.ir.types import (
 )
 
 
-def number(rng: Pen, scope: Scope, low: int | None, high: int | None) -> str:
+def random_int_expr(rng: RandomSource, scope: Scope, low: int | None, high: int | None) -> str:
     """Generate an integer expression that is almost always between `low` and `high`."""
     if low is None or high is None:
-        return _any(rng, scope)
+        return _random_unbounded_int(rng, scope)
     if scope.depth <= 0 or rng.one_in(3):
         return str(rng.number(low, high))
-    text = expressions.expr(rng, scope.deeper(), INT)
-    return text if rng.slips() and rng.slips() else bounded(rng, text, IntType(low, high))
+    text = expressions.random_expr(rng, scope.with_less_depth(), INT)
+    return (
+        text
+        if rng.takes_risk() and rng.takes_risk()
+        else force_into_bounds(rng, text, IntType(low, high))
+    )
 
 
-def bounded(rng: Pen, text: str, type_: IntType) -> str:
+def force_into_bounds(rng: RandomSource, text: str, type_: IntType) -> str:
     """Wrap or clamp the expression `text` into the bounds of `type_`."""
     low, high = type_.low, type_.high
     if low is None or high is None:
@@ -35,44 +39,44 @@ def bounded(rng: Pen, text: str, type_: IntType) -> str:
     return f"min(max({text}, {low}), {high})"
 
 
-def _any(rng: Pen, scope: Scope) -> str:
+def _random_unbounded_int(rng: RandomSource, scope: Scope) -> str:
     if scope.depth <= 0:
         return str(rng.number(0, 3))
-    inner = scope.deeper()
+    inner = scope.with_less_depth()
 
     def operand() -> str:
-        return expressions.expr(rng, inner, INT)
+        return expressions.random_expr(rng, inner, INT)
 
     def extreme() -> str:
         extremum = rng.pick(("min", "max"))
         if rng.one_in(2):
             return f"{extremum}({operand()}, {operand()})"
-        held = comprehensions.held(inner, INT)
+        held = comprehensions.collections_in_scope(inner, INT)
         if held and rng.one_in(2):
             return f"{extremum}({rng.pick(held)}, default={operand()})"
-        loop = comprehensions.rounds(rng, inner)
-        element = expressions.expr(rng, loop.scope, INT)
-        if not scope.total and rng.slips():
+        loop = comprehensions.random_clauses(rng, inner)
+        element = expressions.random_expr(rng, loop.scope, INT)
+        if not scope.total and rng.takes_risk():
             return f"{extremum}({element} {loop.text})"
         return f"{extremum}(({element} {loop.text}), default={operand()})"
 
     def total() -> str:
-        held = comprehensions.held(inner, INT)
+        held = comprehensions.collections_in_scope(inner, INT)
         if held and rng.one_in(2):
             return f"sum({rng.pick(held)})"
-        loop = comprehensions.rounds(rng, inner)
-        return f"sum({expressions.expr(rng, loop.scope, INT)} {loop.text})"
+        loop = comprehensions.random_clauses(rng, inner)
+        return f"sum({expressions.random_expr(rng, loop.scope, INT)} {loop.text})"
 
     def size() -> str:
-        return f"len({comprehensions.countable(rng, inner)})"
+        return f"len({comprehensions.random_sized_expr(rng, inner)})"
 
     def divided() -> str:
         divisor = rng.pick(("2", "3", "LIMIT", "-2", "-1"))
-        if not scope.total and rng.slips():
+        if not scope.total and rng.takes_risk():
             divisor = f"({operand()})"
         return f"(({operand()}) {rng.pick(('//', '%'))} {divisor})"
 
-    productions: list[Way] = [
+    productions: list[TextThunk] = [
         lambda: str(rng.number(-1, 3) + (scope.world.big or 0)),
         size,
         lambda: f"({operand()} + {operand()})",
@@ -82,15 +86,15 @@ def _any(rng: Pen, scope: Scope) -> str:
         extreme,
         total,
         divided,
-        lambda: f"(1 if {expressions.expr(rng, inner, BOOL)} else {operand()})",
-        *_counted(rng, inner),
+        lambda: f"(1 if {expressions.random_expr(rng, inner, BOOL)} else {operand()})",
+        *_counting_productions(rng, inner),
     ]
     return rng.pick(productions)()
 
 
-def _counted(rng: Pen, scope: Scope) -> list[Way]:
+def _counting_productions(rng: RandomSource, scope: Scope) -> list[TextThunk]:
     """Return productions that call `count`, `index` or `total` on a variable in scope."""
-    productions: list[Way] = []
+    productions: list[TextThunk] = []
     for var in scope.vars:
         match var.type:
             case BagType(element):
@@ -98,7 +102,7 @@ def _counted(rng: Pen, scope: Scope) -> list[Way]:
             case ListType(element):
 
                 def count_of(text: str = var.text, element: object = element) -> str:
-                    sought = expressions.expr(rng, scope, element)  # type: ignore[arg-type]  # bound above
+                    sought = expressions.random_expr(rng, scope, element)  # type: ignore[arg-type]  # bound above
                     return f"{text}.count({sought})"
 
                 def index_of(text: str = var.text, element: object = element) -> str:
@@ -106,7 +110,7 @@ def _counted(rng: Pen, scope: Scope) -> list[Way]:
                     if not among:
                         return f"len({text})"
                     sought = rng.pick(among).text
-                    if not scope.total and rng.slips():
+                    if not scope.total and rng.takes_risk():
                         return f"{text}.index({sought})"
                     return f"({text}.index({sought}) if {sought} in {text} else -1)"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fuzz.source import expressions, statements
-from fuzz.source.comprehensions import Source, sources
+from fuzz.source.comprehensions import IterableSource, iterables_in_scope
 from fuzz.source.declarations import Var
-from fuzz.source.draw import Lines, Pen, indented
+from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.scope import Scope
 from modelcheck.ir.types import (
     BOOL,
@@ -22,13 +22,13 @@ from modelcheck.ir.types import (
 )
 
 
-def ordered_loop(rng: Pen, scope: Scope) -> tuple[Lines, Scope]:
+def random_ordered_loop(rng: RandomSource, scope: Scope) -> tuple[Lines, Scope]:
     """Generate a `for` loop whose body may do anything except mutate its iterable."""
-    usable = [each for each in sources(rng, scope) if each.ordered]
+    usable = [each for each in iterables_in_scope(rng, scope) if each.ordered]
     usable = [each for each in usable if not any(map(is_mutable, each.parts))]
     source = rng.pick(usable)
     iterable = source.text()
-    names = [rng.fresh("y") for _ in source.parts]
+    names = [rng.fresh_name("y") for _ in source.parts]
     locked = scope.locked | {
         each.root for each in scope.vars if each.root and each.text in iterable
     }
@@ -37,95 +37,109 @@ def ordered_loop(rng: Pen, scope: Scope) -> tuple[Lines, Scope]:
         for each in scope.vars
         if ("self" in each.text and each.is_narrowed) or (not each.root and each.text in iterable)
     ]
-    inner = replace(scope.dropping(*hidden), locked=locked, in_loop=True, chooses=_may(rng, scope))
-    body = _rounds(rng, inner.with_vars(*_targets(names, source)))
+    inner = replace(
+        scope.without_vars(*hidden),
+        locked=locked,
+        in_loop=True,
+        chooses=_allow_choices_in_loop(rng, scope),
+    )
+    body = _random_loop_body(rng, inner.with_vars(*_target_variables(names, source)))
     targets = ", ".join(names)
-    if len(names) == 1 and source.apart:
+    if len(names) == 1 and source.unpacks_record:
         targets = f"{names[0]},"
     lines = [f"for {targets} in {iterable}:", *indented(body)]
-    return lines, statements.kept(scope, [scope.dropping(*gone_unions(scope))])
+    return lines, statements.join_scopes(scope, [scope.without_vars(*union_fields(scope))])
 
 
-def counted_loop(rng: Pen, scope: Scope) -> tuple[Lines, Scope]:
+def random_while_loop(rng: RandomSource, scope: Scope) -> tuple[Lines, Scope]:
     """Generate a `while` loop that is bounded by a counter."""
-    name = rng.fresh("w")
+    name = rng.fresh_name("w")
     hidden = [each.text for each in scope.vars if "self" in each.text and each.is_narrowed]
-    inner = replace(scope.dropping(*hidden), in_loop=True, chooses=_may(rng, scope))
+    inner = replace(
+        scope.without_vars(*hidden), in_loop=True, chooses=_allow_choices_in_loop(rng, scope)
+    )
     test = f"{name} < {rng.number(0, 2)}"
     if rng.one_in(2):
-        test += f" and {expressions.expr(rng, inner.without_choices(), BOOL)}"
+        test += f" and {expressions.random_expr(rng, inner.without_choices(), BOOL)}"
     lines = [f"{name} = 0", f"while {test}:", f"    {name} += 1"]
-    lines += indented(_rounds(rng, inner))
-    return lines, statements.kept(scope, [scope.dropping(*gone_unions(scope))])
+    lines += indented(_random_loop_body(rng, inner))
+    return lines, statements.join_scopes(scope, [scope.without_vars(*union_fields(scope))])
 
 
-def _rounds(rng: Pen, inner: Scope) -> Lines:
+def _random_loop_body(rng: RandomSource, inner: Scope) -> Lines:
     """Generate a loop body with `break` and `continue`."""
     body: Lines = []
     count = rng.number(1, 2)
     for index in range(count + 1):
         if rng.one_in(4):
             jump = rng.pick(("break", "continue"))
-            test = expressions.expr(rng, inner, BOOL)
+            test = expressions.random_expr(rng, inner, BOOL)
             body += [f"if {test}:", f"    {jump}"]
             inner = inner.after_test(test)
         if index < count:
-            more, inner = statements.statement(rng, inner)
+            more, inner = statements.random_statement(rng, inner)
             body += more
     return body
 
 
-def gone_unions(scope: Scope) -> list[str]:
+def union_fields(scope: Scope) -> list[str]:
     """Return the fields that a loop may have narrowed."""
     return [each.text for each in scope.vars if each.root and isinstance(each.type, UnionType)]
 
 
-def _may(rng: Pen, scope: Scope) -> bool:
+def _allow_choices_in_loop(rng: RandomSource, scope: Scope) -> bool:
     return scope.chooses and rng.choices > 1 and rng.one_in(3)
 
 
-def _targets(names: list[str], source: Source) -> list[Var]:
+def _target_variables(names: list[str], source: IterableSource) -> list[Var]:
     pairs = zip(names, source.parts, strict=True)
-    return [Var(name, statements.unbounded(part)) for name, part in pairs]
+    return [Var(name, statements.without_int_bounds(part)) for name, part in pairs]
 
 
-def symmetric_loop(rng: Pen, scope: Scope) -> tuple[Lines, Scope]:
+def random_symmetric_loop(rng: RandomSource, scope: Scope) -> tuple[Lines, Scope]:
     """Generate a loop over a symmetric sort that writes under its own key or adds to a set."""
     proc = rng.pick((scope.world.sorts[0], scope.world.sorts[0], scope.world.item))
-    name = rng.fresh("p")
-    options = [each for each in statements.writable(scope) if _by_rounds(each.type, proc)]
+    name = rng.fresh_name("p")
+    options = [
+        each
+        for each in statements.writable_fields(scope)
+        if _allows_independent_writes(each.type, proc)
+    ]
     if not options:
-        return statements.branch(rng, scope)
+        return statements.random_if(rng, scope)
     var = rng.pick(options)
     narrowed = [each.text for each in scope.vars if "self" in each.text and each.is_narrowed]
-    inner = scope.unread(var.root, "").dropping(*narrowed).without_choices()
-    inner = inner.with_vars(*_own(var, name), Var(name, proc))
-    line = _write(rng, inner, var, name)
+    inner = scope.without_readers(var.root, "").without_vars(*narrowed).without_choices()
+    inner = inner.with_vars(*_own_entry(var, name), Var(name, proc))
+    line = _random_independent_write(rng, inner, var, name)
     body = [line]
     if rng.one_in(2):
-        test = expressions.expr(rng, inner, BOOL)
+        test = expressions.random_expr(rng, inner, BOOL)
         inner = inner.after_test(test)
-        body = [f"if {test}:", f"    {_write(rng, inner, var, name)}"]
+        body = [f"if {test}:", f"    {_random_independent_write(rng, inner, var, name)}"]
     if rng.one_in(4):
-        plain = inner.dropping(*(e.text for e in inner.vars if isinstance(e.type, UnionType)))
-        body = [f"if {expressions.expr(rng, plain, BOOL)}:", "    continue", *body]
+        plain = inner.without_vars(*(e.text for e in inner.vars if isinstance(e.type, UnionType)))
+        body = [f"if {expressions.random_expr(rng, plain, BOOL)}:", "    continue", *body]
     if rng.one_in(6):
-        plain = inner.dropping(*(e.text for e in inner.vars if isinstance(e.type, UnionType)))
-        test = f"{expressions.expr(rng, plain, BOOL)} or {expressions.expr(rng, plain, BOOL)}"
+        plain = inner.without_vars(*(e.text for e in inner.vars if isinstance(e.type, UnionType)))
+        test = (
+            f"{expressions.random_expr(rng, plain, BOOL)} "
+            f"or {expressions.random_expr(rng, plain, BOOL)}"
+        )
         body = [f"require({test})", *body]
     iterable = proc.name
     if rng.one_in(2):
-        iterable = rng.pick([iterable, *_holding(scope, proc, var.root)])
+        iterable = rng.pick([iterable, *_collections_over_sort(scope, proc, var.root)])
     return [f"for {name} in {iterable}:", *indented(body)], scope
 
 
-def _holding(scope: Scope, proc: SortType, written: str) -> list[str]:
+def _collections_over_sort(scope: Scope, proc: SortType, written: str) -> list[str]:
     """Return the sets and dicts over `proc`, except in the field `written`."""
     usable = [each for each in scope.vars if each.root != written and "self" in each.text]
-    return [each.text for each in usable if _elements(each.type) == proc]
+    return [each.text for each in usable if _iteration_type(each.type) == proc]
 
 
-def _elements(type_: Type) -> Type | None:
+def _iteration_type(type_: Type) -> Type | None:
     match type_:
         case MapType(of) | SetType(of):
             return of
@@ -133,7 +147,7 @@ def _elements(type_: Type) -> Type | None:
             return None
 
 
-def _own(var: Var, name: str) -> list[Var]:
+def _own_entry(var: Var, name: str) -> list[Var]:
     """Return the part of `var` that an iteration may read: the entry under its own key."""
     match var.type:
         case MapType(value=value) if var.total and not isinstance(value, UnionType):
@@ -142,7 +156,7 @@ def _own(var: Var, name: str) -> list[Var]:
             return []
 
 
-def _by_rounds(type_: Type, proc: SortType) -> bool:
+def _allows_independent_writes(type_: Type, proc: SortType) -> bool:
     match type_:
         case MapType(key, frozen=False):
             return key == proc
@@ -154,15 +168,15 @@ def _by_rounds(type_: Type, proc: SortType) -> bool:
             return False
 
 
-def _write(rng: Pen, scope: Scope, var: Var, name: str) -> str:
+def _random_independent_write(rng: RandomSource, scope: Scope, var: Var, name: str) -> str:
     match var.type:
         case MapType(_, value):
-            return f"{var.text}[{name}] = {expressions.expr(rng, scope, value, fresh=True)}"
+            return f"{var.text}[{name}] = {expressions.random_expr(rng, scope, value, fresh=True)}"
         case SetType(RecordType(fields=(_, (_, body)))):
-            return f"{var.text}.add(Msg({name}, {expressions.expr(rng, scope, body)}))"
+            return f"{var.text}.add(Msg({name}, {expressions.random_expr(rng, scope, body)}))"
         case SetType():
             return f"{var.text}.add({name})"
         case BagType(RecordType(fields=(_, (_, body)))):
-            return f"{var.text}[Msg({name}, {expressions.expr(rng, scope, body)})] += 1"
+            return f"{var.text}[Msg({name}, {expressions.random_expr(rng, scope, body)})] += 1"
         case _:
             return f"{var.text}[{name}] += 1"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fuzz.source import comprehensions, expressions
-from fuzz.source.access_paths import Way, reach
-from fuzz.source.draw import Pen
+from fuzz.source.access_paths import TextThunk, paths_to_type
+from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
 from modelcheck.ir.types import (
     BOOL,
@@ -22,51 +22,54 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import is_tuple
 
 
-def thing(rng: Pen, scope: Scope, type_: Type) -> str:
-    paths = reach(rng, scope, type_)
+def random_scalar(rng: RandomSource, scope: Scope, type_: Type) -> str:
+    paths = paths_to_type(rng, scope, type_)
     match type_:
         case EnumType(name, members):
-            productions: list[Way] = [lambda: f"{name}.{rng.pick(members)}", *paths]
+            productions: list[TextThunk] = [lambda: f"{name}.{rng.pick(members)}", *paths]
         case SortType():
             productions = (
-                [*paths, *_elements(rng, scope, type_)] if rng.one_in(4) or not paths else paths
+                [*paths, *_sort_element_productions(rng, scope, type_)]
+                if rng.one_in(4) or not paths
+                else paths
             )
         case RecordType():
-            productions = [lambda: record(rng, scope, type_), *paths[:4]]
+            productions = [lambda: random_record(rng, scope, type_), *paths[:4]]
             if scope.depth > 0 and len(type_.fields) > 1 and not is_tuple(type_.name):
                 productions += [
-                    lambda path=path: _replaced(rng, scope, path(), type_) for path in paths[:2]
+                    lambda path=path: _random_replace_call(rng, scope, path(), type_)
+                    for path in paths[:2]
                 ]
         case UnionType(options):
             option = rng.pick(options)
-            return expressions.expr(rng, scope, option)
+            return expressions.random_expr(rng, scope, option)
         case _:
             message = f"{type_} has a strategy of its own"
             raise AssertionError(message)
     return rng.pick(productions)()
 
 
-def _elements(rng: Pen, scope: Scope, sort: SortType) -> list[Way]:
+def _sort_element_productions(rng: RandomSource, scope: Scope, sort: SortType) -> list[TextThunk]:
     constant = next(each.text for each in scope.world.constants if each.type == sort)
-    productions: list[Way] = [lambda: constant]
+    productions: list[TextThunk] = [lambda: constant]
     if scope.depth <= 0:
         return productions
-    inner = scope.deeper()
+    inner = scope.with_less_depth()
     if not sort.symmetric:
         extremum = rng.pick(("min", "max"))
         productions.append(lambda: f"{extremum}({sort.name})")
 
         def extreme() -> str:
-            loop = comprehensions.rounds(rng, inner)
-            element = expressions.expr(rng, loop.scope, sort)
+            loop = comprehensions.random_clauses(rng, inner)
+            element = expressions.random_expr(rng, loop.scope, sort)
             return f"{extremum}(({element} {loop.text}), default={constant})"
 
         productions.append(extreme)
     if not scope.total:
 
         def only() -> str:
-            test = expressions.expr(rng, inner.with_vars(), BOOL)
-            name = rng.fresh("only")
+            test = expressions.random_expr(rng, inner.with_vars(), BOOL)
+            name = rng.fresh_name("only")
             condition = f"{name} == {constant} and {test}"
             only_one = f"{name} for {name} in {sort.name} if {condition}"
             return f"the(({only_one}), default={constant})"
@@ -75,28 +78,28 @@ def _elements(rng: Pen, scope: Scope, sort: SortType) -> list[Way]:
     return productions
 
 
-def record(rng: Pen, scope: Scope, type_: RecordType) -> str:
-    inner = scope.deeper()
-    values = [expressions.expr(rng, inner, part) for _, part in type_.fields]
+def random_record(rng: RandomSource, scope: Scope, type_: RecordType) -> str:
+    inner = scope.with_less_depth()
+    values = [expressions.random_expr(rng, inner, part) for _, part in type_.fields]
     if rng.one_in(3) and not is_tuple(type_.name):
         values[-1] = f"{type_.fields[-1][0]}={values[-1]}"
-    return called(type_, values)
+    return render_record(type_, values)
 
 
-def called(type_: RecordType, parts: Iterable[str]) -> str:
+def render_record(type_: RecordType, parts: Iterable[str]) -> str:
     """Render a record's constructor call, which is also its class pattern."""
     name = "" if is_tuple(type_.name) else type_.name
     return f"{name}({', '.join(parts)})"
 
 
-def _replaced(rng: Pen, scope: Scope, text: str, type_: RecordType) -> str:
+def _random_replace_call(rng: RandomSource, scope: Scope, text: str, type_: RecordType) -> str:
     name, part = rng.pick(type_.fields)
-    return f"{text}._replace({name}={expressions.expr(rng, scope.deeper(), part)})"
+    return f"{text}._replace({name}={expressions.random_expr(rng, scope.with_less_depth(), part)})"
 
 
-def held(scope: Scope, type_: Type) -> list[Way]:
+def container_productions(scope: Scope, type_: Type) -> list[TextThunk]:
     """Return thunks for the containers in scope whose elements have this type."""
-    productions: list[Way] = []
+    productions: list[TextThunk] = []
     for var in scope.vars:
         match var.type:
             case SetType(element) | ListType(element) | MapType(key=element) if element == type_:

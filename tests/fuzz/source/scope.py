@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from fuzz.source.declarations import Var, World
+from fuzz.source.declarations import Declarations, Var
 from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import IntType, Type, UnionType
 
@@ -29,7 +29,7 @@ class Helper:
 class Scope:
     """What generated code may use and do at one program point."""
 
-    world: World
+    world: Declarations
     vars: tuple[Var, ...] = ()
     helpers: tuple[Helper, ...] = ()
     depth: int = 3
@@ -39,12 +39,12 @@ class Scope:
     locked: frozenset[str] = frozenset()
     """Fields that an enclosing loop iterates over, which must not be written."""
     in_loop: bool = False
-    steps: bool = False
+    may_mutate: bool = False
     """Statements may change the state."""
-    lowers: bool = False
+    may_decrement: bool = False
     """Bag counts may be decremented; the bag then goes out of scope."""
 
-    def deeper(self) -> Scope:
+    def with_less_depth(self) -> Scope:
         return replace(self, depth=self.depth - 1)
 
     def without_choices(self) -> Scope:
@@ -56,20 +56,20 @@ class Scope:
         kept = (each for each in self.vars if not names & set(re.findall(r"[\w.]+", each.text)))
         return replace(self, vars=(*more, *kept))
 
-    def without(self, roots: Iterable[str]) -> Scope:
+    def without_fields(self, roots: Iterable[str]) -> Scope:
         gone = set(roots)
         return replace(self, vars=tuple(each for each in self.vars if each.root not in gone))
 
-    def unread(self, root: str, text: str) -> Scope:
+    def without_readers(self, root: str, text: str) -> Scope:
         """Return a scope in which nothing can read the field `root`, or else the local `text`."""
         if not root:
-            return self.dropping(text)
+            return self.without_vars(text)
         helpers = tuple(each for each in self.helpers if root not in each.roots)
-        return replace(self.without([root]), helpers=helpers)
+        return replace(self.without_fields([root]), helpers=helpers)
 
     def after_test(self, test: str) -> Scope:
         """Return the scope without the variables that `test` may have narrowed."""
-        return self.dropping(
+        return self.without_vars(
             *(
                 each.text
                 for each in self.vars
@@ -77,18 +77,21 @@ class Scope:
             )
         )
 
-    def dropping(self, *texts: str) -> Scope:
+    def without_vars(self, *texts: str) -> Scope:
         return replace(self, vars=tuple(each for each in self.vars if each.text not in texts))
 
 
-def fits(source: Type, target: Type) -> bool:
+def is_assignable_within_bounds(source: Type, target: Type) -> bool:
     """Return whether `source` is assignable to `target`, including its bounds."""
     if source == target:
         return True
     match source, target:
         case _, UnionType(options):
             mine = source.options if isinstance(source, UnionType) else (source,)
-            return all(any(fits(each, option) for option in options) for each in mine)
+            return all(
+                any(is_assignable_within_bounds(each, option) for option in options)
+                for each in mine
+            )
         case IntType(low, high), IntType(other_low, other_high):
             below = other_low is not None and (low is None or low < other_low)
             above = other_high is not None and (high is None or high > other_high)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from fuzz.source import expressions
 from fuzz.source.declarations import Var
-from fuzz.source.draw import Lines, Pen, indented
+from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.scope import Scope, is_ordered
 from modelcheck.ir.types import (
     INT,
@@ -30,68 +30,70 @@ class Change:
     lowers: bool = False
 
 
-def change(rng: Pen, scope: Scope, var: Var) -> Change:
+def random_update(rng: RandomSource, scope: Scope, var: Var) -> Change:
     """Generate an update of `var`: a field, an entry of one, or an unaliased local."""
     match var.type:
         case IntType():
-            return _number(rng, scope, var, var.type)
+            return _random_int_update(rng, scope, var, var.type)
         case BoolType():
-            test = expressions.expr(rng, scope, var.type)
+            test = expressions.random_expr(rng, scope, var.type)
             return Change([f"{var.text} = {rng.pick((f'not {var.text}', test))}"])
         case SetType(frozen=False):
-            return _set(rng, scope, var.text, var.type)
+            return _random_set_update(rng, scope, var.text, var.type)
         case MapType(frozen=False):
-            return _map(rng, scope, var, var.type)
+            return _random_map_update(rng, scope, var, var.type)
         case ListType():
-            return _list(rng, scope, var.text, var.type)
+            return _random_list_update(rng, scope, var.text, var.type)
         case BagType():
-            return _bag(rng, scope, var.text, var.type)
+            return _random_bag_update(rng, scope, var.text, var.type)
         case SetType() | MapType() if rng.one_in(2):
-            return Change([f"{var.text} |= {expressions.expr(rng, scope, var.type)}"])
+            return Change([f"{var.text} |= {expressions.random_expr(rng, scope, var.type)}"])
         case _:
-            return Change([f"{var.text} = {whole(rng, scope, var)}"])
+            return Change([f"{var.text} = {random_replacement(rng, scope, var)}"])
 
 
-def whole(rng: Pen, scope: Scope, var: Var) -> str:
+def random_replacement(rng: RandomSource, scope: Scope, var: Var) -> str:
     """Generate a replacement value for `var`; a total dict stays total."""
     if var.total and isinstance(var.type, MapType):
-        name = rng.fresh("k")
-        inner = scope.deeper().with_vars(Var(name, var.type.key))
+        name = rng.fresh_name("k")
+        inner = scope.with_less_depth().with_vars(Var(name, var.type.key))
         inner = replace(inner, chooses=scope.chooses and rng.choices > 1)
-        value = expressions.expr(rng, inner, var.type.value, fresh=True)
-        return f"{{{name}: {value} for {name} in {expressions.expr_domain(var.type.key)}}}"
-    return expressions.expr(rng, scope, var.type, fresh=True)
+        value = expressions.random_expr(rng, inner, var.type.value, fresh=True)
+        return f"{{{name}: {value} for {name} in {expressions.domain_name(var.type.key)}}}"
+    return expressions.random_expr(rng, scope, var.type, fresh=True)
 
 
-def guarded(rng: Pen, scope: Scope, update: Change) -> Lines:
+def render_guarded(rng: RandomSource, scope: Scope, update: Change) -> Lines:
     """Render an update under its precondition, as an `if` or a `require`."""
     if not update.test:
         return update.lines
-    if scope.steps and not scope.in_loop and rng.one_in(4):
+    if scope.may_mutate and not scope.in_loop and rng.one_in(4):
         return [f"require({update.test})", *update.lines]
     return [f"if {update.test}:", *indented(update.lines)]
 
 
-def _number(rng: Pen, scope: Scope, var: Var, type_: IntType) -> Change:
+def _random_int_update(rng: RandomSource, scope: Scope, var: Var, type_: IntType) -> Change:
     text, low, high = var.text, type_.low, type_.high
     if low is None or high is None:
-        amount = expressions.expr(rng, scope, INT)
+        amount = expressions.random_expr(rng, scope, INT)
         return Change([f"{text} {rng.pick(('+=', '-=', '*='))} {amount}"])
     if low == 0 and rng.one_in(2):
         return Change([f"{text} = ({text} + {rng.number(1, 2)}) % {high + 1}"])
     match rng.number(0, 3):
         case 0:
-            return Change([f"{text} += 1"], "" if rng.slips() else f"{text} < {high}")
+            return Change([f"{text} += 1"], "" if rng.takes_risk() else f"{text} < {high}")
         case 1:
             return Change([f"{text} -= 1"], f"{text} > {low}")
         case 2:
-            return Change([f"{text} = {expressions.expr(rng, scope, type_)}"])
+            return Change([f"{text} = {expressions.random_expr(rng, scope, type_)}"])
         case _:
-            return Change([f"{text} = min({text} + {expressions.expr(rng, scope, type_)}, {high})"])
+            return Change(
+                [f"{text} = min({text} + {expressions.random_expr(rng, scope, type_)}, {high})"]
+            )
 
 
-def _set(rng: Pen, scope: Scope, text: str, type_: SetType) -> Change:
-    element = expressions.expr(rng, scope, type_.element)
+def _random_set_update(rng: RandomSource, scope: Scope, text: str, type_: SetType) -> Change:
+    element = expressions.random_expr(rng, scope, type_.element)
     plain = scope.without_choices()
     match rng.number(0, 9):
         case 0 | 1 | 2:
@@ -109,77 +111,83 @@ def _set(rng: Pen, scope: Scope, text: str, type_: SetType) -> Change:
             )
             kind: Type = type_ if rng.one_in(2) else ListType(type_.element, 2)
             more = f", {{{element}}}" if method == "update" and rng.one_in(3) else ""
-            return Change([f"{text}.{method}({expressions.expr(rng, scope, kind)}{more})"])
+            return Change([f"{text}.{method}({expressions.random_expr(rng, scope, kind)}{more})"])
         case 5:
             sign = rng.pick(("|=", "-=", "&=", "^="))
-            return Change([f"{text} {sign} {expressions.expr(rng, scope, type_)}"])
+            return Change([f"{text} {sign} {expressions.random_expr(rng, scope, type_)}"])
         case 6:
             return Change([f"{text}.clear()"], f"len({text}) > 1")
         case 7:
-            sought = expressions.expr(rng, plain, type_.element)
+            sought = expressions.random_expr(rng, plain, type_.element)
             return Change([f"{text}.remove({sought})"], f"{sought} in {text}")
-        case 8 if rng.slips():
+        case 8 if rng.takes_risk():
             return Change([f"{text}.remove({element})"])
         case _:
             sign = rng.pick(("|", "-", "^"))
             return Change([f"{text} = {text} {sign} {{{element}}}"])
 
 
-def _map(rng: Pen, scope: Scope, var: Var, type_: MapType) -> Change:
+def _random_map_update(rng: RandomSource, scope: Scope, var: Var, type_: MapType) -> Change:
     text = var.text
     plain = scope.without_choices()
-    key = expressions.expr(rng, scope, type_.key)
+    key = expressions.random_expr(rng, scope, type_.key)
     if var.total:
-        return _of_total(rng, scope, text, type_, key)
+        return _random_total_map_update(rng, scope, text, type_, key)
 
     def value() -> str:
-        return expressions.expr(rng, scope, type_.value, fresh=True)
+        return expressions.random_expr(rng, scope, type_.value, fresh=True)
 
-    sought = expressions.expr(rng, plain, type_.key)
+    sought = expressions.random_expr(rng, plain, type_.key)
     match rng.number(0, 8):
         case 0 | 1:
             return Change([f"{text}[{key}] = {value()}"])
         case 2:
             return Change([f"{text}.setdefault({key}, {value()})"])
         case 3:
-            other = expressions.expr(rng, scope, type_, fresh=True)
+            other = expressions.random_expr(rng, scope, type_, fresh=True)
             return Change([rng.pick((f"{text}.update({other})", f"{text} |= {other}"))])
         case 4:
-            return Change([f"del {text}[{sought}]"], "" if rng.slips() else f"{sought} in {text}")
+            return Change(
+                [f"del {text}[{sought}]"], "" if rng.takes_risk() else f"{sought} in {text}"
+            )
         case 5 if not is_mutable(type_.value):
-            return Change([f"{text}.pop({key}, {expressions.expr(rng, scope, type_.value)})"])
+            return Change(
+                [f"{text}.pop({key}, {expressions.random_expr(rng, scope, type_.value)})"]
+            )
         case 6:
             return Change([f"{text}.clear()"], f"len({text}) > 1")
         case 7:
-            inner = change(rng, plain, Var(f"{text}[{sought}]", type_.value))
+            inner = random_update(rng, plain, Var(f"{text}[{sought}]", type_.value))
             test = f"{sought} in {text}" + (f" and {inner.test}" if inner.test else "")
             return Change(inner.lines, test, inner.lowers)
         case _:
             return Change([f"{text}[{sought}] = {value()}"], f"{sought} not in {text}")
 
 
-def _of_total(rng: Pen, scope: Scope, text: str, type_: MapType, key: str) -> Change:
+def _random_total_map_update(
+    rng: RandomSource, scope: Scope, text: str, type_: MapType, key: str
+) -> Change:
     if rng.one_in(6):
-        entry = f"{key}: {expressions.expr(rng, scope, type_.value, fresh=True)}"
+        entry = f"{key}: {expressions.random_expr(rng, scope, type_.value, fresh=True)}"
         return Change([f"{text}.update({{{entry}}})"])
     if rng.one_in(2):
-        key = expressions.expr(rng, scope.without_choices(), type_.key)
+        key = expressions.random_expr(rng, scope.without_choices(), type_.key)
     if "oneof" in key or rng.one_in(5):
-        value = expressions.expr(rng, scope, type_.value, fresh=True)
+        value = expressions.random_expr(rng, scope, type_.value, fresh=True)
         return Change([f"{text}[{key}] = {value}"])
-    return change(rng, scope, Var(f"{text}[{key}]", type_.value))
+    return random_update(rng, scope, Var(f"{text}[{key}]", type_.value))
 
 
-def _list(rng: Pen, scope: Scope, text: str, type_: ListType) -> Change:
+def _random_list_update(rng: RandomSource, scope: Scope, text: str, type_: ListType) -> Change:
     element, most = type_.element, type_.max_length or 2
     has_room, is_nonempty = f"len({text}) < {most}", f"len({text}) > 0"
 
     def item() -> str:
-        return expressions.expr(rng, scope, element, fresh=True)
+        return expressions.random_expr(rng, scope, element, fresh=True)
 
     match rng.number(0, 9):
         case 0 | 1 | 2:
-            return Change([f"{text}.append({item()})"], "" if rng.slips() else has_room)
+            return Change([f"{text}.append({item()})"], "" if rng.takes_risk() else has_room)
         case 3:
             return Change([f"{text}.insert({rng.pick(('0', '1', '-1'))}, {item()})"], has_room)
         case 4:
@@ -188,16 +196,20 @@ def _list(rng: Pen, scope: Scope, text: str, type_: ListType) -> Change:
             return Change([f"{text}.pop({rng.pick(('', '0', '-1'))})"], is_nonempty)
         case 5:
             if is_mutable(element):
-                inner = change(rng, scope.without_choices(), Var(f"{text}[0]", element))
+                inner = random_update(rng, scope.without_choices(), Var(f"{text}[0]", element))
                 test = f"{is_nonempty} and {inner.test}" if inner.test else is_nonempty
                 return Change(inner.lines, test, inner.lowers)
-            sought = expressions.expr(rng, scope.without_choices(), element)
+            sought = expressions.random_expr(rng, scope.without_choices(), element)
             return Change([f"{text}.remove({sought})"], f"{sought} in {text}")
         case 6:
-            added = expressions.expr(rng, scope, ListType(element, 1), fresh=True)
+            added = expressions.random_expr(rng, scope, ListType(element, 1), fresh=True)
             return Change([rng.pick((f"{text}.extend({added})", f"{text} += {added}"))], has_room)
         case 7:
-            index = expressions.expr(rng, scope, INT) if rng.slips() else rng.pick(("0", "-1"))
+            index = (
+                expressions.random_expr(rng, scope, INT)
+                if rng.takes_risk()
+                else rng.pick(("0", "-1"))
+            )
             return Change(
                 [rng.pick((f"{text}[{index}] = {item()}", f"del {text}[{index}]"))], is_nonempty
             )
@@ -207,23 +219,25 @@ def _list(rng: Pen, scope: Scope, text: str, type_: ListType) -> Change:
             return Change([f"{text}.clear()"], f"len({text}) == {most}")
 
 
-def _bag(rng: Pen, scope: Scope, text: str, type_: BagType) -> Change:
+def _random_bag_update(rng: RandomSource, scope: Scope, text: str, type_: BagType) -> Change:
     most = type_.max_count or 2
     plain = scope.without_choices()
-    key = expressions.expr(rng, plain, type_.element)
+    key = expressions.random_expr(rng, plain, type_.element)
     match rng.number(0, 6):
         case 0 | 1:
-            return Change([f"{text}[{key}] += 1"], "" if rng.slips() else f"{text}[{key}] < {most}")
-        case 2 if scope.lowers and not scope.in_loop:
+            return Change(
+                [f"{text}[{key}] += 1"], "" if rng.takes_risk() else f"{text}[{key}] < {most}"
+            )
+        case 2 if scope.may_decrement and not scope.in_loop:
             return Change([f"{text}[{key}] -= 1"], f"{text}[{key}] > 0", lowers=True)
         case 3:
-            return Change([f"{text}[{expressions.expr(rng, scope, type_.element)}] = 1"])
+            return Change([f"{text}[{expressions.random_expr(rng, scope, type_.element)}] = 1"])
         case 4:
             return Change([f"del {text}[{key}]"])
         case 5:
             sign = rng.pick(("-=", "|=", "&="))
-            return Change([f"{text} {sign} {expressions.expr(rng, scope, type_)}"])
+            return Change([f"{text} {sign} {expressions.random_expr(rng, scope, type_)}"])
         case _:
-            items = f"[{expressions.expr(rng, plain, type_.element)}]"
+            items = f"[{expressions.random_expr(rng, plain, type_.element)}]"
             other = rng.pick((items, f"Counter({items})"))
             return Change([f"{text}.update({other})"], f"{text}.total() == 0")

@@ -15,10 +15,10 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations, pairwise
 
-from fuzz.ltl_graphs import MadeGraph, Question
+from fuzz.ltl_graphs import LabelledGraph, LtlProblem
 
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
-from modelcheck.explicit.liveness.automata.graph import StateLasso, positions_of
+from modelcheck.explicit.liveness.automata.graph import StateLasso, label_lasso
 from modelcheck.semantics.ltl.formula import (
     Always,
     Conjunction,
@@ -41,43 +41,45 @@ Step = tuple[int, int]
 """(source, target); equal states mean a stuttering or initial position."""
 
 
-def compare(problem: Question) -> Counter[str]:
+def compare_with_brute_force(problem: LtlProblem) -> Counter[str]:
     """Assert that the lasso search agrees with brute force, and count the outcome."""
     formula, kinds, graph = problem.formula, problem.kinds, problem.graph
     everything = frozenset(range(len(kinds)))
     run = find_lasso(formula, kinds, graph)
     if run is not None:
-        judge(problem, run)
-        return Counter({"violated by stuttering" if run.has_ended else "violated by a cycle": 1})
-    assert not is_broken(problem, everything), "the search missed a counterexample"
-    needs_fairness = is_broken(problem, frozenset())
+        assert_counterexample(problem, run)
+        return Counter(
+            {"violated by stuttering" if run.is_stuttering else "violated by a cycle": 1}
+        )
+    assert not has_counterexample(problem, everything), "the search missed a counterexample"
+    needs_fairness = has_counterexample(problem, frozenset())
     return Counter({"holds under fairness" if needs_fairness else "holds without fairness": 1})
 
 
-def compare_only_run(problem: Question, lasso: Lasso) -> Counter[str]:
+def compare_single_behaviour(problem: LtlProblem, lasso: Lasso) -> Counter[str]:
     """Check the lasso search on a graph whose only fair behaviour is `lasso`."""
     run = find_lasso(problem.formula, problem.kinds, problem.graph)
     assert (run is None) == satisfies(problem.formula, lasso), run
     if run is not None:
-        judge(problem, run)
+        assert_counterexample(problem, run)
     return Counter({"single behaviours": 1})
 
 
-def judge(problem: Question, run: StateLasso) -> None:
+def assert_counterexample(problem: LtlProblem, run: StateLasso) -> None:
     """Assert that `run` is a fair path of the graph that violates the formula."""
     graph = problem.graph
     assert run.states[0] in graph.starts
-    assert all(after in graph.ways(before) for before, after in pairwise(run.states))
-    assert run.has_ended or run.states[run.loop] in graph.ways(run.states[-1])
-    positions = positions_of(run, graph)
+    assert all(after in graph.successors(before) for before, after in pairwise(run.states))
+    assert run.is_stuttering or run.states[run.loop] in graph.successors(run.states[-1])
+    positions = label_lasso(run, graph)
     assert is_fair(problem.kinds, positions), f"{run} is not fair"
     assert not satisfies(problem.formula, positions), f"{run} does not violate the formula"
 
 
-def is_broken(problem: Question, sets: frozenset[int]) -> bool:
+def has_counterexample(problem: LtlProblem, sets: frozenset[int]) -> bool:
     """Return whether a behaviour that is fair for `sets` violates the formula."""
     graph = problem.graph
-    parts = [p for p in set(parts_of(problem.formula)) if isinstance(p, Always | Eventually)]
+    parts = [p for p in set(subformulas(problem.formula)) if isinstance(p, Always | Eventually)]
     pending: list[tuple[Step, Lasso]] = []
     seen: set[tuple[Step, tuple[bool, ...]]] = set()
 
@@ -87,8 +89,8 @@ def is_broken(problem: Question, sets: frozenset[int]) -> bool:
             seen.add((step, true))
             pending.append((step, lasso))
 
-    for steps in _loops(graph):
-        positions = tuple(_moment(graph, step) for step in steps)
+    for steps in _candidate_cycles(graph):
+        positions = tuple(_position_after(graph, step) for step in steps)
         loop = Lasso(positions, 0)
         if sets.isdisjoint(violated_fairness(problem.kinds, loop)):
             true = [truth_by_position(part, loop) for part in parts]
@@ -100,33 +102,33 @@ def is_broken(problem: Question, sets: frozenset[int]) -> bool:
                 )
     while pending:
         (state, _), lasso = pending.pop()
-        start = _after(_moment(graph, (state, state)), lasso)
+        start = _prepend_position(_position_after(graph, (state, state)), lasso)
         if state in graph.starts and not satisfies(problem.formula, start):
             return True
         for before in range(len(graph.steps)):
-            if state in graph.ways(before):
-                longer = _after(_moment(graph, (before, state)), lasso)
+            if state in graph.successors(before):
+                longer = _prepend_position(_position_after(graph, (before, state)), lasso)
                 add((before, state), tuple(satisfies(part, longer) for part in parts), longer)
     return False
 
 
-def parts_of(formula: Formula) -> Iterator[Formula]:
+def subformulas(formula: Formula) -> Iterator[Formula]:
     """Yield `formula` and all its subformulas."""
     yield formula
     match formula:
         case Proposition():
             pass
         case Always(of=operand) | Eventually(of=operand):
-            yield from parts_of(operand)
+            yield from subformulas(operand)
         case Implies(first=first, then=then):
-            yield from parts_of(first)
-            yield from parts_of(then)
+            yield from subformulas(first)
+            yield from subformulas(then)
         case Conjunction(of=parts) | Disjunction(of=parts):
             for part in parts:
-                yield from parts_of(part)
+                yield from subformulas(part)
 
 
-def _loops(graph: MadeGraph) -> Iterator[list[Step]]:
+def _candidate_cycles(graph: LabelledGraph) -> Iterator[list[Step]]:
     """Yield each stuttering loop, and a covering cycle for each strongly connected edge set."""
     for state in range(len(graph.steps)):
         yield [(state, state)]
@@ -134,12 +136,12 @@ def _loops(graph: MadeGraph) -> Iterator[list[Step]]:
     for size in range(2, len(steps) + 1):
         for chosen in combinations(steps, size):
             if {before for before, _ in chosen} == {after for _, after in chosen}:
-                loop = _around(chosen)
+                loop = _covering_cycle(chosen)
                 if loop is not None:
                     yield loop
 
 
-def _around(steps: tuple[Step, ...]) -> list[Step] | None:
+def _covering_cycle(steps: tuple[Step, ...]) -> list[Step] | None:
     """Return a cycle that uses exactly these edges, if there is one."""
     loop = [steps[0]]
     for step in [*steps[1:], steps[0]]:
@@ -156,11 +158,11 @@ def _around(steps: tuple[Step, ...]) -> list[Step] | None:
     return loop[:-1]
 
 
-def _moment(graph: MadeGraph, step: Step) -> Position:
+def _position_after(graph: LabelledGraph, step: Step) -> Position:
     before, after = step
     taken = graph.taken(before, after) if before != after else 0
-    return Position(graph.truths(before, after), taken, graph.possible(after))
+    return Position(graph.label(before, after), taken, graph.enabled(after))
 
 
-def _after(position: Position, lasso: Lasso) -> Lasso:
-    return Lasso((position, *lasso.moments), lasso.loop + 1)
+def _prepend_position(position: Position, lasso: Lasso) -> Lasso:
+    return Lasso((position, *lasso.positions), lasso.loop + 1)

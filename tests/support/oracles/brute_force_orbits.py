@@ -25,14 +25,14 @@ from modelcheck.semantics.trace import State
 WORD = 64
 
 
-def renamings(group: SymmetryGroup) -> Iterator[Permutation]:
+def all_permutations(group: SymmetryGroup) -> Iterator[Permutation]:
     """Yield every permutation of a group, starting with the identity."""
-    per_sort = [list(_ways(classes)) for classes in group.sorts]
+    per_sort = [list(_sort_permutations(classes)) for classes in group.sorts]
     for chosen in product(*per_sort):
         yield dict(zip(group.names, chosen, strict=True))
 
 
-def _ways(classes: SortPartition) -> Iterator[tuple[int, ...]]:
+def _sort_permutations(classes: SortPartition) -> Iterator[tuple[int, ...]]:
     for images in product(*(permutations(members) for members in classes.classes)):
         mapping = list(range(classes.sort.size))
         for members, after in zip(classes.classes, images, strict=True):
@@ -42,7 +42,7 @@ def _ways(classes: SortPartition) -> Iterator[tuple[int, ...]]:
 
 
 @dataclass(frozen=True)
-class Canonical:
+class Canonicaliser:
     """The JIT-compiled canonicalisation function for a layout and a symmetry group."""
 
     layout: Layout
@@ -51,7 +51,7 @@ class Canonical:
     engine: Any  # an untyped llvmlite object that owns the code
 
     @staticmethod
-    def of(fields: tuple[Field, ...], group: SymmetryGroup) -> Canonical:
+    def compile(fields: tuple[Field, ...], group: SymmetryGroup) -> Canonicaliser:
         layout = layout_fields(fields)
         module = llvm.Module("canonical")
         emit_canonical(module, layout, group)
@@ -63,7 +63,9 @@ class Canonical:
         engine = binding.create_mcjit_compiler(parsed, machine)
         engine.finalize_object()
         address = engine.get_function_address("canonical")
-        return Canonical(layout, group, ctypes.CFUNCTYPE(None, ctypes.c_void_p)(address), engine)
+        return Canonicaliser(
+            layout, group, ctypes.CFUNCTYPE(None, ctypes.c_void_p)(address), engine
+        )
 
     def __call__(self, packed: int) -> int:
         words = self.layout.words
@@ -75,7 +77,9 @@ class Canonical:
         assert array[words] == 0xFEED
         return sum(array[word] << WORD * word for word in range(words))
 
-    def check(self, state: State, renamings_to_try: Iterable[Permutation]) -> State:
+    def checked_canonical_form(
+        self, state: State, renamings_to_try: Iterable[Permutation]
+    ) -> State:
         """Return the canonical form of `state`, asserting that its permutations share it."""
         canonical = unpack_state(self(pack_state(state, self.layout)), self.layout)
         least = pack_state(canonical, self.layout)
@@ -84,15 +88,15 @@ class Canonical:
         return canonical
 
 
-def orbits_by_brute_force(program: Program) -> tuple[int, int, int]:
+def count_orbits(program: Program) -> tuple[int, int, int]:
     """Return the numbers of reachable states, orbits and canonical states.
 
     Asserts that every orbit is wholly reachable and contains its one canonical state.
     """
     group = symmetry_group(program.module)
-    canonical = Canonical.of(program.module.fields, group)
-    group_elements = list(renamings(group))
-    states = {pack_state(each, canonical.layout): each for each in reachable(program)}
+    canonical = Canonicaliser.compile(program.module.fields, group)
+    group_elements = list(all_permutations(group))
+    states = {pack_state(each, canonical.layout): each for each in reachable_states(program)}
     orbits = 0
     canonicals: set[int] = set()
     unvisited = set(states)
@@ -109,18 +113,20 @@ def orbits_by_brute_force(program: Program) -> tuple[int, int, int]:
     return len(states), orbits, len(canonicals)
 
 
-def reachable(program: Program, depth: int | None = None) -> Iterator[State]:
+def reachable_states(program: Program, depth: int | None = None) -> Iterator[State]:
     """Yield the states that the Python engine reaches, within `depth` steps if given."""
     machine = TransitionSystem(program)
-    with use_context(machine.run):
-        level = [each for *_, each in machine.initial() if not isinstance(each, StepError)]
+    with use_context(machine.context):
+        level = [
+            each for *_, each in machine.initial_transitions() if not isinstance(each, StepError)
+        ]
         seen = set(level)
         while level:
-            yield from map(machine.instances.state, dict.fromkeys(level))
+            yield from map(machine.instances.to_values, dict.fromkeys(level))
             if depth == 0:
                 return
             depth = None if depth is None else depth - 1
-            steps = (after for now in level for *_, after in list(machine.steps(now)))
+            steps = (after for now in level for *_, after in list(machine.successors(now)))
             successors = dict.fromkeys(each for each in steps if not isinstance(each, StepError))
             level = [each for each in successors if each not in seen]
             seen.update(level)

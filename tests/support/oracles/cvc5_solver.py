@@ -8,20 +8,20 @@ from typing import Any, Final
 _CVC5: Final[Any] = import_module("cvc5")  # the package is untyped
 
 
-def answer_of_cvc5(script: str, timeout_s: float | None = None) -> str:
+def solve_with_cvc5(script: str, timeout_s: float | None = None) -> str:
     """Return cvc5's output for a strictly parsed SMT-LIB 2 script; `unknown` on timeout."""
-    return _printed(script, timeout_s)
+    return _run_script(script, timeout_s)
 
 
-def read_by_cvc5(script: str) -> None:
+def parse_with_cvc5(script: str) -> None:
     """Parse a script strictly, without solving it.
 
     Raises: `RuntimeError` if it is malformed.
     """
-    _printed(script.replace("(check-sat)", ""))
+    _run_script(script.replace("(check-sat)", ""))
 
 
-def _printed(script: str, timeout_s: float | None = None) -> str:
+def _run_script(script: str, timeout_s: float | None = None) -> str:
     solver = _CVC5.Solver()
     if timeout_s is not None:
         solver.setOption("tlimit-per", str(round(timeout_s * 1000)))

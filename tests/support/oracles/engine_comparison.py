@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 from unittest.mock import patch
 
-from fuzz.source.specs import MadeUp
+from fuzz.source.specs import GeneratedSpec
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.cpython.program import Program
@@ -17,33 +17,35 @@ from modelcheck.explicit.engines.native import explore_with_sparse_sets
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.limits import LimitMonitor
-from modelcheck.explicit.search.initial_states import BAD_START, JIT_THRESHOLD
+from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE, JIT_THRESHOLD
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
-from support.engines import means, natively, program_of
+from support.engines import explore_native, load_program, native_options
 
-STATES_EACH: Final = 40
+MAX_STATES: Final = 40
 """The state limit per spec; every third spec gets a smaller one."""
-STATES_OF_RUNS: Final = 400
+MAX_STATES_TEMPORAL: Final = 400
 
 
-def options_of(number: int) -> Options:
+def search_options(number: int) -> Options:
     """Return the search options for the spec with this index."""
-    states = STATES_EACH if number % 3 else 1 + number // 3 % STATES_EACH
+    states = MAX_STATES if number % 3 else 1 + number // 3 % MAX_STATES
     return Options(Limits(states=states), keep_going=number % 2 == 0)
 
 
-def compare_runs(spec: MadeUp, folder: Path, number: int) -> Counter[str]:
+def compare_engines_temporal(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:
     """Run `compare_engines` on a spec with temporal claims.
 
     The state limit is higher, because most liveness verdicts need an exhaustive search.
     """
-    options = options_of(number)
-    return compare(spec, folder, number, replace(options, limits=Limits(states=STATES_OF_RUNS)))
+    options = search_options(number)
+    return compare_engines(
+        spec, folder, number, replace(options, limits=Limits(states=MAX_STATES_TEMPORAL))
+    )
 
 
-def compare(
-    spec: MadeUp, folder: Path, number: int, options: Options | None = None
+def compare_engines(
+    spec: GeneratedSpec, folder: Path, number: int, options: Options | None = None
 ) -> Counter[str]:
     """Compare the engines on a generated spec, and tally the outcome and what was compared.
 
@@ -52,52 +54,56 @@ def compare(
     path = folder / "generated.py"
     path.write_text(spec.text, encoding="utf-8")
     try:
-        program = program_of(path, spec.name)
+        program = load_program(path, spec.name)
     except SpecError:
         return Counter(["rejected"])
-    options = options or options_of(number)
-    opt_level = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.QUICK  # twice as fast
+    options = options or search_options(number)
+    opt_level = OptLevel.FULL if number // 2 % 8 == 0 else OptLevel.NONE  # twice as fast
     threshold = JIT_THRESHOLD if number % 4 else 0  # 0 forces `@init` to be compiled
     try:
         with patch("modelcheck.explicit.search.initial_states.JIT_THRESHOLD", threshold):
-            actual = natively(program, options, 1 + number % 5 % 2, (opt_level,))
+            actual = explore_native(program, options, 1 + number % 5 % 2, (opt_level,))
     except Unsupported as unsupported:
         return Counter(
-            ["without an initial state" if unsupported.why == BAD_START else "unsupported"]
+            [
+                "without an initial state"
+                if unsupported.reason == INVALID_INITIAL_STATE
+                else "unsupported"
+            ]
         )
     expected = explore(program, options)
     assert actual == expected, f"{spec.text}\n\nnative: {actual}\n\npython: {expected}"
-    return Counter(["equal"]) + answers(expected)
+    return Counter(["equal"]) + tally_result(expected)
 
 
-def compare_sparse(spec: MadeUp, folder: Path, number: int) -> Counter[str]:
+def compare_engines_sparse(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:
     """Run `compare_engines` with sets represented as sorted arrays.
 
     The size threshold for that representation varies with `number`.
     """
     largest = (0, 2, 1, 4)[number % 4]
     sparse = "modelcheck.explicit.codegen.sparse_set.MAX_COLLECTION_BITS"
-    with patch(f"{__name__}.{natively.__name__}", _sparsely), patch(sparse, largest):
-        return compare(spec, folder, number)
+    with patch(f"{__name__}.{explore_native.__name__}", _explore_sparse), patch(sparse, largest):
+        return compare_engines(spec, folder, number)
 
 
-def _sparsely(
+def _explore_sparse(
     program: Program, options: Options, workers: int, opt_levels: Sequence[OptLevel]
 ) -> Result:
-    native = means(workers, is_symmetric=False, care=opt_levels[0])
+    native = native_options(workers, is_symmetric=False, opt_level=opt_levels[0])
     actual = explore_with_sparse_sets(program, options, native, LimitMonitor(options.limits, None))
     if actual is None:
         raise Unsupported(program.module)
     return replace(actual, engine="python", note=None)
 
 
-def answers(result: Result) -> Counter[str]:
+def tally_result(result: Result) -> Counter[str]:
     """Count the parts of a result on which the engines could disagree."""
     verdicts = [each.verdict for each in result.properties]
     return Counter(
         {
-            "states": result.figures.distinct,
-            "steps": result.figures.generated,
+            "states": result.statistics.distinct,
+            "steps": result.statistics.generated,
             "verdicts": sum(not isinstance(each, Inconclusive) for each in verdicts),
             "counterexamples": sum(isinstance(each, Violated) for each in verdicts),
             "cover witnesses": sum(each.witness is not None for each in result.covers),

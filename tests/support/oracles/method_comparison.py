@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from fuzz.source.specs import MadeUp
+from fuzz.source.specs import GeneratedSpec
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.check import check
@@ -41,26 +41,26 @@ DEPTH: Final = 3
 """The BMC depth."""
 K: Final = 2
 """The maximum k of k-induction."""
-SMALL: Final = 40
+MAX_STATE_BITS: Final = 40
 """The widest state, in bits, of a generated spec that is compared."""
-STATES: Final = 400
+MAX_STATES: Final = 400
 """The state limit of the explicit search."""
-EFFORT: Final = 2_000_000
+Z3_RLIMIT: Final = 2_000_000
 """z3's `rlimit` per query: about a second on an idle machine."""
 
 
 @contextmanager
-def limited_z3(effort: int = EFFORT) -> Generator[None]:
+def limited_z3(rlimit: int = Z3_RLIMIT) -> Generator[None]:
     """Set z3's resource limit per query for the duration of the block."""
     context = z3.main_ctx().ref()
-    z3.Z3_update_param_value(context, "rlimit", str(effort))
+    z3.Z3_update_param_value(context, "rlimit", str(rlimit))
     try:
         yield
     finally:
         z3.Z3_update_param_value(context, "rlimit", "0")
 
 
-def result_of(results: Iterator[SpecResult]) -> Result | None:
+def only_result(results: Iterator[SpecResult]) -> Result | None:
     """Return the only result, or `None` if the spec cannot be encoded."""
     (outcome,) = results
     if isinstance(outcome, Outcome):
@@ -70,19 +70,19 @@ def result_of(results: Iterator[SpecResult]) -> Result | None:
     return None
 
 
-def runs(result: Result) -> dict[str, int]:
+def safety_trace_lengths(result: Result) -> dict[str, int]:
     """Return the counterexample length of each violated safety claim."""
     return {
         each.name: each.verdict.trace.depth
         for each in result.properties
-        if isinstance(each.verdict, Violated) and each.kind not in _OF_OTHERS
+        if isinstance(each.verdict, Violated) and each.kind not in _NON_SAFETY_KINDS
     }
 
 
-_OF_OTHERS: Final = {ClaimKind.REFINEMENT, ClaimKind.TEMPORAL}
+_NON_SAFETY_KINDS: Final = {ClaimKind.REFINEMENT, ClaimKind.TEMPORAL}
 
 
-def whole_runs(result: Result) -> dict[str, int]:
+def lasso_lengths(result: Result) -> dict[str, int]:
     """Return the counterexample length of each violated temporal claim."""
     return {
         each.name: each.verdict.trace.depth
@@ -91,7 +91,7 @@ def whole_runs(result: Result) -> dict[str, int]:
     }
 
 
-def all_runs(result: Result) -> dict[str, int]:
+def finite_trace_lengths(result: Result) -> dict[str, int]:
     """Return the lengths of safety counterexamples and cover witnesses.
 
     A cover is evaluated only until it is reached. One that also raises at the same depth is
@@ -99,31 +99,35 @@ def all_runs(result: Result) -> dict[str, int]:
     """
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
     raisers = {
-        each.name: each.verdict.raiser or ""
+        each.name: each.verdict.raising_claim or ""
         for each in result.properties
         if isinstance(each.verdict, Violated)
     }
     violated = {
         name: length
-        for name, length in runs(result).items()
+        for name, length in safety_trace_lengths(result).items()
         if reached.get(raisers[name]) != length
     }
     return violated | {f"cover {name}": length for name, length in reached.items()}
 
 
-def compare(spec: str, states: int) -> Counter[str]:
+def compare_methods(spec: str, states: int) -> Counter[str]:
     """Compare the methods on `path::name`, and tally the verdicts that were compared.
 
     Raises: `AssertionError` if two of them contradict each other.
     """
     limits = Limits(states=states)
     engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
-    explored = result_of(check(CheckRequest(spec, limits=limits, keep_going=True, means=engine)))
+    explored = only_result(
+        check(CheckRequest(spec, limits=limits, keep_going=True, engine_options=engine))
+    )
     assert explored is not None
-    return _bounded(spec, explored) + _proved(spec, explored)
+    return _compare_with_bmc(spec, explored) + _compare_with_induction(spec, explored)
 
 
-def compare_made_up(generated: MadeUp, folder: Path, number: int) -> Counter[str]:
+def compare_methods_on_generated(
+    generated: GeneratedSpec, folder: Path, number: int
+) -> Counter[str]:
     """Compare the methods on a generated spec, unless its state is too wide."""
     del number  # every spec gets the same options
     path = folder / "generated.py"
@@ -132,35 +136,37 @@ def compare_made_up(generated: MadeUp, folder: Path, number: int) -> Counter[str
         spec = lower(load_spec_file(path, {}), generated.name)
     except SpecError:
         return Counter(["rejected"])
-    if sum(bit_width(each.type) for each in spec.module.fields) > SMALL:
+    if sum(bit_width(each.type) for each in spec.module.fields) > MAX_STATE_BITS:
         return Counter(["too wide"])
-    return Counter(["compared"]) + compare(f"{path}::{generated.name}", STATES)
+    return Counter(["compared"]) + compare_methods(f"{path}::{generated.name}", MAX_STATES)
 
 
-def _is_known(explored: Result, length: int) -> bool:
+def _covers_depth(explored: Result, length: int) -> bool:
     """Return whether the search covered all traces of `length` steps."""
-    return explored.complete or explored.figures.depth > length
+    return explored.complete or explored.statistics.depth > length
 
 
-def _bounded(spec: str, explored: Result) -> Counter[str]:
+def _compare_with_bmc(spec: str, explored: Result) -> Counter[str]:
     request = CheckRequest(spec, limits=Limits(depth=DEPTH), keep_going=True)
-    bounded = result_of(check_bounded(request))
+    bounded = only_result(check_bounded(request))
     if bounded is None:
         return Counter(["not encodable"])
     if bounded.stopped is Reason.UNKNOWN:
         return Counter(["unknown to z3"])
-    depth = bounded.figures.depth
-    if not _is_known(explored, depth):
+    depth = bounded.statistics.depth
+    if not _covers_depth(explored, depth):
         return Counter(["too large"])
     not_encodable = {
-        each.name for each in bounded.properties if each.verdict == Inconclusive(Reason.BEYOND)
+        each.name
+        for each in bounded.properties
+        if each.verdict == Inconclusive(Reason.NOT_ENCODABLE)
     }
-    shown, expected = all_runs(bounded), all_runs(explored)
+    shown, expected = finite_trace_lengths(bounded), finite_trace_lengths(explored)
     if not bounded.complete:
         expected = {name: n for name, n in expected.items() if n <= depth}
     expected = {name: n for name, n in expected.items() if name not in not_encodable}
     assert shown == expected, f"bounded: {shown}, explored: {expected}"
-    bmc_lassos, search_lassos = whole_runs(bounded), whole_runs(explored)
+    bmc_lassos, search_lassos = lasso_lengths(bounded), lasso_lengths(explored)
     within_depth = {
         name for name, n in search_lassos.items() if n <= depth and name not in not_encodable
     }
@@ -170,7 +176,7 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     if bounded.complete:
         assert explored.complete
         holding = [each for each in bounded.properties if isinstance(each.verdict, Holds)]
-        assert {each.name for each in holding}.isdisjoint(runs(explored))
+        assert {each.name for each in holding}.isdisjoint(safety_trace_lengths(explored))
         tally["hold in both"] = len(holding)
     else:
         assert not any(isinstance(each.verdict, Holds) for each in bounded.properties)
@@ -179,11 +185,11 @@ def _bounded(spec: str, explored: Result) -> Counter[str]:
     return tally
 
 
-def _proved(spec: str, explored: Result) -> Counter[str]:
-    proved = result_of(prove_all(ProveRequest(spec, k=K)))
+def _compare_with_induction(spec: str, explored: Result) -> Counter[str]:
+    proved = only_result(prove_all(ProveRequest(spec, k=K)))
     if proved is None:
         return Counter()
-    violated, tally = runs(explored), Counter[str]()
+    violated, tally = safety_trace_lengths(explored), Counter[str]()
     verdicts: Mapping[str, object] = {each.name: each.verdict for each in explored.properties}
     for each in proved.properties:
         length = violated.get(each.name)
@@ -193,7 +199,7 @@ def _proved(spec: str, explored: Result) -> Counter[str]:
                 tally["proved and not violated"] += 1
             case Violated(trace=trace):
                 assert not isinstance(verdicts.get(each.name), Holds), f"{each.name} holds"
-                if _is_known(explored, trace.depth):
+                if _covers_depth(explored, trace.depth):
                     assert length is not None, f"{each.name} is violated by induction only"
                     assert length <= trace.depth
                     tally["violated in both"] += 1

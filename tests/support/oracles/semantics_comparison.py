@@ -33,9 +33,15 @@ from modelcheck.semantics.interpreter.transition_system import (
     successors,
 )
 from modelcheck.semantics.trace import Binding, State, Step
-from support.nearby_states import Reachable, Reached, different, of_actions, otherwise
+from support.nearby_states import (
+    ExpandedState,
+    LazyStateSpace,
+    diverse_sample,
+    restrict_to_actions,
+    variant_diff,
+)
 
-Answer: TypeAlias = bool | str
+ClaimValue: TypeAlias = bool | str
 """A claim's truth value, or `RAISES`."""
 
 RAISES = "raises"
@@ -46,133 +52,143 @@ class DisagreementError(AssertionError):
 
 
 @dataclass(frozen=True)
-class Explored:
+class ComparisonStats:
     """Statistics of a comparison."""
 
     states: int
     complete: bool
     steps: int
     errors: int
-    truths: frozenset[tuple[str, Answer]]
+    truths: frozenset[tuple[str, ClaimValue]]
     """The (claim, value) pairs that were observed."""
 
 
-class Comparison:
+class SemanticsComparison:
     """Runs a spec under all three semantics.
 
     For a variant, only the actions and claims that differ from `base` are compared.
     """
 
-    def __init__(self, spec: Reachable, base: Module | None = None) -> None:
-        self.module = spec.module if base is None else otherwise(spec.module, base)
+    def __init__(self, spec: LazyStateSpace, base: Module | None = None) -> None:
+        self.module = spec.module if base is None else variant_diff(spec.module, base)
         self.normal: NormalModule = normalise(self.module)
-        self._sooner = _sooner(self.module)
+        self._hoisted = _with_hoisted_guards(self.module)
         self._spec = spec
         self._program = spec.program
         self._machine = spec.machine
-        self._claims = [_Asked(each, spec.program, self.normal) for each in self.module.claims]
-        self.truths: set[tuple[str, Answer]] = set()
+        self._claims = [_BoundClaim(each, spec.program, self.normal) for each in self.module.claims]
+        self.truths: set[tuple[str, ClaimValue]] = set()
 
-    def explore(self, limit: int | None = None, pool_size: int | None = None) -> Explored:
+    def compare_states(
+        self, limit: int | None = None, pool_size: int | None = None
+    ) -> ComparisonStats:
         """Compare up to `limit` reachable states, in BFS order.
 
         With `pool_size`, they are a diverse sample of that many states.
         Raises: `DisagreementError` at the first difference.
         """
-        self._agree_on_assumptions()
-        self._agree_at_start()
-        states = of_actions(self.module, self._spec.nearest(pool_size or limit))
-        chosen = states if limit is None else different(states, limit)
+        self._compare_assumptions()
+        self._compare_initial_states()
+        states = restrict_to_actions(self.module, self._spec.first_states(pool_size or limit))
+        chosen = states if limit is None else diverse_sample(states, limit)
         for each in chosen:
-            self._agree_at(each)
+            self._compare_state(each)
         steps = [step for each in chosen for step in each.steps]
         errors = sum(each.state is None or each.error is not None for each in steps)
-        is_all = self._spec.are_all(chosen)
-        return Explored(len(chosen), is_all, len(steps), errors, frozenset(self.truths))
+        is_all = self._spec.is_exhaustive(chosen)
+        return ComparisonStats(len(chosen), is_all, len(steps), errors, frozenset(self.truths))
 
-    def _agree_at_start(self) -> None:
+    def _compare_initial_states(self) -> None:
         steps = self._spec.initial
 
         def where() -> str:
             return "  @init"
 
-        _same_steps(where, steps, "the IR", initial_states(self.module))
-        _same_steps(where, steps, "the normal form", normal_initial_states(self.normal))
-        if self._sooner is not None:
-            _same_steps(where, steps, "the IR with hoisted guards", initial_states(self._sooner))
+        _assert_same_steps(where, steps, "the IR", initial_states(self.module))
+        _assert_same_steps(where, steps, "the normal form", normal_initial_states(self.normal))
+        if self._hoisted is not None:
+            _assert_same_steps(
+                where, steps, "the IR with hoisted guards", initial_states(self._hoisted)
+            )
 
-    def _agree_at(self, reached: Reached) -> None:
+    def _compare_state(self, reached: ExpandedState) -> None:
         state, steps = reached.state, reached.steps
 
         def where() -> str:
-            return self.shown(state)
+            return self.format_state(state)
 
-        _same_steps(where, steps, "the IR", successors(self.module, state))
-        _same_steps(where, steps, "the normal form", normal_successors(self.normal, state))
-        if self._sooner is not None:
-            _same_steps(where, steps, "the IR with hoisted guards", successors(self._sooner, state))
-        self._agree_on_claims(state, reached.packed, reached.after)
+        _assert_same_steps(where, steps, "the IR", successors(self.module, state))
+        _assert_same_steps(where, steps, "the normal form", normal_successors(self.normal, state))
+        if self._hoisted is not None:
+            _assert_same_steps(
+                where, steps, "the IR with hoisted guards", successors(self._hoisted, state)
+            )
+        self._compare_claims(state, reached.packed, reached.after)
 
-    def _agree_on_assumptions(self) -> None:
+    def _compare_assumptions(self) -> None:
         for bound in self._claims:
             if bound.claim.kind is ClaimKind.ASSUME:
-                self._agree_on(bound, object.__new__(self._program.spec_class), (), None)
+                self._compare_claim(bound, object.__new__(self._program.spec_class), (), None)
 
-    def _agree_on_claims(
+    def _compare_claims(
         self, state: State, packed: InternedState, after: dict[State, InternedState]
     ) -> None:
         """Compare state claims in `state`, and step claims on the step to each successor."""
         machine = self._machine
-        view = machine.instances.over(packed)
+        view = machine.instances.instance_over(packed)
         over_steps = [each for each in self._claims if each.claim.over_steps]
-        with use_context(machine.run):
+        with use_context(machine.context):
             for bound in self._claims:
                 if not bound.claim.over_steps and bound.claim.kind is not ClaimKind.ASSUME:
-                    self._agree_on(bound, view, state, None)
+                    self._compare_claim(bound, view, state, None)
             for other, number in after.items() if over_steps else ():
-                machine.run.previous = view
-                later = machine.instances.over(number)
+                machine.context.previous = view
+                later = machine.instances.instance_over(number)
                 for bound in over_steps:
-                    self._agree_on(bound, later, other, state)
-                machine.run.previous = None
+                    self._compare_claim(bound, later, other, state)
+                machine.context.previous = None
 
-    def _agree_on(self, bound: _Asked, view: object, state: State, old: State | None) -> None:
+    def _compare_claim(
+        self, bound: _BoundClaim, view: object, state: State, old: State | None
+    ) -> None:
         claim = bound.claim
         for arguments, binding in bound.bindings:
-            expected = bound.of_class(view, arguments)
+            expected = bound.evaluate_in_python(view, arguments)
             self.truths.add((claim.name, expected))
             values = {
-                "the IR": self._of_ir(bound, binding, state, old),
-                "the normal form": self._of_normal(bound, binding, state, old),
+                "the IR": self._evaluate_in_ir(bound, binding, state, old),
+                "the normal form": self._evaluate_in_normal_form(bound, binding, state, old),
             }
             for semantics, answer in values.items():
                 if answer != expected or type(answer) is not type(expected):
                     message = (
-                        f"{claim.name}({_named(binding)}) in\n{self.shown(state)}\n"
+                        f"{claim.name}({_format_binding(binding)}) in\n{self.format_state(state)}\n"
                         f"CPython says {expected}, {semantics} says {answer}"
                     )
                     raise DisagreementError(message)
 
-    def _of_ir(self, bound: _Asked, binding: Binding, state: State, old: State | None) -> Answer:
+    def _evaluate_in_ir(
+        self, bound: _BoundClaim, binding: Binding, state: State, old: State | None
+    ) -> ClaimValue:
         try:
             return claim_holds(self.module, bound.claim, binding, state, old)
         except (EvaluationError, ActionDisabled):
             return RAISES
 
-    def _of_normal(
-        self, bound: _Asked, binding: Binding, state: State, old: State | None
-    ) -> Answer:
+    def _evaluate_in_normal_form(
+        self, bound: _BoundClaim, binding: Binding, state: State, old: State | None
+    ) -> ClaimValue:
         try:
             return normal_claim_holds(self.normal, bound.normal, binding, state, old)
         except (EvaluationError, ActionDisabled):
             return RAISES
 
-    def shown(self, state: State) -> str:
+    def format_state(self, state: State) -> str:
         pairs = zip(self.module.fields, state, strict=bool(state))
         return "\n".join(f"  {each.name} = {format_value(value)}" for each, value in pairs)
 
 
-def _sooner(module: Typed) -> Typed | None:
+def _with_hoisted_guards(module: Typed) -> Typed | None:
     """Return the module with its guards hoisted, or `None` if that changes nothing."""
     bodies = [module.init, *(each.function for each in module.actions)]
     init, *others = map(hoist_guards, bodies)
@@ -183,7 +199,7 @@ def _sooner(module: Typed) -> Typed | None:
     return Typed(replace(module, init=init, actions=actions))
 
 
-class _Asked:
+class _BoundClaim:
     """A claim with all its argument bindings, as Python objects and as IR values."""
 
     def __init__(self, claim: Claim, program: Program, normal: NormalModule) -> None:
@@ -197,43 +213,43 @@ class _Asked:
             zip(all_bindings(claim.function, program.classes), ir_bindings, strict=True)
         )
 
-    def of_class(self, view: object, arguments: Iterable[object]) -> Answer:
+    def evaluate_in_python(self, view: object, arguments: Iterable[object]) -> ClaimValue:
         try:
             return bool(self.method(view, *arguments))
         except Exception:  # noqa: BLE001  # user code may raise anything
             return RAISES
 
 
-def _same_steps(
+def _assert_same_steps(
     where: Callable[[], str], expected: Sequence[Step], semantics: str, actual: Iterable[Step]
 ) -> None:
     steps = list(actual)
-    if list(map(_said, expected)) == list(map(_said, steps)):
+    if list(map(_step_key, expected)) == list(map(_step_key, steps)):
         return
     for expected_step, actual_step in zip(expected, steps, strict=False):
-        if _said(expected_step) != _said(actual_step):
+        if _step_key(expected_step) != _step_key(actual_step):
             message = (
                 f"from state\n{where()}\nCPython: "
-                f"{_shown(expected_step)}\n{semantics}: {_shown(actual_step)}"
+                f"{_format_step(expected_step)}\n{semantics}: {_format_step(actual_step)}"
             )
             raise DisagreementError(message)
     longer, whose = (expected, "CPython") if len(expected) > len(steps) else (steps, semantics)
-    extra = _shown(longer[min(len(steps), len(expected))])
+    extra = _format_step(longer[min(len(steps), len(expected))])
     message = f"from state\n{where()}\nonly {whose} has: {extra}"
     raise DisagreementError(message)
 
 
-def _said(step: Step) -> tuple[object, ...]:
+def _step_key(step: Step) -> tuple[object, ...]:
     """Return what must agree: whether the step fails, but not the error message."""
     return (step.action, step.arguments, step.choices, step.state, step.error is None)
 
 
-def _shown(step: Step) -> str:
+def _format_step(step: Step) -> str:
     state = "no state" if step.state is None else ", ".join(map(format_value, step.state))
     choices = ", ".join(map(format_value, step.choices))
     error = "" if step.error is None else f" error: {step.error}"
-    return f"{step.action}({_named(step.arguments)}) [{choices}] -> {state}{error}"
+    return f"{step.action}({_format_binding(step.arguments)}) [{choices}] -> {state}{error}"
 
 
-def _named(binding: Binding) -> str:
+def _format_binding(binding: Binding) -> str:
     return ", ".join(f"{name}={format_value(value)}" for name, value in binding)

@@ -22,18 +22,18 @@ from modelcheck.commands.common.loader import (
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
-from modelcheck.export.tla.module import TlaModule, export
+from modelcheck.export.tla.module import TlaModule, export_module
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Call, OneOf, Or, Quantified
 from modelcheck.ir.module import Guard
 from modelcheck.ir.traversal import walk
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.verdict import Holds, PropertyResult, Result, Violated
-from support.engines import natively
-from support.oracles.tlc import Answer, UnansweredError, ask_tlc
-from support.spec_library import opened
+from support.engines import explore_native
+from support.oracles.tlc import NoVerdictError, TlcResult, run_tlc
+from support.spec_library import load_cached_file
 
-SMALLER: Final[Mapping[str, Mapping[str, str]]] = {
+SMALLER_PARAMETERS: Final[Mapping[str, Mapping[str, str]]] = {
     "causal_broadcast": {"K": "1,1,0"},
     "chandy_lamport": {"SENDS": "2"},
     "consensus_vote::UnanimousVote": {"Process": "2"},
@@ -51,7 +51,7 @@ SMALLER: Final[Mapping[str, Mapping[str, str]]] = {
 }
 """Smaller parameters for specs whose defaults take TLC too long."""
 
-_STATES_ONLY: Final = frozenset(
+_SAFETY_ONLY: Final = frozenset(
     {"causal_broadcast::DependingOnOwnDeliveries", "virtual_synchrony::SkipCrashed"}
 )
 """Variants whose own parameters make TLC's liveness check too slow, so it is skipped."""
@@ -59,12 +59,12 @@ _STATES_ONLY: Final = frozenset(
 _IMPLIED: Final = {"evaluation": "TypeOK", "deadlock": "NoDeadlock"}
 """The TLA+ names of the implicit claims."""
 
-_ONE_AT_A_TIME: Final = Lock()
+_ENGINE_LOCK: Final = Lock()
 """Serialises compilation and search, which run in this process."""
 
 
 @dataclass(frozen=True)
-class Row:
+class ComparisonRow:
     """The comparison of one spec or variant."""
 
     spec: str
@@ -81,37 +81,39 @@ class Row:
     differences: tuple[str, ...]
 
 
-def compare(path: Path, name: str, folder: Path) -> Row:
+def compare_spec_with_tlc(path: Path, name: str, folder: Path) -> ComparisonRow:
     """Compare one class of a spec file with TLC, which runs in `folder`."""
-    wanted = SMALLER.get(f"{path.stem}::{name}", SMALLER.get(path.stem, {}))
-    with _ONE_AT_A_TIME:
-        parameters = dict(applicable_parameters(tuple(wanted.items()), opened(path).named(name)))
+    wanted = SMALLER_PARAMETERS.get(f"{path.stem}::{name}", SMALLER_PARAMETERS.get(path.stem, {}))
+    with _ENGINE_LOCK:
+        parameters = dict(
+            applicable_parameters(tuple(wanted.items()), load_cached_file(path).get_spec(name))
+        )
         before = time.process_time()
         spec = prepare_single_spec(f"{path}::{name}", tuple(parameters.items()))
-        result = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
+        result = explore_native(spec.program, Options(keep_going=True), 1, (OptLevel.NONE,))
         ours = time.process_time() - before
-        module = _exported(spec)
+        module = _export_module(spec)
     properties = [
         each
         for each in result.properties
-        if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in _STATES_ONLY
+        if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in _SAFETY_ONLY
     ]
     violated = [each for each in properties if isinstance(each.verdict, Violated)]
     try:
         whole, others, theirs = compare_verdicts(module, properties, folder)
-        others += _counted(result, whole)
-    except UnansweredError as error:
+        others += _count_differences(result, whole)
+    except NoVerdictError as error:
         others, theirs = [str(error)[-2000:]], 0.0
-        whole = Answer(Holds, result.figures.generated, result.figures.distinct)
-    counted = _otherwise(spec, result, whole)
+        whole = TlcResult(Holds, result.statistics.generated, result.statistics.distinct)
+    counted = _explain_step_count(spec, result, whole)
     if counted is None:
-        others.append(f"{whole.generated} generated, not {result.figures.generated}")
-    return Row(
+        others.append(f"{whole.generated} generated, not {result.statistics.generated}")
+    return ComparisonRow(
         f"{path.stem}::{name}",
         ", ".join(f"{key}={value}" for key, value in parameters.items()),
-        result.figures.distinct,
-        result.figures.generated,
-        result.figures.depth,
+        result.statistics.distinct,
+        result.statistics.generated,
+        result.statistics.depth,
         len(properties),
         tuple(each.name for each in violated),
         counted or "",
@@ -123,76 +125,86 @@ def compare(path: Path, name: str, folder: Path) -> Row:
 
 def compare_verdicts(
     module: TlaModule, properties: Sequence[PropertyResult], folder: Path
-) -> tuple[Answer, list[str], float]:
+) -> tuple[TlcResult, list[str], float]:
     """Run TLC on all claims that are not violated together, and on each violated one.
 
     Return its answer to the former, its disagreements on the latter, and its processor time.
     Raises: `NoVerdictError`.
     """
-    _write(module, folder)
+    _write_module(module, folder)
     violated = [each for each in properties if isinstance(each.verdict, Violated)]
-    watched = [each for each in violated if _in_tla(each) in module.config.invariants]
+    watched = [each for each in violated if _tla_name(each) in module.config.invariants]
     holding = [each for each in properties if each not in violated]
-    whole = _ask(module, folder, set(map(_in_tla, holding)), list(map(_in_tla, watched)))
+    whole = _check_with_tlc(
+        module, folder, set(map(_tla_name, holding)), list(map(_tla_name, watched))
+    )
     disagreements, seconds = list[str](), whole.seconds
     for each in watched:
-        depth = whole.watched.get(_in_tla(each))
-        disagreements += _broken(
-            each, Answer(Holds if depth is None else Violated, None, None, depth)
+        depth = whole.watched.get(_tla_name(each))
+        disagreements += _violation_differences(
+            each, TlcResult(Holds if depth is None else Violated, None, None, depth)
         )
     for each in (claim for claim in violated if claim not in watched):
-        single = _ask(module, folder, {_in_tla(each)})
+        single = _check_with_tlc(module, folder, {_tla_name(each)})
         seconds += single.seconds
-        disagreements += _broken(each, single)
+        disagreements += _violation_differences(each, single)
     return whole, disagreements, seconds
 
 
-def differences(path: Path, name: str, folder: Path) -> list[str]:
+def tlc_disagreements(path: Path, name: str, folder: Path) -> list[str]:
     """Return the disagreements in one TLC run: on the first violated claim, else on all."""
     spec = prepare_single_spec(f"{path}::{name}", ())
-    result = natively(spec.program, Options(keep_going=True), 1, (OptLevel.QUICK,))
-    module = _exported(spec)
-    _write(module, folder)
+    result = explore_native(spec.program, Options(keep_going=True), 1, (OptLevel.NONE,))
+    module = _export_module(spec)
+    _write_module(module, folder)
     violated = [each for each in result.properties if isinstance(each.verdict, Violated)]
     if violated:
-        return list(_broken(violated[0], _ask(module, folder, {_in_tla(violated[0])})))
-    return list(_counted(result, _ask(module, folder, set(map(_in_tla, result.properties)))))
+        return list(
+            _violation_differences(
+                violated[0], _check_with_tlc(module, folder, {_tla_name(violated[0])})
+            )
+        )
+    return list(
+        _count_differences(
+            result, _check_with_tlc(module, folder, set(map(_tla_name, result.properties)))
+        )
+    )
 
 
-def _exported(spec: PreparedSpec) -> TlaModule:
+def _export_module(spec: PreparedSpec) -> TlaModule:
     false = [each.name for each in check_assumptions(spec.program) if not each.holds]
-    return export(spec.loaded.module, false=false, with_symmetry=False)
+    return export_module(spec.loaded.module, false_assumptions=false, with_symmetry=False)
 
 
-def _write(module: TlaModule, folder: Path) -> None:
+def _write_module(module: TlaModule, folder: Path) -> None:
     (folder / f"{module.name}.tla").write_text(module.text, encoding="utf-8")
     for each in module.abstract:
-        _write(each, folder)
+        _write_module(each, folder)
 
 
-def _in_tla(claim: PropertyResult) -> str:
+def _tla_name(claim: PropertyResult) -> str:
     return _IMPLIED.get(claim.name, claim.name.replace(".", "_"))
 
 
-def _ask(
+def _check_with_tlc(
     module: TlaModule, folder: Path, claims: Collection[str], watched: Sequence[str] = ()
-) -> Answer:
+) -> TlcResult:
     """Run TLC on `claims`. The `watched` invariants are reported, but do not stop it."""
     unknown = set(claims) - {*module.config.invariants, *module.config.properties}
     assert unknown <= {"NoDeadlock"}, (
         unknown
     )  # TLC's own check, if the spec declares no final states
-    config = module.config.only(claims)
+    config = module.config.restricted_to(claims)
     name, watching = module.name, [f"Watched{n + 1}" for n in range(len(watched))]
     if watched:
         config = replace(config, invariants=(*config.invariants, *watching))
         name = "Asked"
-        (folder / "Asked.tla").write_text(_watching(module.name, watched), encoding="utf-8")
+        (folder / "Asked.tla").write_text(_watcher_module(module.name, watched), encoding="utf-8")
     (folder / "asked.cfg").write_text(config.text, encoding="utf-8")
-    return ask_tlc(folder, f"{name}.tla", "asked.cfg", may_end=not unknown)
+    return run_tlc(folder, f"{name}.tla", "asked.cfg", may_end=not unknown)
 
 
-def _watching(name: str, claims: Sequence[str]) -> str:
+def _watcher_module(name: str, claims: Sequence[str]) -> str:
     """Return a module whose invariants always hold, but print when a claim is first false."""
     lines = ["---- MODULE Asked ----", f"EXTENDS {name}, TLC"]
     lines.append(rf"ASSUME \A n \in 1..{len(claims)} : TLCSet(n, FALSE)")
@@ -202,9 +214,9 @@ def _watching(name: str, claims: Sequence[str]) -> str:
     return "\n".join([*lines, "====", ""])
 
 
-def _counted(result: Result, theirs: Answer) -> Iterator[str]:
+def _count_differences(result: Result, theirs: TlcResult) -> Iterator[str]:
     """Yield the differences in counts, or that TLC violates a claim that holds here."""
-    figures = result.figures
+    figures = result.statistics
     if theirs.verdict is not Holds:
         yield f"TLC violates a claim that holds, after {theirs.depth} steps"
     elif (theirs.distinct, theirs.depth) != (figures.distinct, figures.depth):
@@ -214,7 +226,7 @@ def _counted(result: Result, theirs: Answer) -> Iterator[str]:
         )
 
 
-def _broken(claim: PropertyResult, theirs: Answer) -> Iterator[str]:
+def _violation_differences(claim: PropertyResult, theirs: TlcResult) -> Iterator[str]:
     assert isinstance(claim.verdict, Violated)
     if theirs.verdict is not Violated:
         yield f"{claim.name} is violated, and holds in TLC"
@@ -226,27 +238,27 @@ def _broken(claim: PropertyResult, theirs: Answer) -> Iterator[str]:
             yield f"{claim.name}: {theirs.depth} steps in TLC, not {depth}"
 
 
-def _otherwise(spec: PreparedSpec, result: Result, theirs: Answer) -> str | None:
+def _explain_step_count(spec: PreparedSpec, result: Result, theirs: TlcResult) -> str | None:
     """Return `more`, `fewer` or "" for TLC's step count; `None` if it is unexplained.
 
     TLC counts a step once per true disjunct of its guard, and merges choices of equal value.
     """
-    if theirs.generated in {result.figures.generated, None}:
+    if theirs.generated in {result.statistics.generated, None}:
         return ""
-    steps = normalise(spec.loaded.module, keeps=True).actions
+    steps = normalise(spec.loaded.module, keep_calls=True).actions
     clauses = [clause for step in steps for clause in step.clauses]
-    if theirs.generated > result.figures.generated:
+    if theirs.generated > result.statistics.generated:
         guards = [each for each in clauses if isinstance(each, Guard)]
-        several = any(_has_ways(each.test) for each in guards)
+        several = any(_has_disjunction(each.test) for each in guards)
         return "more" if several else None
     choices = any(isinstance(node, OneOf) for each in clauses for node in walk(each))
     return "fewer" if choices else None
 
 
-def _has_ways(test) -> bool:
+def _has_disjunction(test) -> bool:
     for node in walk(test):
         if isinstance(node, Or | Quantified):
             return True
-        if isinstance(node, Call) and any(_has_ways(each) for each in node.function.body):
+        if isinstance(node, Call) and any(_has_disjunction(each) for each in node.function.body):
             return True
     return False

@@ -65,18 +65,18 @@ CELLS = [
 ]
 
 
-def asked(request: WorkerRequest) -> CheckResult:
+def check_in_process(request: WorkerRequest) -> CheckResult:
     result = handle_request(request)
     assert isinstance(result, CheckResult)
     return result
 
 
-def sent(value: Any) -> Any:
+def pickle_round_trip(value: Any) -> Any:
     return pickle.loads(pickle.dumps(value))  # noqa: S301  # trusted input
 
 
 def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
-    result = asked(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
+    result = check_in_process(WorkerRequest(f"{SPECS}/outbox.py", symmetry=False))
     assert result
     assert (result.verdict, result.exit_code, result.complete) == ("holds", 0, True)
     assert result.claims["charged_at_most_once"].verdict == "holds"
@@ -87,7 +87,7 @@ def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
 
 
 def test_a_trace_has_plain_python_values() -> None:
-    result = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    result = check_in_process(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     trace = result.claims["total_order"].run
     assert trace is not None
     assert trace.depth == 12
@@ -101,7 +101,7 @@ def test_a_trace_has_plain_python_values() -> None:
 
 
 def test_a_failing_result_is_falsy_and_must_hold_raises_its_report() -> None:
-    result = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
+    result = check_in_process(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     assert not result
     assert repr(result) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
     with pytest.raises(AssertionError, match=r"12 steps \(shortest trace\)"):
@@ -109,8 +109,10 @@ def test_a_failing_result_is_falsy_and_must_hold_raises_its_report() -> None:
 
 
 def test_a_variant_is_checked_with_its_spec_or_alone() -> None:
-    both = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory"))
-    alone = asked(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True))
+    both = check_in_process(WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory"))
+    alone = check_in_process(
+        WorkerRequest(f"{SPECS}/outbox.py", variant="WithoutMemory", alone=True)
+    )
     assert both.twins == (alone,)
     assert (alone.breaks, alone.verdict, bool(alone)) == (
         ("charged_at_most_once",),
@@ -120,14 +122,16 @@ def test_a_variant_is_checked_with_its_spec_or_alone() -> None:
 
 
 def test_a_result_is_frozen_picklable_and_compares_without_its_timings() -> None:
-    result = asked(WorkerRequest(f"{SPECS}/outbox.py"))
-    assert result == sent(result) == asked(WorkerRequest(f"{SPECS}/outbox.py"))
+    result = check_in_process(WorkerRequest(f"{SPECS}/outbox.py"))
+    assert (
+        result == pickle_round_trip(result) == check_in_process(WorkerRequest(f"{SPECS}/outbox.py"))
+    )
     with pytest.raises(FrozenInstanceError):
         result.verdict = "violated"
 
 
 def test_a_notebook_shows_the_html_report_in_an_iframe() -> None:
-    shown = asked(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
+    shown = check_in_process(WorkerRequest(f"{SPECS}/isis.py::WithoutTieBreak"))._repr_html_()
     assert shown.startswith('<iframe srcdoc="&lt;!doctype html&gt;')
     assert shown.count('"') == 8  # every quote in the page is escaped
 
@@ -162,7 +166,7 @@ def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) 
     path.write_text("from modelcheck.lang import Spec\nclass Empty(Spec):\n    n: float\n")
     with pytest.raises(CheckError) as raised:
         modelcheck.check(path)
-    error = sent(raised.value)
+    error = pickle_round_trip(raised.value)
     assert (error.path, error.line, error.exit_code) == (str(path), 3, 150)
     assert error.code.startswith("MC")
     assert "n: float" in str(error)
@@ -216,7 +220,7 @@ def test_notebook_cells_become_a_module_with_only_what_the_class_needs(
     assert text is not None
     assert "print" not in text
     (tmp_path / "notebook.py").write_text(text)
-    assert asked(WorkerRequest(f"{tmp_path}/{name}")).verdict == "holds"
+    assert check_in_process(WorkerRequest(f"{tmp_path}/{name}")).verdict == "holds"
 
 
 def test_repl_inputs_are_read_in_numerical_order(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -236,7 +240,7 @@ def test_variants_are_taken_from_the_cells_only_on_request() -> None:
     other = variant.replace("Room", "Other")
     cells = [*CELLS, variant, other.replace("Bright", "Far")]
     assert "class Bright" not in assemble_module("Room", cells)
-    assert assemble_module("Room", cells, with_twins=True).count("@variant") == 1
+    assert assemble_module("Room", cells, with_variants=True).count("@variant") == 1
 
 
 def test_cell_updates_are_kept_and_a_redefinition_after_use_is_rejected() -> None:

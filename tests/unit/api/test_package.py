@@ -22,7 +22,7 @@ def test_submodules_of_the_language_are_not_attributes_of_the_package() -> None:
         modelcheck.marks  # noqa: B018
 
 
-LIGHT = """
+LIST_MODULES_SCRIPT = """
 import sys
 from modelcheck.cli.main import run
 run({words})
@@ -33,7 +33,7 @@ FRONT_END = ("modelcheck.lang", "modelcheck.frontend", "modelcheck.passes", "llv
 
 @pytest.mark.parametrize("words", [["--help"], ["--version"], ["check", "--help"]])
 def test_help_and_version_import_no_heavy_modules(words: list[str]) -> None:
-    code = LIGHT.format(words=words)
+    code = LIST_MODULES_SCRIPT.format(words=words)
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     loaded = done.stdout.splitlines()[-1].split()
     assert not [each for each in loaded if each.startswith(FRONT_END)]

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 import pytest
-from support.sample_specs import write_room
+from support.sample_specs import write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.cli.param_types import DurationType, SizeType
@@ -46,7 +46,7 @@ def test_a_report_to_a_dash_goes_to_standard_output(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     monkeypatch.chdir(tmp_path)
     assert run([*words, "room.py", "--report", "json", "-o", "-"]) == 0
     assert json.loads(capsys.readouterr().out)["schema"] == "modelcheck/1"
@@ -56,7 +56,7 @@ def test_a_report_to_a_dash_goes_to_standard_output(
 def test_a_page_to_a_dash_goes_to_standard_output(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    write_room(tmp_path)
+    write_room_spec(tmp_path)
     monkeypatch.chdir(tmp_path)
     assert run(["doc", "room.py", "-o", "-"]) == 0
     assert capsys.readouterr().out.startswith("# One lamp at a time\n")

@@ -13,14 +13,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from support.certificates import certificate_of, obligations_of
-from support.oracles.cvc5_solver import answer_of_cvc5
+from support.certificates import all_obligations, build_test_certificate
+from support.oracles.cvc5_solver import solve_with_cvc5
 
 from modelcheck.cli.main import run
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
-from modelcheck.commands.proofs.recheck import recheck
+from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.semantics.results.certificate import (
     Certificate,
@@ -124,30 +124,30 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @cache
-def proved(spec: str = "stairs.py", *for_all: str) -> Certificate:
+def cached_certificate(spec: str = "stairs.py", *for_all: str) -> Certificate:
     """Return the cached certificate of an unmodified spec in the test folder."""
-    return proved_anew(spec, *for_all)
+    return fresh_certificate(spec, *for_all)
 
 
-def proved_anew(spec: str, *for_all: str) -> Certificate:
+def fresh_certificate(spec: str, *for_all: str) -> Certificate:
     """Prove the spec as it is now, and return its certificate."""
-    request = ProveRequest(spec, k=3, for_all=for_all, certified=True)
+    request = ProveRequest(spec, k=3, for_all=for_all, wants_certificate=True)
     (outcome,) = prove_all(request)
     assert not isinstance(outcome, RejectedSpec), outcome.error
     assert outcome.result.certificate is not None
     return outcome.result.certificate
 
 
-def written(certificate: Certificate) -> Path:
+def write_certificate_file(certificate: Certificate) -> Path:
     path = Path("proof.json")
     path.write_text(serialize_certificate(certificate), encoding="utf-8")
     return path
 
 
-def refused(certificate: Certificate, spec: str | None = None) -> str:
+def rejection_code(certificate: Certificate, spec: str | None = None) -> str:
     """Return the diagnostic code with which the recheck rejects `certificate`."""
     with pytest.raises(ConfigError) as raised:
-        recheck(written(certificate), spec, None)
+        recheck_certificate(write_certificate_file(certificate), spec, None)
     (diagnostic,) = raised.value.diagnostics
     assert diagnostic.message
     return diagnostic.code
@@ -155,9 +155,9 @@ def refused(certificate: Certificate, spec: str | None = None) -> str:
 
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
-    certificate = proved("stairs.py", *for_all)
-    outcome = recheck(written(certificate), None, None)
-    assert outcome.open is None
+    certificate = cached_certificate("stairs.py", *for_all)
+    outcome = recheck_certificate(write_certificate_file(certificate), None, None)
+    assert outcome.undecided is None
     assert outcome.certificate == certificate
     assert set(certificate.claims) == {
         "close",
@@ -172,7 +172,7 @@ def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
 
 
 def test_a_certificate_records_the_spec_assumptions_and_claims() -> None:
-    certificate = proved("stairs.py", "N")
+    certificate = cached_certificate("stairs.py", "N")
     assert certificate.spec == "stairs.py::Stairs"
     assert certificate.unknowns == ("N",)
     assert certificate.assumptions == (("some_stairs", "N >= 1"),)
@@ -205,18 +205,18 @@ def test_an_absolute_spec_path_is_reduced_to_the_file_name(
     elsewhere = folder / "elsewhere"
     elsewhere.mkdir()
     monkeypatch.chdir(elsewhere)
-    certificate = proved_anew(str(folder / "stairs.py"))
+    certificate = fresh_certificate(str(folder / "stairs.py"))
     assert certificate.spec == "stairs.py::Stairs"
-    path = written(certificate)
-    assert recheck(path, str(folder / "stairs.py"), None).open is None
+    path = write_certificate_file(certificate)
+    assert recheck_certificate(path, str(folder / "stairs.py"), None).undecided is None
     assert run(["prove", "--recheck", str(path)]) == 2
-    assert proved_anew("../stairs.py").spec == "../stairs.py::Stairs"
+    assert fresh_certificate("../stairs.py").spec == "../stairs.py::Stairs"
 
 
 def test_the_same_proofs_give_the_same_bytes() -> None:
-    texts = {serialize_certificate(proved_anew("stairs.py", "N"))}
-    assert proved_anew("steps.py").claims
-    texts.add(serialize_certificate(proved_anew("stairs.py", "N")))
+    texts = {serialize_certificate(fresh_certificate("stairs.py", "N"))}
+    assert fresh_certificate("steps.py").claims
+    texts.add(serialize_certificate(fresh_certificate("stairs.py", "N")))
     call = ["prove", "stairs.py", "--for-all", "N", "--certificate", "proof.json"]
     script = f"from modelcheck.cli.main import run; assert run({call}) == 0"
     for seed in ("1", "2"):
@@ -227,11 +227,11 @@ def test_the_same_proofs_give_the_same_bytes() -> None:
 
 
 def test_unproved_claims_are_listed() -> None:
-    certificate = proved("stairs.py::Ahead")
+    certificate = cached_certificate("stairs.py::Ahead")
     assert "together_or_one_apart" in certificate.not_proved
     assert "close" in certificate.not_proved
     assert "together_or_one_apart" not in certificate.claims
-    assert recheck(written(certificate), None, None).open is None
+    assert recheck_certificate(write_certificate_file(certificate), None, None).undecided is None
 
 
 def test_any_changed_byte_is_rejected() -> None:
@@ -282,16 +282,16 @@ def test_a_file_that_is_not_a_certificate_is_rejected(text: str) -> None:
 
 
 def test_a_certificate_of_another_spec_is_rejected() -> None:
-    certificate = proved()
-    assert refused(certificate, "steps.py") == "MC359"
-    assert refused(certificate, "stairs.py::Ahead") == "MC359"
+    certificate = cached_certificate()
+    assert rejection_code(certificate, "steps.py") == "MC359"
+    assert rejection_code(certificate, "stairs.py::Ahead") == "MC359"
 
 
 def test_a_certificate_of_a_modified_spec_is_rejected() -> None:
-    certificate = proved()
+    certificate = cached_certificate()
     Path("stairs.py").write_text(SPEC.replace("N: Final[int] = 4", "N: Final[int] = 5"), "utf-8")
-    assert refused(certificate) == "MC360"
-    assert refused(certificate, "stairs.py") == "MC360"
+    assert rejection_code(certificate) == "MC360"
+    assert rejection_code(certificate, "stairs.py") == "MC360"
 
 
 def _with_obligations(
@@ -326,11 +326,11 @@ def _forgeries(original: Certificate) -> dict[str, Certificate]:
 
 
 def test_a_tampered_certificate_with_a_valid_digest_is_rejected() -> None:
-    for name, forged in _forgeries(proved("stairs.py", "N")).items():
-        assert refused(forged) == "MC361", name
+    for name, forged in _forgeries(cached_certificate("stairs.py", "N")).items():
+        assert rejection_code(forged) == "MC361", name
 
 
-def _of_the_first_schema(certificate: Certificate) -> Certificate:
+def _as_version_1(certificate: Certificate) -> Certificate:
     *sizes, _ = certificate.sizes
     return replace(certificate, sizes=tuple(sizes), version=1)
 
@@ -339,51 +339,55 @@ def _of_the_first_schema(certificate: Certificate) -> Certificate:
 def test_a_version_1_certificate_is_checked_against_the_current_obligations(
     for_all: tuple[str, ...],
 ) -> None:
-    certificate = proved("stairs.py", *for_all)
-    path = written(_of_the_first_schema(certificate))
+    certificate = cached_certificate("stairs.py", *for_all)
+    path = write_certificate_file(_as_version_1(certificate))
     assert '"schema": "modelcheck/certificate/1"' in path.read_text(encoding="utf-8")
-    outcome = recheck(path, None, None)
-    assert outcome.open is None
-    assert outcome.answered == len(obligations_of(certificate))
+    outcome = recheck_certificate(path, None, None)
+    assert outcome.undecided is None
+    assert outcome.answered == len(all_obligations(certificate))
 
 
 def test_a_certificate_is_rejected_if_some_size_has_no_initial_state() -> None:
     text = SPEC.replace("self.second = 0\n", "self.second = 0\n        require(N < 6)\n", 1)
     Path("stairs.py").write_text(text, encoding="utf-8")
-    certificate = certificate_of("stairs.py", "N", made=[InductionProof(("close",), 1)])
-    assert refused(certificate) == "MC362"
-    assert refused(_of_the_first_schema(certificate)) == "MC362"
+    certificate = build_test_certificate(
+        "stairs.py", "N", inductions=[InductionProof(("close",), 1)]
+    )
+    assert rejection_code(certificate) == "MC362"
+    assert rejection_code(_as_version_1(certificate)) == "MC362"
 
 
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_a_certificate_of_a_false_claim_is_rejected(for_all: tuple[str, ...]) -> None:
-    certificate = certificate_of("stairs.py::Ahead", *for_all, made=[InductionProof(("close",), 1)])
-    assert refused(certificate) == "MC362"
-    answers = [answer_of_cvc5(each.smtlib) for each in obligations_of(certificate)[-2:]]
+    certificate = build_test_certificate(
+        "stairs.py::Ahead", *for_all, inductions=[InductionProof(("close",), 1)]
+    )
+    assert rejection_code(certificate) == "MC362"
+    answers = [solve_with_cvc5(each.smtlib) for each in all_obligations(certificate)[-2:]]
     assert answers == ["unsat", "sat"]
 
 
 def test_a_certificate_of_a_true_but_non_inductive_claim_is_rejected() -> None:
     alone = [InductionProof(("low_together",), 1)]
-    assert refused(certificate_of("stairs.py", made=alone)) == "MC362"
+    assert rejection_code(build_test_certificate("stairs.py", inductions=alone)) == "MC362"
     late = [*alone, InductionProof(("close",), 1)]
-    assert refused(certificate_of("stairs.py", made=late)) == "MC362"
-    in_order = certificate_of("stairs.py", made=late[::-1])
-    assert recheck(written(in_order), None, None).open is None
+    assert rejection_code(build_test_certificate("stairs.py", inductions=late)) == "MC362"
+    in_order = build_test_certificate("stairs.py", inductions=late[::-1])
+    assert recheck_certificate(write_certificate_file(in_order), None, None).undecided is None
 
 
 def test_a_k_induction_proof_has_an_obligation_for_each_base_case() -> None:
     proofs = [InductionProof(("close",), 1), InductionProof(("together_or_one_apart",), 3)]
-    certificate = certificate_of("stairs.py", made=proofs)
+    certificate = build_test_certificate("stairs.py", inductions=proofs)
     _, last = certificate.inductions
     assert [each.name for each in last.obligations] == ["start 0", "start 1", "start 2", "step"]
-    assert recheck(written(certificate), None, None).open is None
+    assert recheck_certificate(write_certificate_file(certificate), None, None).undecided is None
 
 
 def test_a_recheck_that_times_out_is_inconclusive() -> None:
-    path = written(proved())
-    outcome = recheck(path, None, 1e-9)
-    assert outcome.open is not None
+    path = write_certificate_file(cached_certificate())
+    outcome = recheck_certificate(path, None, 1e-9)
+    assert outcome.undecided is not None
     assert outcome.answered == 0
     assert outcome.claims == ()
     assert run(["prove", "--recheck", str(path), "--time", "0.000001"]) == 20
@@ -399,11 +403,11 @@ def test_an_unwritable_certificate_path_is_rejected_before_the_proof(
 
 
 def test_a_recheck_lists_the_claims_it_checked(capsys: pytest.CaptureFixture[str]) -> None:
-    path = written(proved())
+    path = write_certificate_file(cached_certificate())
     assert run(["prove", "--recheck", str(path)]) == 0
     lines = capsys.readouterr().out.splitlines()
     names = [line.split()[1] for line in lines if line.startswith("rechecked")]
-    assert names == [name for each in proved().inductions for name in each.claims]
+    assert names == [name for each in cached_certificate().inductions for name in each.claims]
     assert lines[-1].startswith("sum ")
 
 
@@ -411,7 +415,7 @@ def test_a_recheck_lists_the_claims_it_checked(capsys: pytest.CaptureFixture[str
     "options", [["-p", "N=3"], ["--k", "2"], ["--for-all", "N"], ["--certificate", "x"], ["--json"]]
 )
 def test_a_recheck_rejects_options_that_the_certificate_fixes(options: list[str]) -> None:
-    path = written(proved())
+    path = write_certificate_file(cached_certificate())
     assert run(["prove", "--recheck", str(path), *options]) == 2
 
 
@@ -422,17 +426,17 @@ def test_prove_without_a_spec_is_a_usage_error() -> None:
 def test_the_documented_script_exports_obligations_that_cvc5_confirms(folder: Path) -> None:
     page = (DOCS / "certificates.md").read_text(encoding="utf-8")
     (script,) = re.findall(r"^```python\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
-    written(proved("stairs.py", "N"))
+    write_certificate_file(cached_certificate("stairs.py", "N"))
     subprocess.run([sys.executable, "-c", script], check=True)
     paths = sorted(folder.glob("*.smt2"))
     assert len(paths) > 10
     for path in paths:
         _, answer, _ = path.name.split(".")
-        assert answer_of_cvc5(path.read_text(encoding="utf-8")) == answer
+        assert solve_with_cvc5(path.read_text(encoding="utf-8")) == answer
 
 
 def test_generating_obligations_can_be_cancelled() -> None:
-    certificate = proved()
+    certificate = cached_certificate()
     ticks = iter(range(3))
 
     def tick() -> None:
@@ -440,4 +444,4 @@ def test_generating_obligations_can_be_cancelled() -> None:
             raise CancelledError(Reason.TIME)
 
     with pytest.raises(CancelledError):
-        certificate_of("stairs.py", made=certificate.inductions, tick=tick)
+        build_test_certificate("stairs.py", inductions=certificate.inductions, tick=tick)

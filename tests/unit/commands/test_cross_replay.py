@@ -116,19 +116,19 @@ def test_the_claim_is_re_evaluated_on_an_allowed_trace(
     cross_replay: Callable[..., CrossReplay],
 ) -> None:
     result = cross_replay("Service", "one_at_a_time", TWO)
-    assert (result.attempted.refused, result.attempted.apart) == (None, None)
-    assert result.standing is ClaimStatus.BROKEN
-    assert cross_replay("Service", "one_at_a_time", TWO[:2]).standing is ClaimStatus.HOLDS
-    assert cross_replay("Service", "of_the_other", TWO).standing is ClaimStatus.UNKNOWN
+    assert (result.result.refused, result.result.divergence) == (None, None)
+    assert result.claim_status is ClaimStatus.VIOLATED
+    assert cross_replay("Service", "one_at_a_time", TWO[:2]).claim_status is ClaimStatus.HOLDS
+    assert cross_replay("Service", "of_the_other", TWO).claim_status is ClaimStatus.UNKNOWN
 
 
 def test_extra_fields_and_parameters_are_unconstrained(
     cross_replay: Callable[..., CrossReplay],
 ) -> None:
     result = cross_replay("Counting", "one_at_a_time", TWO)
-    assert result.attempted.refused is None
-    assert result.attempted.apart is None, "some guess leads to the state that was saved"
-    last = result.attempted.trace.steps[-1].state
+    assert result.result.refused is None
+    assert result.result.divergence is None, "some guess leads to the state that was saved"
+    last = result.result.trace.steps[-1].state
     assert last is not None
     assert last[1] in {2, 5}
 
@@ -137,10 +137,10 @@ def test_replay_continues_past_the_first_state_difference(
     cross_replay: Callable[..., CrossReplay],
 ) -> None:
     steps = [START, step("ask", "Client1", ["Client2"]), step("serve", "Client1", [])]
-    result = cross_replay("Service", "one_at_a_time", steps).attempted
+    result = cross_replay("Service", "one_at_a_time", steps).result
     assert result.refused is None
-    assert result.apart is not None
-    assert (result.apart.step, result.trace.depth) == (1, 2)
+    assert result.divergence is not None
+    assert (result.divergence.step, result.trace.depth) == (1, 2)
 
 
 @pytest.mark.parametrize(
@@ -155,9 +155,9 @@ def test_replay_stops_at_the_first_step_that_is_not_allowed(
     cross_replay: Callable[..., CrossReplay], last: dict[str, Any], why: type
 ) -> None:
     result = cross_replay("Service", "one_at_a_time", [*TWO[:2], last, *TWO])
-    assert result.attempted.refused is not None
-    assert (result.attempted.refused.step, type(result.attempted.refused.why)) == (2, why)
-    assert result.standing is None
+    assert result.result.refused is not None
+    assert (result.result.refused.step, type(result.result.refused.reason)) == (2, why)
+    assert result.claim_status is None
 
 
 @pytest.mark.parametrize(("name", "status"), [("Service", "BROKEN"), ("Fair", "HOLDS")])
@@ -166,9 +166,9 @@ def test_a_lasso_violates_a_claim_only_if_it_is_fair(
 ) -> None:
     lasso = [*TWO, step("serve", "Client2", ["Client1"])]
     result = cross_replay(name, "served", lasso, loop=1, binding={"c": "Client1"})
-    assert result.standing is ClaimStatus[status]
+    assert result.claim_status is ClaimStatus[status]
     assert (
-        cross_replay(name, "served", lasso, loop=2, binding={"c": "Client1"}).standing
+        cross_replay(name, "served", lasso, loop=2, binding={"c": "Client1"}).claim_status
         is ClaimStatus.HOLDS
     )
 

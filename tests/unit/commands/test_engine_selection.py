@@ -42,7 +42,7 @@ class Clock(Spec):
 """
 
 
-def clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
+def prepare_clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
     path = folder / "clock.py"
     text = SPEC.replace("START", str(start)).replace("CLAIM", str(claim))
     path.write_text(text, encoding="utf-8")
@@ -51,7 +51,7 @@ def clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
 
 def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
     assert native_unavailable_reason() is None
-    result = explore(clock(tmp_path), Options(), EngineOptions())
+    result = explore(prepare_clock(tmp_path), Options(), EngineOptions())
     assert (result.engine, result.note) == ("native", None)
 
 
@@ -61,7 +61,7 @@ def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
         ("sys.byteorder", "big", "the native engine needs a 64-bit little-endian processor"),
         ("sys.maxsize", 2**31 - 1, "the native engine needs a 64-bit little-endian processor"),
         (
-            "modelcheck.commands.common.engines._FOR_LLVM",
+            "modelcheck.commands.common.engines._LLVM_RESERVE_BYTES",
             1 << 62,
             "there is too little memory for LLVM",
         ),
@@ -70,10 +70,10 @@ def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
 def test_a_machine_that_cannot_compile_falls_back_to_the_python_engine(
     target: str, value: object, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    spec = clock(tmp_path)
+    spec = prepare_clock(tmp_path)
     monkeypatch.setattr(target, value)
     result = explore(spec, Options(), EngineOptions())
-    assert (result.engine, result.figures.distinct) == ("python", 4)
+    assert (result.engine, result.statistics.distinct) == ("python", 4)
     assert result.note == f"the python engine explores: {why}"
     for call in (
         lambda: explore(spec, Options(), EngineOptions(Engine.NATIVE)),
@@ -95,7 +95,7 @@ def test_an_initial_state_that_raises_is_reported_without_a_note(
     engine: Engine, tmp_path: Path
 ) -> None:
     # A note would only repeat the report.
-    result = explore(clock(tmp_path, start=7), Options(), EngineOptions(engine))
+    result = explore(prepare_clock(tmp_path, start=7), Options(), EngineOptions(engine))
     assert result.note is None
     assert [each.name for each in result.properties] == ["early", "evaluation"]
 
@@ -110,14 +110,14 @@ def test_an_interruption_before_the_search_is_a_result(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    spec = clock(tmp_path)
+    spec = prepare_clock(tmp_path)
 
     def failing_explore(*_: object) -> None:
         raise error
 
     monkeypatch.setattr(engines, "_explore_natively", failing_explore)
     result = explore(spec, Options(), EngineOptions())
-    assert (result.stopped, result.complete, result.figures.distinct) == (reason, False, 0)
+    assert (result.stopped, result.complete, result.statistics.distinct) == (reason, False, 0)
 
 
 # A trace of thousands of steps takes longer to replay than to find.
@@ -131,7 +131,7 @@ def test_an_interruption_during_replay_keeps_the_statistics(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    spec = clock(tmp_path, claim=3)
+    spec = prepare_clock(tmp_path, claim=3)
 
     def failing_replay(*_: object) -> None:
         raise error
@@ -141,7 +141,7 @@ def test_an_interruption_during_replay_keeps_the_statistics(
     )
     result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)
-    assert result.figures.distinct == 4
+    assert result.statistics.distinct == 4
     assert [(each.name, each.verdict) for each in result.properties] == [
         ("early", Inconclusive(reason))
     ]

@@ -29,34 +29,34 @@ from modelcheck.semantics.results.verdict import (
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.exit_codes import ExitCode
 
-RUN = Trace((Step(None, (), (), ()),))
-FINE = Result(
+TRACE = Trace((Step(None, (), (), ()),))
+HOLDING = Result(
     method=Method.EXHAUSTIVE,
-    figures=Statistics(1, 1, 0),
+    statistics=Statistics(1, 1, 0),
     complete=True,
     stopped=None,
     properties=(
         PropertyResult("safe", ClaimKind.INVARIANT, Holds(Completeness(Method.EXHAUSTIVE, None))),
     ),
-    covers=(CoverResult("seen", RUN, ()),),
+    covers=(CoverResult("seen", TRACE, ()),),
     actions=(),
     assumptions=(),
 )
 
 
-def broken(*violations: tuple[str, ClaimKind]) -> Result:
-    properties = (PropertyResult(name, kind, Violated(RUN, ())) for name, kind in violations)
-    return replace(FINE, properties=tuple(properties))
+def violating(*violations: tuple[str, ClaimKind]) -> Result:
+    properties = (PropertyResult(name, kind, Violated(TRACE, ())) for name, kind in violations)
+    return replace(HOLDING, properties=tuple(properties))
 
 
-def ended_early(reason: Reason, result: Result = FINE) -> Result:
+def ended_early(reason: Reason, result: Result = HOLDING) -> Result:
     return replace(result, complete=False, stopped=reason)
 
 
 SAFE = ("safe", ClaimKind.INVARIANT)
 STEP = ("step", ClaimKind.STEP_INVARIANT)
-STUCK = ("deadlock", ClaimKind.DEADLOCK)
-RAISED = ("evaluation", ClaimKind.EVALUATION)
+DEADLOCK = ("deadlock", ClaimKind.DEADLOCK)
+EVALUATION = ("evaluation", ClaimKind.EVALUATION)
 
 
 @pytest.mark.parametrize(
@@ -64,24 +64,24 @@ RAISED = ("evaluation", ClaimKind.EVALUATION)
     [
         ((SAFE,), 12),
         ((STEP,), 12),
-        ((STUCK,), 11),
-        ((RAISED,), 75),
-        ((STUCK, SAFE), 12),
-        ((SAFE, STUCK, RAISED), 75),
+        ((DEADLOCK,), 11),
+        ((EVALUATION,), 75),
+        ((DEADLOCK, SAFE), 12),
+        ((SAFE, DEADLOCK, EVALUATION), 75),
     ],
 )
 def test_the_most_severe_violation_determines_the_exit_code(
     violations: tuple[tuple[str, ClaimKind], ...], code: int
 ) -> None:
-    assert spec_status(broken(*violations)) == (OverallVerdict.VIOLATED, None, code)
+    assert spec_status(violating(*violations)) == (OverallVerdict.VIOLATED, None, code)
 
 
 def test_a_result_that_holds_exits_with_zero() -> None:
-    assert spec_status(FINE) == (OverallVerdict.HOLDS, None, 0)
+    assert spec_status(HOLDING) == (OverallVerdict.HOLDS, None, 0)
 
 
 def test_an_unreached_cover_is_named_and_the_claims_still_hold() -> None:
-    result = replace(FINE, covers=(CoverResult("seen", None, ()), CoverResult("met", None, ())))
+    result = replace(HOLDING, covers=(CoverResult("seen", None, ()), CoverResult("met", None, ())))
     assert spec_status(result) == (OverallVerdict.HOLDS, "unreached cover: seen, met", 14)
 
 
@@ -100,24 +100,24 @@ def test_a_false_assumption_has_a_code_of_its_own() -> None:
 
 def test_an_inconclusive_claim_makes_the_result_inconclusive() -> None:
     open_ = PropertyResult("safe", ClaimKind.INVARIANT, Inconclusive(Reason.CONSTRAINT))
-    assert spec_status(replace(FINE, properties=(open_,))).reason == "constraint"
+    assert spec_status(replace(HOLDING, properties=(open_,))).reason == "constraint"
 
 
 @pytest.mark.parametrize(
     ("breaks", "result", "code"),
     [
-        (("safe",), broken(SAFE), 0),
-        (("deadlock",), broken(STUCK), 0),
-        (("safe",), FINE, 14),
-        (("safe",), broken(SAFE, STUCK), 14),
-        (("safe", "step"), broken(SAFE), 14),
+        (("safe",), violating(SAFE), 0),
+        (("deadlock",), violating(DEADLOCK), 0),
+        (("safe",), HOLDING, 14),
+        (("safe",), violating(SAFE, DEADLOCK), 14),
+        (("safe", "step"), violating(SAFE), 14),
         (("safe",), ended_early(Reason.TIME), 20),
-        (("safe", "step"), ended_early(Reason.TIME, broken(SAFE)), 20),
-        (("safe",), ended_early(Reason.TIME, broken(STUCK)), 14),
-        (("safe",), replace(broken(SAFE), covers=(CoverResult("seen", None, ()),)), 0),
-        ((), FINE, 0),
-        ((), broken(SAFE), 14),
-        ((), replace(FINE, covers=(CoverResult("seen", None, ()),)), 14),
+        (("safe", "step"), ended_early(Reason.TIME, violating(SAFE)), 20),
+        (("safe",), ended_early(Reason.TIME, violating(DEADLOCK)), 14),
+        (("safe",), replace(violating(SAFE), covers=(CoverResult("seen", None, ()),)), 0),
+        ((), HOLDING, 0),
+        ((), violating(SAFE), 14),
+        ((), replace(HOLDING, covers=(CoverResult("seen", None, ()),)), 14),
     ],
 )
 def test_a_variant_must_violate_exactly_the_claims_it_declares(
@@ -129,10 +129,10 @@ def test_a_variant_must_violate_exactly_the_claims_it_declares(
 @pytest.mark.parametrize(
     ("breaks", "result", "code"),
     [
-        (("safe",), broken(SAFE, STEP), 0),
-        (("safe",), broken(STEP), 14),
-        (("step",), broken(STEP), 0),
-        (("safe", "step"), broken(SAFE), 14),
+        (("safe",), violating(SAFE, STEP), 0),
+        (("safe",), violating(STEP), 14),
+        (("step",), violating(STEP), 0),
+        (("safe", "step"), violating(SAFE), 14),
     ],
 )
 def test_a_variant_may_violate_a_lemma_and_must_if_it_declares_it(
@@ -145,10 +145,10 @@ def test_a_variant_may_violate_a_lemma_and_must_if_it_declares_it(
 @pytest.mark.parametrize(
     ("result", "reason"),
     [
-        (FINE, "does not break safe, step"),
-        (broken(SAFE), "does not break step"),
-        (broken(SAFE, STUCK), "breaks deadlock, undeclared; does not break step"),
-        (ended_early(Reason.TIME, broken(STUCK)), "breaks deadlock, undeclared"),
+        (HOLDING, "does not break safe, step"),
+        (violating(SAFE), "does not break step"),
+        (violating(SAFE, DEADLOCK), "breaks deadlock, undeclared; does not break step"),
+        (ended_early(Reason.TIME, violating(DEADLOCK)), "breaks deadlock, undeclared"),
     ],
 )
 def test_the_reason_names_only_the_deviations_from_the_declaration(

@@ -14,12 +14,17 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.symbolic.induction.k_induction import Goal, Proof, ProofContext, prove
+from modelcheck.symbolic.induction.k_induction import (
+    Goal,
+    ProofContext,
+    ProofResult,
+    prove_by_induction,
+)
 from modelcheck.symbolic.smt.cancellation import CancelledError
 
 pytestmark = pytest.mark.slow
 
-_AS_CTYPES_SAYS_IT = "argument 1: KeyboardInterrupt: "
+_CTYPES_INTERRUPT_MESSAGE = "argument 1: KeyboardInterrupt: "
 ALL_N = Path(__file__).parents[3] / "specs" / "all_n"
 
 STARTS = """\
@@ -55,7 +60,7 @@ class Halves(Spec):
 """
 
 
-def proved(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object]:
+def prove_verdicts(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object]:
     """Return the verdict of each claim."""
     (outcome,) = prove_all(ProveRequest(spec, for_all=for_all))
     assert not isinstance(outcome, RejectedSpec), outcome.error
@@ -63,29 +68,29 @@ def proved(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object]:
     return {each.name: each.verdict for each in outcome.result.properties}
 
 
-def written(folder: Path, text: str) -> str:
+def write_spec_file(folder: Path, text: str) -> str:
     path = folder / "spec.py"
     path.write_text(text, encoding="utf-8")
     return str(path)
 
 
 def test_a_false_assumption_of_a_variant_proves_nothing() -> None:
-    verdicts = proved(f"{ALL_N / 'bracha.py'}::ThreeProcesses")
+    verdicts = prove_verdicts(f"{ALL_N / 'bracha.py'}::ThreeProcesses")
     assert not isinstance(verdicts["totality_when_quiet"], Holds)
     assert not isinstance(verdicts["validity_when_quiet"], Holds)
 
 
 def test_an_init_that_raises_is_an_evaluation_error(tmp_path: Path) -> None:
-    spec = written(tmp_path, STARTS.format(guard="10 // self.x >= 0"))
+    spec = write_spec_file(tmp_path, STARTS.format(guard="10 // self.x >= 0"))
     for for_all in ((), ("M",)):
-        verdict = proved(spec, for_all)[ClaimKind.EVALUATION.value]
+        verdict = prove_verdicts(spec, for_all)[ClaimKind.EVALUATION.value]
         assert isinstance(verdict, Violated)
         assert "ZeroDivisionError" in str(verdict.trace.steps[0].error)
 
 
 def test_a_spec_without_an_initial_state_is_an_evaluation_error(tmp_path: Path) -> None:
-    spec = written(tmp_path, STARTS.format(guard="self.x > M"))
-    verdict = proved(spec)[ClaimKind.EVALUATION.value]
+    spec = write_spec_file(tmp_path, STARTS.format(guard="self.x > M"))
+    verdict = prove_verdicts(spec)[ClaimKind.EVALUATION.value]
     assert isinstance(verdict, Violated)
     assert "no initial state" in str(verdict.trace.steps[0].error)
 
@@ -95,7 +100,7 @@ def test_an_init_that_is_disabled_before_it_sets_its_fields_is_an_evaluation_err
 ) -> None:
     # The unset fields must not cause an internal error.
     text = STARTS.replace("self.x = oneof(range(0, M + 1))", "require(1 > 2)\n        self.x = 0")
-    verdicts = proved(written(tmp_path, text.format(guard="True")))
+    verdicts = prove_verdicts(write_spec_file(tmp_path, text.format(guard="True")))
     assert isinstance(verdicts[ClaimKind.EVALUATION.value], Violated)
     assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
 
@@ -118,8 +123,8 @@ def test_every_size_must_be_proved_to_have_an_initial_state(
     tmp_path: Path, guard: str, *, always: bool
 ) -> None:
     # With the guard `M < 6`, M = 6 has no initial state, so nothing may be proved for all M.
-    spec = written(tmp_path, STARTS.format(guard=guard))
-    verdicts = proved(spec, ("M",))
+    spec = write_spec_file(tmp_path, STARTS.format(guard=guard))
+    verdicts = prove_verdicts(spec, ("M",))
     if always:
         assert all(isinstance(each, Holds) for each in verdicts.values())
         return
@@ -132,7 +137,7 @@ def test_every_size_must_be_proved_to_have_an_initial_state(
 def test_a_size_without_an_initial_state_is_detected_when_one_claim_is_selected(
     tmp_path: Path,
 ) -> None:
-    spec = written(tmp_path, STARTS.format(guard="M < 6"))
+    spec = write_spec_file(tmp_path, STARTS.format(guard="M < 6"))
     (outcome,) = prove_all(ProveRequest(spec, for_all=("M",), properties=("small",)))
     assert isinstance(outcome, Outcome)
     assert outcome.exit_code == ExitCode.EVALUATION
@@ -143,11 +148,11 @@ def test_a_size_without_an_initial_state_is_detected_when_one_claim_is_selected(
 def test_a_claim_that_raises_in_some_state_is_an_evaluation_error(tmp_path: Path) -> None:
     text = STARTS.format(guard="True").replace("self.x <= M", "8 // (self.x - 2) < 9")
     for for_all in ((), ("M",)):
-        verdicts = proved(written(tmp_path, text), for_all)
+        verdicts = prove_verdicts(write_spec_file(tmp_path, text), for_all)
         assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
         violation = verdicts[ClaimKind.EVALUATION.value]
         assert isinstance(violation, Violated)
-        assert violation.raiser == "small"
+        assert violation.raising_claim == "small"
 
 
 RING = """\
@@ -188,14 +193,14 @@ class Ring(Spec):
 
 def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(tmp_path: Path) -> None:
     # The counterexample is longer than k, so z3 does not find it.
-    (outcome,) = prove_all(ProveRequest(written(tmp_path, RING), k=2))
+    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, RING), k=2))
     assert isinstance(outcome, Outcome)
     verdicts = {each.name: each.verdict for each in outcome.result.properties}
     violation = verdicts["never_at_seven"]
     assert isinstance(violation, Violated)
     assert violation.trace.depth == 7
     assert verdicts["together"] == Inconclusive(Reason.INDUCTION)
-    obstacles = {each.name: each.obstacle for each in outcome.result.proofs}
+    obstacles = {each.name: each.counterexample_to_induction for each in outcome.result.proofs}
     assert obstacles["together"] is not None
     assert obstacles["together"].is_reachable is False
     assert outcome.exit_code == ExitCode.SAFETY
@@ -204,11 +209,13 @@ def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(tmp_
 def test_the_counterexample_to_induction_of_evaluation_is_the_step_that_raises(
     tmp_path: Path,
 ) -> None:
-    (outcome,) = prove_all(ProveRequest(written(tmp_path, RING), k=1, properties=("evaluation",)))
+    (outcome,) = prove_all(
+        ProveRequest(write_spec_file(tmp_path, RING), k=1, properties=("evaluation",))
+    )
     assert isinstance(outcome, Outcome)
     (claim,) = outcome.result.proofs
-    assert claim.obstacle is not None
-    before, step = claim.obstacle.trace.steps
+    assert claim.counterexample_to_induction is not None
+    before, step = claim.counterexample_to_induction.trace.steps
     assert step.action == "divide"
     assert "ZeroDivisionError" in str(step.error)
     assert before.state is not None
@@ -224,7 +231,7 @@ def test_the_explicit_search_finds_a_counterexample_if_encoding_times_out(
         raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", time_out)
-    verdicts = proved(written(tmp_path, RING))
+    verdicts = prove_verdicts(write_spec_file(tmp_path, RING))
     assert isinstance(verdicts["never_at_seven"], Violated)
     assert verdicts["together"] == Inconclusive(Reason.TIME)
 
@@ -236,8 +243,8 @@ def test_a_certificate_that_times_out_makes_the_result_inconclusive(
         raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.build_certificate", time_out)
-    spec = written(tmp_path, STARTS.format(guard="True"))
-    (outcome,) = prove_all(ProveRequest(spec, certified=True))
+    spec = write_spec_file(tmp_path, STARTS.format(guard="True"))
+    (outcome,) = prove_all(ProveRequest(spec, wants_certificate=True))
     assert isinstance(outcome, Outcome)
     assert outcome.result.note is not None
     assert outcome.exit_code == ExitCode.INCONCLUSIVE
@@ -247,10 +254,12 @@ def test_an_assumption_is_needed_even_if_only_out_of_bounds_traces_violate_the_c
     tmp_path: Path,
 ) -> None:
     text = STARTS.format(guard=True).replace("oneof(range(0, M + 1))", "0").replace(">= 2", ">= 0")
-    (outcome,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
+    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, text), for_all=("M",)))
     assert isinstance(outcome, Outcome)
-    (needed,) = next(each.needs for each in outcome.result.proofs if each.name == "small")
-    assert (needed.is_needed, needed.shown_by) == (True, None)
+    (needed,) = next(
+        each.assumption_necessity for each in outcome.result.proofs if each.name == "small"
+    )
+    assert (needed.is_needed, needed.counterexample) == (True, None)
 
 
 def test_a_longer_trace_shows_the_need_for_an_assumption_if_shorter_ones_go_out_of_bounds(
@@ -263,10 +272,12 @@ def test_a_longer_trace_shows_the_need_for_an_assumption_if_shorter_ones_go_out_
     )
     text = text.replace("self.x > 1", "self.x < M").replace("self.x -= 1", "self.x += 1")
     text = text.replace("self.x <= M", "self.x <= M and (M >= 5 or self.x < 4)")
-    (outcome,) = prove_all(ProveRequest(written(tmp_path, text), for_all=("M",)))
+    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, text), for_all=("M",)))
     assert isinstance(outcome, Outcome)
-    (needed,) = next(each.needs for each in outcome.result.proofs if each.name == "small")
-    assert needed.shown_by is not None
+    (needed,) = next(
+        each.assumption_necessity for each in outcome.result.proofs if each.name == "small"
+    )
+    assert needed.counterexample is not None
 
 
 def test_ctrl_c_in_a_z3_call_ends_a_proof_with_partial_results(
@@ -274,14 +285,14 @@ def test_ctrl_c_in_a_z3_call_ends_a_proof_with_partial_results(
 ) -> None:
     goal_names: list[str] = []
 
-    def interrupted(theory: ProofContext, goal: Goal, k: int) -> Proof:
+    def interrupted(theory: ProofContext, goal: Goal, k: int) -> ProofResult:
         goal_names.append(goal.name)
         if len(goal_names) > 1:
-            raise ArgumentError(_AS_CTYPES_SAYS_IT)
-        return prove(theory, goal, k)
+            raise ArgumentError(_CTYPES_INTERRUPT_MESSAGE)
+        return prove_by_induction(theory, goal, k)
 
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.prove", interrupted)
-    verdicts = proved(str(ALL_N / "majority_vote.py"))
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.prove_by_induction", interrupted)
+    verdicts = prove_verdicts(str(ALL_N / "majority_vote.py"))
     assert isinstance(verdicts[goal_names[0]], Holds)
     assert Inconclusive(Reason.INTERRUPTED) in verdicts.values()
 
@@ -290,8 +301,8 @@ def test_ctrl_c_in_a_z3_call_during_encoding_is_raised_as_keyboard_interrupt(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def interrupted(*_: object) -> None:
-        raise ArgumentError(_AS_CTYPES_SAYS_IT)
+        raise ArgumentError(_CTYPES_INTERRUPT_MESSAGE)
 
     monkeypatch.setattr("modelcheck.commands.proofs.prove.encode_spec", interrupted)
     with pytest.raises(KeyboardInterrupt):
-        proved(str(ALL_N / "majority_vote.py"))
+        prove_verdicts(str(ALL_N / "majority_vote.py"))

@@ -40,15 +40,15 @@ MAJORITY: Final = len(Process) // 2 + 1
 """
 
 
-def proved(folder: Path, text: str, *names: str) -> frozenset[str]:
+def proved_claims(folder: Path, text: str, *names: str) -> frozenset[str]:
     """Return the claims that are proved for all values of the parameters `names`."""
     path = folder / "sized.py"
     path.write_text(f"{HEAD}\n{text}", encoding="utf-8")
     target = Target(path, "Sized")
     file, (cls,) = load_target(target, ())
     return ParameterizedProver(
-        prepare_spec(target, (), file, cls), file, names, Deadline.of(20)
-    ).proved()
+        prepare_spec(target, (), file, cls), file, names, Deadline.after(20)
+    ).proved_names()
 
 
 def test_a_key_out_of_bounds_at_larger_sizes_is_an_error(tmp_path: Path) -> None:
@@ -64,7 +64,7 @@ class Sized(Spec):
     def set(self) -> None:
         self.slots[0] = True
 """
-    assert "evaluation" not in proved(tmp_path, text, "Process")
+    assert "evaluation" not in proved_claims(tmp_path, text, "Process")
 
 
 def test_similar_sets_over_two_sorts_may_differ_in_size(tmp_path: Path) -> None:
@@ -91,7 +91,7 @@ class Sized(Spec):
     def as_many_as_itself(self) -> bool:
         return len({p for p in Process if self.on}) == len({q for q in Process if self.on})
 """
-    claims = proved(tmp_path, text, "Process", "Thing")
+    claims = proved_claims(tmp_path, text, "Process", "Thing")
     assert claims == {"as_many_as_itself", "evaluation"}
 
 
@@ -113,7 +113,7 @@ class Sized(Spec):
         self.count += 1
 """
     with pytest.raises(ConfigError) as raised:
-        proved(tmp_path, text, "Process", "N")
+        proved_claims(tmp_path, text, "Process", "N")
     assert {each.code for each in raised.value.diagnostics} == {code}
 
 
@@ -139,7 +139,7 @@ class Sized(Spec):
         return len(self.seen) == 0
 """
     with pytest.raises(ConfigError) as raised:
-        proved(tmp_path, text, "Process")
+        proved_claims(tmp_path, text, "Process")
     assert [each.code for each in raised.value.diagnostics] == ["MC355"]
 
 
@@ -166,7 +166,7 @@ def test_a_claim_that_raises_at_larger_sizes_is_an_evaluation_error(
     def asked(self) -> bool:
         return len(self.seen) < 3 or the(self.seen) in self.seen
 """
-    assert proved(tmp_path, text, "Process") == set()
+    assert proved_claims(tmp_path, text, "Process") == set()
 
 
 @pytest.mark.parametrize(
@@ -186,7 +186,7 @@ def test_an_unencodable_condition_is_abstracted_when_checking_only_for_errors(
     def seen_there(self) -> bool:
         return {condition}
 """
-    assert proved(tmp_path, text, "Process") == expected
+    assert proved_claims(tmp_path, text, "Process") == expected
 
 
 def test_a_guarded_partial_operation_is_proved_not_to_raise(tmp_path: Path) -> None:
@@ -195,7 +195,7 @@ def test_a_guarded_partial_operation_is_proved_not_to_raise(tmp_path: Path) -> N
     def asked(self) -> bool:
         return len(self.seen) != 1 or the(self.seen) in self.seen
 """
-    assert proved(tmp_path, text, "Process") == {"asked", "evaluation"}
+    assert proved_claims(tmp_path, text, "Process") == {"asked", "evaluation"}
 
 
 FEW: Final = """
@@ -244,7 +244,7 @@ MOST: Final = len(Process)
         return few(len(self.seen))
 """
     with pytest.raises(ConfigError) as raised:
-        proved(tmp_path, text, "Process")
+        proved_claims(tmp_path, text, "Process")
     assert [each.code for each in raised.value.diagnostics] == ["MC346"]
 
 
@@ -277,18 +277,18 @@ def test_a_component_argument_is_the_constant_of_the_spec(tmp_path: Path) -> Non
     def few(self) -> bool:
         return len(self.bag.held) <= 2
 """
-    assert proved(tmp_path, text, "Process") == {"within", "evaluation"}
+    assert proved_claims(tmp_path, text, "Process") == {"within", "evaluation"}
 
 
 def test_an_argument_of_a_nested_component_is_the_constant_of_its_own_file(tmp_path: Path) -> None:
     (tmp_path / "fewer.py").write_text(FEW, encoding="utf-8")
     with pytest.raises(ConfigError) as raised:
-        proved(tmp_path, BAGGED.format(made="Small", given=""), "Process")
+        proved_claims(tmp_path, BAGGED.format(made="Small", given=""), "Process")
     assert [each.code for each in raised.value.diagnostics] == ["MC346"]
 
 
 def test_a_sort_named_int_is_rejected(tmp_path: Path) -> None:
     text = f"class Int(Symmetric, size=2): ...\n{SEEN.replace('Process', 'Int')}"
     with pytest.raises(ConfigError) as raised:
-        proved(tmp_path, text, "Int")
+        proved_claims(tmp_path, text, "Int")
     assert [each.code for each in raised.value.diagnostics] == ["MC356"]

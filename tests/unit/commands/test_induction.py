@@ -40,11 +40,11 @@ class Counter(Spec):
 """
 
 
-def claim(name: str, condition: str, decorator: str = "invariant") -> str:
+def claim_source(name: str, condition: str, decorator: str = "invariant") -> str:
     return f"    @{decorator}\n    def {name}(self) -> bool:\n        return {condition}\n\n"
 
 
-def proved(
+def prove_counter(
     folder: Path, go: str, claims: str, k: int = 3, properties: tuple[str, ...] = ()
 ) -> Outcome:
     path = folder / "spec.py"
@@ -66,7 +66,7 @@ TWICE = "self.x, self.y = (self.x + 2) % 8, self.x % 2"
 
 
 def test_an_inductive_claim_is_proved_with_k_1(tmp_path: Path) -> None:
-    outcome = proved(tmp_path, TWICE, claim("even", "self.x % 2 == 0"))
+    outcome = prove_counter(tmp_path, TWICE, claim_source("even", "self.x % 2 == 0"))
     assert isinstance(verdict_of(outcome, "even"), Holds)
     assert proof_of(outcome, "even").k == 1
 
@@ -77,18 +77,18 @@ LATER = "self.x = oneof((self.x, self.y))"
 
 def test_a_2_inductive_claim_is_not_proved_with_k_1(tmp_path: Path) -> None:
     go = "self.x, self.y = self.y, 0"
-    low = claim("low", "self.x == 0")
-    one = proved(tmp_path, go, low, k=1)
+    low = claim_source("low", "self.x == 0")
+    one = prove_counter(tmp_path, go, low, k=1)
     assert verdict_of(one, "low") == Inconclusive(Reason.INDUCTION)
-    two = proved(tmp_path, go, low, k=3)
+    two = prove_counter(tmp_path, go, low, k=3)
     assert isinstance(verdict_of(two, "low"), Holds)
     assert proof_of(two, "low").k == 2
 
 
 def test_a_counterexample_to_induction_is_one_unreachable_step(tmp_path: Path) -> None:
-    outcome = proved(tmp_path, LATER, claim("low", "self.x != 5"))
+    outcome = prove_counter(tmp_path, LATER, claim_source("low", "self.x != 5"))
     assert verdict_of(outcome, "low") == Inconclusive(Reason.INDUCTION)
-    obstacle = proof_of(outcome, "low").obstacle
+    obstacle = proof_of(outcome, "low").counterexample_to_induction
     assert obstacle is not None
     assert obstacle.is_reachable is False
     before, after = obstacle.trace.steps
@@ -102,15 +102,15 @@ def test_a_counterexample_to_induction_is_one_unreachable_step(tmp_path: Path) -
 def test_a_lemma_that_excludes_the_counterexample_to_induction_proves_the_claim(
     tmp_path: Path,
 ) -> None:
-    lemma = claim("nothing", "self.y == 0", "invariant(lemma=True)")
-    outcome = proved(tmp_path, LATER, claim("low", "self.x != 5") + lemma)
+    lemma = claim_source("nothing", "self.y == 0", "invariant(lemma=True)")
+    outcome = prove_counter(tmp_path, LATER, claim_source("low", "self.x != 5") + lemma)
     assert outcome.exit_code == 0
     assert proof_of(outcome, "low").lemmas == ("nothing",)
 
 
 def test_a_true_but_non_inductive_lemma_is_not_used(tmp_path: Path) -> None:
-    lemma = claim("not_seven", "self.x != 7", "invariant(lemma=True)")
-    outcome = proved(tmp_path, LATER, claim("same", "self.y < 10") + lemma)
+    lemma = claim_source("not_seven", "self.x != 7", "invariant(lemma=True)")
+    outcome = prove_counter(tmp_path, LATER, claim_source("same", "self.y < 10") + lemma)
     assert isinstance(verdict_of(outcome, "same"), Holds)
     assert verdict_of(outcome, "not_seven") == Inconclusive(Reason.INDUCTION)
     assert "not_seven" not in proof_of(outcome, "same").lemmas
@@ -118,18 +118,20 @@ def test_a_true_but_non_inductive_lemma_is_not_used(tmp_path: Path) -> None:
 
 
 def test_mutually_inductive_lemmas_are_proved_together(tmp_path: Path) -> None:
-    lemmas = claim("first", "self.x == 0", "invariant(lemma=True)")
-    lemmas += claim("second", "self.y == 0", "invariant(lemma=True)")
+    lemmas = claim_source("first", "self.x == 0", "invariant(lemma=True)")
+    lemmas += claim_source("second", "self.y == 0", "invariant(lemma=True)")
     go = "self.x, self.y = self.y, self.x"
-    outcome = proved(tmp_path, go, claim("both", "self.x + self.y == 0") + lemmas, k=1)
+    outcome = prove_counter(
+        tmp_path, go, claim_source("both", "self.x + self.y == 0") + lemmas, k=1
+    )
     assert outcome.exit_code == 0
     assert proof_of(outcome, "first").lemmas == ("second",)
 
 
 def test_a_false_lemma_is_violated_and_not_used(tmp_path: Path) -> None:
-    lemma = claim("few", "self.x < 3", "invariant(lemma=True)")
+    lemma = claim_source("few", "self.x < 3", "invariant(lemma=True)")
     go = "self.x = min(self.x + 1, 6)"
-    outcome = proved(tmp_path, go, claim("low", "self.x <= 6") + lemma)
+    outcome = prove_counter(tmp_path, go, claim_source("low", "self.x <= 6") + lemma)
     violation = verdict_of(outcome, "few")
     assert isinstance(violation, Violated)
     assert violation.trace.depth == 3
@@ -139,9 +141,9 @@ def test_a_false_lemma_is_violated_and_not_used(tmp_path: Path) -> None:
 
 
 def test_step_invariants_are_proved_and_refuted(tmp_path: Path) -> None:
-    grows = claim("grows", "self.x >= old(self).x", "step_invariant")
-    small = claim("small", "self.x <= old(self).x", "step_invariant")
-    outcome = proved(tmp_path, "self.x = min(self.x + 1, 6)", grows + small)
+    grows = claim_source("grows", "self.x >= old(self).x", "step_invariant")
+    small = claim_source("small", "self.x <= old(self).x", "step_invariant")
+    outcome = prove_counter(tmp_path, "self.x = min(self.x + 1, 6)", grows + small)
     assert isinstance(verdict_of(outcome, "grows"), Holds)
     violation = verdict_of(outcome, "small")
     assert isinstance(violation, Violated)
@@ -151,14 +153,16 @@ def test_step_invariants_are_proved_and_refuted(tmp_path: Path) -> None:
 def test_a_claim_with_a_counterexample_longer_than_k_is_violated(
     tmp_path: Path,
 ) -> None:
-    outcome = proved(tmp_path, "self.x = min(self.x + 1, 8)", claim("low", "self.x < 8"), k=1)
+    outcome = prove_counter(
+        tmp_path, "self.x = min(self.x + 1, 8)", claim_source("low", "self.x < 8"), k=1
+    )
     violation = verdict_of(outcome, "low")
     assert isinstance(violation, Violated)
     assert violation.trace.depth == 8
 
 
 def test_an_out_of_bounds_value_violates_evaluation(tmp_path: Path) -> None:
-    outcome = proved(tmp_path, "self.x += 1", claim("any", "True"))
+    outcome = prove_counter(tmp_path, "self.x += 1", claim_source("any", "True"))
     violation = verdict_of(outcome, "evaluation")
     assert isinstance(violation, Violated)
     assert violation.trace.depth == 10
@@ -166,17 +170,19 @@ def test_an_out_of_bounds_value_violates_evaluation(tmp_path: Path) -> None:
 
 
 def test_induction_ignores_constraints(tmp_path: Path) -> None:
-    constraint = claim("short", "self.x < 5", "constraint")
-    outcome = proved(
-        tmp_path, "self.x = min(self.x + 1, 9)", claim("low", "self.x < 7") + constraint
+    constraint = claim_source("short", "self.x < 5", "constraint")
+    outcome = prove_counter(
+        tmp_path, "self.x = min(self.x + 1, 9)", claim_source("low", "self.x < 7") + constraint
     )
     assert isinstance(verdict_of(outcome, "low"), Inconclusive)
-    true = proved(tmp_path, "self.x = min(self.x + 1, 6)", claim("low", "self.x < 7") + constraint)
+    true = prove_counter(
+        tmp_path, "self.x = min(self.x + 1, 6)", claim_source("low", "self.x < 7") + constraint
+    )
     assert isinstance(verdict_of(true, "low"), Holds)
 
 
 def test_claims_are_inconclusive_without_an_initial_state(tmp_path: Path) -> None:
-    text = COUNTER.format(go="self.x = 0", claims=claim("low", "self.x < 3"))
+    text = COUNTER.format(go="self.x = 0", claims=claim_source("low", "self.x < 3"))
     path = tmp_path / "spec.py"
     path.write_text(
         text.replace("self.y = 0", "self.y = 0\n        require(self.x > 0)", 1), encoding="utf-8"
@@ -187,21 +193,23 @@ def test_claims_are_inconclusive_without_an_initial_state(tmp_path: Path) -> Non
 
 
 def test_only_the_selected_property_is_reported(tmp_path: Path) -> None:
-    claims = claim("low", "self.x <= 6") + claim("lower", "self.y == 0")
-    outcome = proved(tmp_path, "self.x = min(self.x + 1, 6)", claims, properties=("low",))
+    claims = claim_source("low", "self.x <= 6") + claim_source("lower", "self.y == 0")
+    outcome = prove_counter(tmp_path, "self.x = min(self.x + 1, 6)", claims, properties=("low",))
     assert [each.name for each in outcome.result.properties] == ["low"]
     assert [each.name for each in outcome.result.proofs] == ["low"]
 
 
 def test_an_unselected_claim_is_still_used_as_a_lemma(tmp_path: Path) -> None:
-    claims = claim("low", "self.x != 5") + claim("nothing", "self.y == 0")
-    outcome = proved(tmp_path, LATER, claims, properties=("low",))
+    claims = claim_source("low", "self.x != 5") + claim_source("nothing", "self.y == 0")
+    outcome = prove_counter(tmp_path, LATER, claims, properties=("low",))
     assert isinstance(verdict_of(outcome, "low"), Holds)
 
 
 def test_a_zero_time_limit_proves_nothing(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
-    path.write_text(COUNTER.format(go=TWICE, claims=claim("low", "self.x < 9")), encoding="utf-8")
+    path.write_text(
+        COUNTER.format(go=TWICE, claims=claim_source("low", "self.x < 9")), encoding="utf-8"
+    )
     (outcome,) = prove_all(ProveRequest(str(path), seconds=0.0))
     assert isinstance(outcome, Outcome)
     assert {each.verdict for each in outcome.result.properties} == {Inconclusive(Reason.TIME)}
@@ -213,10 +221,10 @@ def test_ctrl_c_keeps_the_verdicts_so_far(tmp_path: Path, monkeypatch: pytest.Mo
         raise KeyboardInterrupt
 
     path = tmp_path / "spec.py"
-    lemma = claim("nothing", "self.y == 0", "invariant(lemma=True)")
-    text = COUNTER.format(go=LATER, claims=claim("low", "self.x != 5") + lemma)
+    lemma = claim_source("nothing", "self.y == 0", "invariant(lemma=True)")
+    text = COUNTER.format(go=LATER, claims=claim_source("low", "self.x != 5") + lemma)
     path.write_text(text, encoding="utf-8")
-    monkeypatch.setattr("modelcheck.commands.proofs.prove.prove", interrupted)
+    monkeypatch.setattr("modelcheck.commands.proofs.prove.prove_by_induction", interrupted)
     (outcome,) = prove_all(ProveRequest(str(path)))
     assert isinstance(outcome, Outcome)
     assert isinstance(verdict_of(outcome, "nothing"), Holds)

@@ -71,19 +71,19 @@ class Slow(Lamp):
 '''
 
 
-def written(folder: Path, limit: int = 3) -> Path:
+def write_lamp(folder: Path, limit: int = 3) -> Path:
     path = folder / "lamp.py"
     path.write_text(SPEC.replace("LIMIT", str(limit)), encoding="utf-8")
     return path
 
 
-def outcomes(spec: str, variant: str | None = None) -> list[Outcome]:
+def check_outcomes(spec: str, variant: str | None = None) -> list[Outcome]:
     results = list(check(CheckRequest(spec, variant=variant, keep_going=True)))
     return [each for each in results if isinstance(each, Outcome)]
 
 
 def test_only_an_invariant_with_lemma_true_is_a_lemma(tmp_path: Path) -> None:
-    module = lower(load_spec_file(written(tmp_path), {}), "Lamp").module
+    module = lower(load_spec_file(write_lamp(tmp_path), {}), "Lamp").module
     normal = normalise(module)
     assert [each.name for each in module.claims if each.lemma] == ["short"]
     assert [each.name for each in normal.claims if each.lemma] == ["short"]
@@ -93,7 +93,7 @@ def test_only_an_invariant_with_lemma_true_is_a_lemma(tmp_path: Path) -> None:
 
 
 def test_a_variant_need_not_declare_the_lemma_it_violates(tmp_path: Path) -> None:
-    _, variant = outcomes(str(written(tmp_path)), variant="all")
+    _, variant = check_outcomes(str(write_lamp(tmp_path)), variant="all")
     assert variant.declared is not None
     assert variant.declared.found == ("lit",)
     assert variant.exit_code == ExitCode.HOLDS
@@ -102,7 +102,7 @@ def test_a_variant_need_not_declare_the_lemma_it_violates(tmp_path: Path) -> Non
 def test_a_variant_shows_its_declared_claim_instead_of_a_lemma_violated_earlier(
     tmp_path: Path,
 ) -> None:
-    spec = f"{written(tmp_path, limit=4)}::Slow"
+    spec = f"{write_lamp(tmp_path, limit=4)}::Slow"
     for named, expected in (((), "lit"), (("short",), "short")):
         (outcome,) = check(CheckRequest(spec, properties=named))
         assert isinstance(outcome, Outcome)
@@ -115,7 +115,7 @@ def test_a_variant_shows_its_declared_claim_instead_of_a_lemma_violated_earlier(
 def test_the_json_of_a_variant_lists_its_lemmas_after_the_claim_that_is_shown(
     tmp_path, capsys, command
 ):
-    spec = f"{written(tmp_path, limit=4)}::Slow"
+    spec = f"{write_lamp(tmp_path, limit=4)}::Slow"
     assert run([*command.split(), spec, "--json"]) == ExitCode.SAFETY
     report = capsys.readouterr().out
     listed = json.loads(report)["properties"]
@@ -158,21 +158,21 @@ violated = { lit = 3, short = 3 }
 def test_a_manifest_lists_the_lemmas_that_a_variant_violates(
     violated: str, code: ExitCode, tmp_path: Path
 ) -> None:
-    path = written(tmp_path)
+    path = write_lamp(tmp_path)
     text = MANIFEST.replace("{ lit = 3, short = 3 }", violated)
     path.with_suffix(".toml").write_text(text, encoding="utf-8")
     assert run(["gate", str(path), "--workers", "1"]) == code
 
 
 def test_a_lemma_that_is_false_is_a_violated_claim(tmp_path: Path) -> None:
-    (outcome,) = outcomes(f"{written(tmp_path, limit=9)}::Slow")
+    (outcome,) = check_outcomes(f"{write_lamp(tmp_path, limit=9)}::Slow")
     assert outcome.exit_code == ExitCode.SAFETY
     (violated,) = (each for each in outcome.result.properties if isinstance(each.verdict, Violated))
     assert violated.name == "short"
 
 
 def test_the_page_of_a_spec_has_a_section_for_lemmas(tmp_path: Path) -> None:
-    (page,) = generate_pages(str(written(tmp_path)))
+    (page,) = generate_pages(str(write_lamp(tmp_path)))
     assert isinstance(page, SpecPage)
     claims, lemmas = page.text.split("## Lemmas")
     assert "`known()`" in claims

@@ -6,8 +6,8 @@ import json
 from pathlib import Path
 
 import pytest
-from support.json_schema import faults
-from support.sample_specs import MANIFEST, SPEC, changed, write_room
+from support.json_schema import schema_errors
+from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.commands.mutate import MutateRequest, mutate
@@ -16,25 +16,25 @@ from modelcheck.source.edits import diff_lines
 from modelcheck.source.exit_codes import ExitCode
 
 
-def tried(path: Path) -> MutationResult:
+def run_mutation(path: Path) -> MutationResult:
     """Run mutation testing on the spec in this process."""
     (result,) = mutate(MutateRequest(str(path), processes=1), lambda _, __: None)
     assert isinstance(result, MutationResult)
     return result
 
 
-def named(result: MutationResult, mutant: Mutant) -> str:
+def mutated_line(result: MutationResult, mutant: Mutant) -> str:
     """Return the first source line that a mutant substitutes."""
     return diff_lines(result.source, mutant.change.span, mutant.change.text)[1][0].strip()
 
 
-LAX = changed(SPEC, "return len(self.on) <= 1", "return len(self.on) <= 2")
+WEAK_SPEC = replace_once(SPEC, "return len(self.on) <= 1", "return len(self.on) <= 2")
 """The room spec with a weaker claim."""
 
 
 def test_each_mutant_is_killed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
-    result = tried(write_room(tmp_path))
-    statuses = [(named(result, each), each.fate, each.by) for each in result.mutants]
+    result = run_mutation(write_room_spec(tmp_path))
+    statuses = [(mutated_line(result, each), each.fate, each.killed_by) for each in result.mutants]
     assert statuses == [
         ("require(True)", MutantStatus.NOTICED, ("one_lamp",)),
         ("require(len(self.on) == -1)", MutantStatus.NOTICED, ("light",)),
@@ -42,36 +42,38 @@ def test_each_mutant_is_killed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
         ("pass", MutantStatus.REFUSED, ()),  # the action's body would be empty
         ("pass", MutantStatus.REFUSED, ()),
     ]
-    assert (result.counted, result.score) == (3, 100)
+    assert (result.scored_count, result.score) == (3, 100)
 
 
 def test_a_surviving_mutant_has_a_shortest_trace_that_the_original_lacks(
     tmp_path: Path,
 ) -> None:
-    result = tried(write_room(tmp_path, LAX, manifest=None))
-    (mutant,) = result.having(MutantStatus.UNNOTICED)
-    assert named(result, mutant) == "require(True)"
-    assert mutant.run is not None
-    assert [each.action for each in mutant.run.steps] == [None, "switch_on", "switch_on"]
-    assert not mutant.lacks
+    result = run_mutation(write_room_spec(tmp_path, WEAK_SPEC, manifest=None))
+    (mutant,) = result.with_status(MutantStatus.UNNOTICED)
+    assert mutated_line(result, mutant) == "require(True)"
+    assert mutant.trace is not None
+    assert [each.action for each in mutant.trace.steps] == [None, "switch_on", "switch_on"]
+    assert not mutant.lacks_trace
 
 
 def test_a_mutant_that_removes_behaviour_has_a_trace_of_the_original(tmp_path: Path) -> None:
     guard = "require(len(self.on) == 0)"
-    spec = changed(LAX, guard, "require(len(self.on) <= 1)")
-    result = tried(write_room(tmp_path, spec, manifest=None))
-    restrictive = [each for each in result.having(MutantStatus.UNNOTICED) if each.lacks]
-    assert [named(result, each) for each in restrictive] == ["require(len(self.on) <= 0)"]
-    (trace,) = (each.run for each in restrictive)
+    spec = replace_once(WEAK_SPEC, guard, "require(len(self.on) <= 1)")
+    result = run_mutation(write_room_spec(tmp_path, spec, manifest=None))
+    restrictive = [each for each in result.with_status(MutantStatus.UNNOTICED) if each.lacks_trace]
+    assert [mutated_line(result, each) for each in restrictive] == ["require(len(self.on) <= 0)"]
+    (trace,) = (each.trace for each in restrictive)
     assert trace is not None
     assert [each.action for each in trace.steps] == [None, "switch_on", "switch_on"]
 
 
 def test_an_equivalent_mutant_is_not_counted(tmp_path: Path) -> None:
     change = "self.on.discard(lamp)"
-    spec = changed(SPEC, change, f"require(lamp in self.on)\n        {change}")
-    result = tried(write_room(tmp_path, spec, manifest=None))
-    (equivalent,) = result.having(MutantStatus.SAME)  # switching off a lamp that is off stutters
+    spec = replace_once(SPEC, change, f"require(lamp in self.on)\n        {change}")
+    result = run_mutation(write_room_spec(tmp_path, spec, manifest=None))
+    (equivalent,) = result.with_status(
+        MutantStatus.SAME
+    )  # switching off a lamp that is off stutters
     assert result.source.line(equivalent.change.span.line).strip() == "require(lamp in self.on)"
     assert result.score == 100
 
@@ -157,8 +159,8 @@ class Mail(Spec):
 def test_only_protocol_code_is_mutated_and_liveness_claims_can_kill_mutants(tmp_path: Path) -> None:
     path = tmp_path / "mail.py"
     path.write_text(MAIL, encoding="utf-8")
-    result = tried(path)
-    kinds = {(each.change.kind, named(result, each)) for each in result.mutants}
+    result = run_mutation(path)
+    kinds = {(each.change.kind, mutated_line(result, each)) for each in result.mutants}
     assert (MutationKind.QUANTIFIER, "require(all(each.to == p for each in self.post))") in kinds
     lost = "if oneof(bool): self.post |= {Letter(p) for p in Person}"
     assert (MutationKind.MESSAGE, lost) in kinds
@@ -167,7 +169,7 @@ def test_only_protocol_code_is_mutated_and_liveness_claims_can_kill_mutants(tmp_
     assert "self.seen.add(p)" not in lines  # only a claim reads it
     assert "return len(self.got) >= ENOUGH" not in lines  # a claim uses it as well
     killers = [
-        each.by
+        each.killed_by
         for each in result.mutants
         if each.change.kind is MutationKind.ASSIGNMENT
         and each.change.span.line == _line("self.post |")
@@ -183,21 +185,21 @@ def _line(text: str) -> int:
 def test_the_mutation_score_must_reach_the_floor_in_the_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: ExitCode
 ) -> None:
-    path = write_room(tmp_path, LAX, f"mutation.floor = {floor}\n{MANIFEST}")
+    path = write_room_spec(tmp_path, WEAK_SPEC, f"mutation.floor = {floor}\n{MANIFEST}")
     assert run(["mutate", str(path), "--workers", "1", "--json"]) == code
     report = json.loads(capsys.readouterr().out)
     assert (report["score"], report["floor"], report["exit_code"]) == (66, floor, code)
     assert report["counts"]["unnoticed"] == 1
     pytest.importorskip("jsonschema")
-    assert faults(report) == []
+    assert schema_errors(report) == []
 
 
 @pytest.mark.parametrize(("floor", "code"), [(66, 0), (67, 14)])
 def test_gate_all_enforces_the_mutation_floor(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: int
 ) -> None:
-    alone, brief = LAX[: LAX.index("@variant(")], 'holds = ["one_lamp"]'
-    path = write_room(tmp_path, alone, f"mutation.floor = {floor}\n{brief}\n")
+    alone, brief = WEAK_SPEC[: WEAK_SPEC.index("@variant(")], 'holds = ["one_lamp"]'
+    path = write_room_spec(tmp_path, alone, f"mutation.floor = {floor}\n{brief}\n")
     # mutation is too slow for the default gate
     assert run(["gate", str(path), "--workers", "1"]) == 0
     assert run(["gate", str(path), "--workers", "1", "--all"]) == code
@@ -217,7 +219,7 @@ def test_gate_all_enforces_the_mutation_floor(
 def test_a_floor_must_be_a_percentage(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: str, wanted: str
 ) -> None:
-    path = write_room(tmp_path, manifest=f"{MANIFEST}\n[mutation]\nfloor = {floor}\n")
+    path = write_room_spec(tmp_path, manifest=f"{MANIFEST}\n[mutation]\nfloor = {floor}\n")
     assert run(["mutate", str(path)]) == ExitCode.USAGE
     output = capsys.readouterr().err
     assert "room.toml:32:1" in output

@@ -38,7 +38,7 @@ class Pair(Spec):
 def test_a_lemma_may_depend_on_the_claim_that_it_supports(tmp_path: Path) -> None:
     path = tmp_path / "pair.py"
     path.write_text(PAIR, encoding="utf-8")
-    (outcome,) = prove_all(ProveRequest(str(path), k=1, certified=True))
+    (outcome,) = prove_all(ProveRequest(str(path), k=1, wants_certificate=True))
     assert not isinstance(outcome, RejectedSpec), outcome.error
     assert all(isinstance(each.verdict, Holds) for each in outcome.result.properties)
     certificate = outcome.result.certificate

@@ -172,17 +172,17 @@ def test_a_timeout_at_one_size_is_not_a_proof_at_that_size(
     monkeypatch.setattr(f"modelcheck.commands.proofs.induction.{solver_call}", lambda *_: timeout)
     result = prove(tmp_path, FALSE_FROM_3, "Process", only=("bounded",)).result
     assert [each.verdict for each in result.properties] == [Inconclusive(Reason.TIME)]
-    assert [each.says for each in result.proofs] == [""]
+    assert [each.solver_message for each in result.proofs] == [""]
 
 
 def break_steps(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
     """Replace parts of the first-order encoding of every action."""
-    encode = FirstOrderSystem.steps.func
+    encode = FirstOrderSystem.transitions.func
 
     def steps(spec: FirstOrderSystem) -> tuple[Transition, ...]:
         return tuple(replace(each, **changes) for each in encode(spec))
 
-    monkeypatch.setattr(FirstOrderSystem, "steps", property(steps))
+    monkeypatch.setattr(FirstOrderSystem, "transitions", property(steps))
 
 
 @pytest.mark.parametrize(
@@ -299,9 +299,11 @@ def test_contradictory_side_axioms_of_a_step_are_an_internal_error(
 def test_contradictory_side_axioms_of_a_claim_are_an_internal_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    encode = FirstOrderSystem.claimed
+    encode = FirstOrderSystem.encode_claim
     monkeypatch.setattr(
-        FirstOrderSystem, "claimed", lambda *a, **k: replace(encode(*a, **k), defined=False)
+        FirstOrderSystem,
+        "encode_claim",
+        lambda *a, **k: replace(encode(*a, **k), side_axioms=False),
     )
     with pytest.raises(InternalError, match="side axioms"):
         prove(tmp_path, TRUE, "Process")
@@ -315,7 +317,7 @@ def test_an_action_that_is_never_enabled_is_no_contradiction(tmp_path: Path) -> 
 def test_undecided_side_axioms_do_not_block_a_proof(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("modelcheck.symbolic.first_order.induction._CONSISTENCY_ROUNDS", 0)
+    monkeypatch.setattr("modelcheck.symbolic.first_order.induction._CONSISTENCY_ITERATIONS", 0)
     assert prove(tmp_path, TRUE, "Process").exit_code == ExitCode.HOLDS
 
 
@@ -323,11 +325,13 @@ def test_undecided_assumptions_are_neither_contradictory_nor_a_basis_for_proofs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unknown = Unknown(Reason.UNKNOWN, "")
-    monkeypatch.setattr(ModelFinder, "answer", lambda *_: unknown)
+    monkeypatch.setattr(ModelFinder, "solve", lambda *_: unknown)
     sorts = prove(tmp_path, TRUE.replace(">= 1", ">= 5"), "Process")
     answers = iter([unknown])
-    ask = solver.ask_once
-    monkeypatch.setattr(solver, "ask_once", lambda *each: next(answers, None) or ask(*each))
+    ask = solver.check_with_deadline
+    monkeypatch.setattr(
+        solver, "check_with_deadline", lambda *each: next(answers, None) or ask(*each)
+    )
     integers = prove(tmp_path, COUNTER.format(starts=True, least="N + 1", bound=1), "N")
     for outcome in (sorts, integers):
         assert {each.verdict for each in outcome.result.properties} == {
@@ -346,7 +350,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     refuted: set[str] = set()
-    solve = session.prove
+    solve = session.prove_by_induction
 
     def time_out_on_retry(theory: Any, goal: Any, most_k: int) -> Any:
         if goal.name in refuted:
@@ -356,7 +360,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
             refuted.add(goal.name)
         return proof
 
-    monkeypatch.setattr(session, "prove", time_out_on_retry)
+    monkeypatch.setattr(session, "prove_by_induction", time_out_on_retry)
     text = COUNTER.format(starts=True, least=0, bound=1)
     assert prove(tmp_path, text, "N").exit_code == ExitCode.SAFETY
 
@@ -374,6 +378,8 @@ def test_assumptions_that_a_limit_left_unexamined_are_reported_as_unknown(
 
     monkeypatch.setattr("modelcheck.commands.proofs.verdicts.required_assumptions", stopped)
     outcome = prove(tmp_path, COUNTER.format(starts=True, least=0, bound="N"), "N")
-    (needs,) = (each.needs for each in outcome.result.proofs if each.name == "bounded")
+    (needs,) = (
+        each.assumption_necessity for each in outcome.result.proofs if each.name == "bounded"
+    )
     assert [(each.assumption, each.is_needed) for each in needs] == [("enough", None)]
     assert outcome.exit_code == exit_code

@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
-from support.certificates import obligations_of
-from support.oracles.cvc5_solver import answer_of_cvc5
-from support.oracles.first_order_comparison import grounded
+from support.certificates import all_obligations
+from support.oracles.cvc5_solver import solve_with_cvc5
+from support.oracles.first_order_comparison import expand_quantifiers
 
 from modelcheck.cli.main import run
-from modelcheck.commands.common.loader import load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
 from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
-from modelcheck.commands.proofs.recheck import certified_for_sorts, recheck
+from modelcheck.commands.proofs.recheck import build_parameterized_certificate, recheck_certificate
 from modelcheck.semantics.results.certificate import (
     CardinalityAxiom,
     Certificate,
@@ -32,11 +32,11 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
 from modelcheck.symbolic.first_order.quantified_axioms import cardinality_axiom
-from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.induction.obligations import InvalidCertificateError
 from modelcheck.symbolic.smt import quantified_smtlib
 from modelcheck.symbolic.smt.smtlib import check_script
-from modelcheck.symbolic.smt.solver import Answer, Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, Unknown
 from modelcheck.symbolic.smt.terms import as_term, z3
 
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.
@@ -124,7 +124,7 @@ def save(certificate: Certificate) -> Path:
 
 def rejection(certificate: Certificate) -> str:
     with pytest.raises(ConfigError) as error:
-        recheck(save(certificate), None, None)
+        recheck_certificate(save(certificate), None, None)
     (diagnostic,) = error.value.diagnostics
     return diagnostic.code
 
@@ -145,10 +145,10 @@ def test_another_process_rechecks_the_certificate(certificate: Certificate, seed
 
 
 def test_cvc5_confirms_every_obligation(certificate: Certificate) -> None:
-    obligations = obligations_of(certificate)
+    obligations = all_obligations(certificate)
     assert any(each.hints.axioms for each in obligations)
     for each in obligations:
-        assert answer_of_cvc5(each.smtlib) == each.answer.value, each.name
+        assert solve_with_cvc5(each.smtlib) == each.answer.value, each.name
 
 
 def test_an_undecided_obligation_makes_a_recheck_inconclusive(
@@ -162,13 +162,13 @@ def test_an_undecided_obligation_makes_a_recheck_inconclusive(
 def test_an_undecided_obligation_is_tried_again_with_another_seed(
     certificate: Certificate, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def stuck_with_first_seed(*arguments: Any, **options: int) -> Answer:
+    def stuck_with_first_seed(*arguments: Any, **options: int) -> SolverAnswer:
         if options["random_seed"] == 0:
             return Unknown(Reason.TIME, "")
         return check_script(*arguments, **options)
 
     monkeypatch.setattr(quantified_smtlib, "check_script", stuck_with_first_seed)
-    assert recheck(save(certificate), None, None).open is None
+    assert recheck_certificate(save(certificate), None, None).undecided is None
 
 
 def with_hints(certificate: Certificate, name: str, hints: Hints) -> Certificate:
@@ -196,10 +196,10 @@ def test_a_forged_certificate_is_rejected(certificate: Certificate) -> None:
 
 def encode(*outline: InductionProof) -> Certificate:
     """Return the certificate of inductions that need not be proofs."""
-    target = one_target("poll.py")
+    target = resolve_single_target("poll.py")
     file, (cls,) = load_target(target, ())
     prover = ParameterizedProver(prepare_spec(target, (), file, cls), file, NAMES, Deadline(None))
-    return certified_for_sorts(prover, outline)
+    return build_parameterized_certificate(prover, outline)
 
 
 def test_the_obligations_of_a_false_claim_fail() -> None:
@@ -229,7 +229,7 @@ def test_every_cardinality_axiom_is_true_of_finite_sets(size: int) -> None:
         for name, has in contains.items()
     }
     solver = z3.SimpleSolver()
-    solver.add(z3.Distinct(*universe), size_of("Thing") == size)
+    solver.add(z3.Distinct(*universe), sort_size_constant("Thing") == size)
     for name, has in contains.items():
         solver.add(z3.Int(name) == z3.Sum([z3.If(has(each), 1, 0) for each in universe]))
     accepted: set[str] = set()
@@ -241,5 +241,7 @@ def test_every_cardinality_axiom_is_true_of_finite_sets(size: int) -> None:
         except ValueError:
             continue
         accepted.add(schema)
-        assert solver.check(z3.Not(grounded(formula, {"Thing": universe}))) == z3.unsat, axiom
+        assert solver.check(z3.Not(expand_quantifiers(formula, {"Thing": universe}))) == z3.unsat, (
+            axiom
+        )
     assert accepted == {*schemas}

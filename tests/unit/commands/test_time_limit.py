@@ -76,19 +76,19 @@ class Large(Spec):
 '''
 
 
-SOON = Limits(seconds=0.1)
+SHORT_LIMIT = Limits(seconds=0.1)
 
 
-def natively(spec: PreparedSpec) -> Result:
-    return explore(spec, Options(SOON), EngineOptions(Engine.NATIVE))
+def run_native(spec: PreparedSpec) -> Result:
+    return explore(spec, Options(SHORT_LIMIT), EngineOptions(Engine.NATIVE))
 
 
-def in_python(spec: PreparedSpec) -> Result:
-    return explore(spec, Options(SOON), EngineOptions(Engine.PYTHON))
+def run_python(spec: PreparedSpec) -> Result:
+    return explore(spec, Options(SHORT_LIMIT), EngineOptions(Engine.PYTHON))
 
 
-def at_random(spec: PreparedSpec) -> Result:
-    return simulate(spec.program, SimulationOptions(1_000_000_000, 100, 1, SOON))
+def run_simulation(spec: PreparedSpec) -> Result:
+    return simulate(spec.program, SimulationOptions(1_000_000_000, 100, 1, SHORT_LIMIT))
 
 
 @pytest.fixture(autouse=True)
@@ -100,7 +100,7 @@ def _no_callbacks() -> Generator[None]:
 
 
 @pytest.mark.parametrize("text", [CHOICES, ELEMENTS], ids=["choices", "elements"])
-@pytest.mark.parametrize("engine", [natively, in_python, at_random])
+@pytest.mark.parametrize("engine", [run_native, run_python, run_simulation])
 def test_every_engine_stops_at_the_time_limit(
     text: str, engine: Callable[[PreparedSpec], Result], tmp_path: Path
 ) -> None:

@@ -29,7 +29,7 @@ def test_a_lasso_satisfies_exactly_one_of_a_formula_and_its_negation(
     assert satisfies(negate(formula), lasso) != satisfies(formula, lasso)
 
 
-def states_of(formula: Formula) -> int:
+def count_automaton_states(formula: Formula) -> int:
     """Count the reachable states of the automaton for the negation of `formula`."""
     automaton = BuchiAutomaton(negate(formula))
     seen, stack = {automaton.start}, [automaton.start]
@@ -60,7 +60,7 @@ def states_of(formula: Formula) -> int:
     ],
 )
 def test_the_automaton_is_small(formula: Formula, states: int) -> None:
-    assert states_of(formula) == states
+    assert count_automaton_states(formula) == states
 
 
 def test_a_formula_that_is_not_in_negation_normal_form_is_rejected() -> None:

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from support.nearby_states import Reachable
-from support.oracles.semantics_comparison import Comparison
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
 
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.transition_system import successors
@@ -42,7 +42,7 @@ class Pair(NamedTuple):
 
 RANKS = tuple(Rank)
 
-THINGS: list[Any] = [  # Any: values of every kind
+OBJECTS: list[Any] = [  # Any: values of every kind
     *(None, False, True, -1, 7, *RANKS, *Colour),
     *(Pair(RANKS[3], Colour.RED), Pair(RANKS[3], None), Pair(RANKS[0], Colour.BLUE)),
     *([], [3, 1], [3], frozenset({3, 1}), frozenset(RANKS), set[int]()),
@@ -51,7 +51,9 @@ THINGS: list[Any] = [  # Any: values of every kind
 
 
 def test_objects_sort_like_their_ir_values() -> None:
-    assert [place_of(each) for each in THINGS] == [canonical_key(to_value(each)) for each in THINGS]
+    assert [place_of(each) for each in OBJECTS] == [
+        canonical_key(to_value(each)) for each in OBJECTS
+    ]
 
 
 def test_a_set_is_iterated_in_the_order_of_its_sort() -> None:
@@ -212,7 +214,7 @@ def test_the_engines_agree_where_all_short_circuits_before_an_element_that_raise
     shop: Path,
 ) -> None:
     loaded = load_spec_file(shop, {})
-    assert Comparison(Reachable(lower(loaded, "Shop"))).explore().errors > 0
+    assert SemanticsComparison(LazyStateSpace(lower(loaded, "Shop"))).compare_states().errors > 0
 
 
 def test_the_error_of_the_canonically_first_member_is_reported(shop: Path) -> None:
@@ -227,9 +229,9 @@ def test_the_error_of_the_canonically_first_member_is_reported(shop: Path) -> No
     assert error.startswith("KeyError: there is no key RED")
 
 
-TURNED = ("113", "263")
+OPPOSITE_SEEDS = ("113", "263")
 """Two hash seeds that iterate any two colours, and any two pairs of colours, in opposite order."""
-ALL_AT_ONCE = """
+CHECK_SCRIPT = """
 import sys
 from modelcheck.cli.main import run
 shop, groups = sys.argv[1:]
@@ -244,12 +246,12 @@ def test_short_circuiting_does_not_depend_on_the_hash_seed(shop: Path) -> None:
     groups.write_text(GROUPS, encoding="utf-8")
     reports = [
         subprocess.run(
-            [sys.executable, "-c", ALL_AT_ONCE, str(shop), str(groups)],
+            [sys.executable, "-c", CHECK_SCRIPT, str(shop), str(groups)],
             env={**os.environ, "PYTHONHASHSEED": seed, "MODELCHECK_CACHE": "off"},
             capture_output=True,
             check=True,
         ).stdout
-        for seed in TURNED
+        for seed in OPPOSITE_SEEDS
     ]
     distinct_reports = {
         tuple(line.partition(b'"seconds"')[0] for line in each.splitlines()) for each in reports

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Annotated, Any, Final
 
 from annotated_types import Interval
-from support.engines import program_of as program_of_file
-from support.manual_programs import program_of
+from support.engines import load_program as program_of_file
+from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.program import Program
@@ -23,7 +23,7 @@ from modelcheck.explicit.explanation.explainer import explain
 from modelcheck.explicit.explanation.safety_viability import SafetyViability
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.traces.monitor import SafetyMonitor
-from modelcheck.explicit.traces.replay import Accepted, replay
+from modelcheck.explicit.traces.replay import AcceptedTrace, replay_trace
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
 from modelcheck.semantics.ltl.formula import Eventually, Proposition
@@ -84,7 +84,7 @@ class House(Spec):
         return not self.has_fallen
 
 
-def run(program: Program, *calls: tuple[Any, ...]) -> Trace:
+def replay_calls(program: Program, *calls: tuple[Any, ...]) -> Trace:
     """Return the replayed trace of these (action, *arguments) calls."""
     parameters = {
         each.name: [parameter.name for parameter in each.function.parameters]
@@ -94,59 +94,63 @@ def run(program: Program, *calls: tuple[Any, ...]) -> Trace:
         Step(name, tuple(zip(parameters[name], values, strict=True)), (), None)
         for name, *values in calls
     ]
-    result = replay(spec_model(program), Trace((Step(None, (), (), None), *steps)))
-    assert isinstance(result, Accepted), result
+    result = replay_trace(spec_model(program), Trace((Step(None, (), (), None), *steps)))
+    assert isinstance(result, AcceptedTrace), result
     return result.trace
 
 
-def explained(limits: Limits = NO_LIMITS) -> TraceAnalysis:
-    program = program_of(House)
+def explain_fall(limits: Limits = NO_LIMITS) -> TraceAnalysis:
+    program = program_from_class(House)
     prefix: list[tuple[Any, ...]] = [("look",), ("push", ONE), ("push", TWO), ("look",)]
-    trace = run(program, *prefix, ("shut", ONE), ("switch_off",), ("look",), ("walk",))
+    trace = replay_calls(program, *prefix, ("shut", ONE), ("switch_off",), ("look",), ("walk",))
     result = explain(program, trace, "safe", (), None, limits)
     assert result is not None
     return result
 
 
 def test_unnecessary_steps_are_removed() -> None:
-    result = explained()
-    assert result.is_smallest
-    assert result.whole == 8
-    assert result.kept == (NecessaryStep(3, 8), NecessaryStep(6, 8), NecessaryStep(8, None))
-    assert isinstance(result.found.verdict, Violated)
-    assert result.found.verdict.trace.depth == 3
+    result = explain_fall()
+    assert result.is_minimal
+    assert result.original_length == 8
+    assert result.necessary_steps == (
+        NecessaryStep(3, 8),
+        NecessaryStep(6, 8),
+        NecessaryStep(8, None),
+    )
+    assert isinstance(result.minimised.verdict, Violated)
+    assert result.minimised.verdict.trace.depth == 3
 
 
 def test_a_cycle_is_removed_as_a_whole() -> None:
-    program = program_of(House)
+    program = program_from_class(House)
     there_and_back = [("push", TWO), ("shut", TWO)]
-    trace = run(program, ("push", ONE), *there_and_back, ("switch_off",), ("walk",))
+    trace = replay_calls(program, ("push", ONE), *there_and_back, ("switch_off",), ("walk",))
     result = explain(program, trace, "safe", (), None, NO_LIMITS)
     assert result is not None
-    assert [each.number for each in result.kept] == [1, 4, 5]
+    assert [each.number for each in result.necessary_steps] == [1, 4, 5]
 
 
 def test_the_subtrace_of_a_random_counterexample_is_1_minimal() -> None:
-    program = program_of(House)
+    program = program_from_class(House)
     rng = random.Random(3)  # noqa: S311  # not for cryptography
     sizes: set[int] = set()
     for _ in range(15):
-        trace = fallen(program, rng)
+        trace = random_counterexample(program, rng)
         result = explain(program, trace, "safe", (), None, Limits(states=1))
         assert result is not None
-        kept = [each.number for each in result.kept]
+        kept = [each.number for each in result.necessary_steps]
         sizes.add(trace.depth - len(kept))
         for left_out in kept:
             steps = [trace.steps[each] for each in (0, *kept) if each != left_out]
-            replayed = replay(
+            replayed = replay_trace(
                 spec_model(program), Trace(tuple(replace(each, state=None) for each in steps))
             )
-            last = replayed.trace.steps[-1].state if isinstance(replayed, Accepted) else None
+            last = replayed.trace.steps[-1].state if isinstance(replayed, AcceptedTrace) else None
             assert last is None or last[3] is False
     assert len(sizes) > 3
 
 
-def fallen(program: Program, rng: random.Random) -> Trace:
+def random_counterexample(program: Program, rng: random.Random) -> Trace:
     """Return a random trace that violates `safe`."""
     while True:
         steps = [initial_states(program)[0]]
@@ -159,21 +163,21 @@ def fallen(program: Program, rng: random.Random) -> Trace:
 def test_the_point_of_no_return_is_the_step_after_which_every_extension_violates_the_claim() -> (
     None
 ):
-    lost = explained().lost
+    lost = explain_fall().point_of_no_return
     assert lost is not None
     assert (lost.number, lost.is_first) == (6, True)
-    assert [[each.action for each in extension] for extension in lost.instead] == [["shut"]]
+    assert [[each.action for each in extension] for extension in lost.alternatives] == [["shut"]]
 
 
 def test_the_state_limit_leaves_the_point_of_no_return_unconfirmed() -> None:
-    result = explained(Limits(states=1))
-    assert result.is_smallest
-    assert result.lost is None or not result.lost.is_first
+    result = explain_fall(Limits(states=1))
+    assert result.is_minimal
+    assert result.point_of_no_return is None or not result.point_of_no_return.is_first
 
 
 def test_a_trace_that_does_not_violate_the_claim_is_not_explained() -> None:
-    program = program_of(House)
-    trace = run(program, ("push", ONE))
+    program = program_from_class(House)
+    trace = replay_calls(program, ("push", ONE))
     assert explain(program, trace, "safe", (), None, NO_LIMITS) is None
 
 
@@ -215,38 +219,40 @@ class Turns(Spec):
 """
 
 
-def explained_loop(folder: Path, text: str) -> TraceAnalysis:
+def explain_lasso(folder: Path, text: str) -> TraceAnalysis:
     """Explain a lasso that closes the door and then repeats `call` forever."""
     path = folder / "turns.py"
     path.write_text(text, encoding="utf-8")
     program = program_of_file(path, "Turns")
-    trace = run(program, ("close",), ("call",), ("serve", ONE), ("call",), ("call",), ("call",))
+    trace = replay_calls(
+        program, ("close",), ("call",), ("serve", ONE), ("call",), ("call",), ("call",)
+    )
     result = explain(program, trace, "all_served", (("c", TWO),), 4, NO_LIMITS)
     assert result is not None
     return result
 
 
 def test_a_lasso_is_explained_by_its_necessary_steps_and_starved_actions(tmp_path: Path) -> None:
-    result = explained_loop(tmp_path, TURNS)
-    assert [each.number for each in result.kept] == [5, 6]
-    assert (result.lost, result.is_told) == (None, True)
-    assert StarvedAction("serve", (("c", TWO),), 5, 0) in result.idle
+    result = explain_lasso(tmp_path, TURNS)
+    assert [each.number for each in result.necessary_steps] == [5, 6]
+    assert (result.point_of_no_return, result.is_no_return_decided) == (None, True)
+    assert StarvedAction("serve", (("c", TWO),), 5, 0) in result.starved
 
 
 def test_a_lasso_is_doomed_once_no_fair_extension_satisfies_the_claim(tmp_path: Path) -> None:
-    result = explained_loop(
+    result = explain_lasso(
         tmp_path, TURNS.replace('"weak")\n    def serve', '"strong")\n    def serve')
     )
     # Calling forever is unfair unless the first door is served.
-    assert [each.number for each in result.kept] == [1, 2, 3, 5, 6]
-    assert result.lost is not None
-    assert (result.lost.number, result.lost.is_first) == (1, True)
-    assert [[each.action for each in extension] for extension in result.lost.instead] == [
-        ["call", "serve"]
-    ]
+    assert [each.number for each in result.necessary_steps] == [1, 2, 3, 5, 6]
+    assert result.point_of_no_return is not None
+    assert (result.point_of_no_return.number, result.point_of_no_return.is_first) == (1, True)
+    assert [
+        [each.action for each in extension] for extension in result.point_of_no_return.alternatives
+    ] == [["call", "serve"]]
 
 
-class _Good:
+class _SafeSubgraph:
     """The subgraph of the states that satisfy the claim, with the interface of `find_lasso`."""
 
     def __init__(self, moves: dict[int, set[int]], bad: set[int], start: int) -> None:
@@ -254,23 +260,23 @@ class _Good:
         self._moves = moves
         self._bad = bad
 
-    def ways(self, state: int) -> list[int]:
+    def successors(self, state: int) -> list[int]:
         return sorted(self._moves[state] - self._bad)
 
-    def truths(self, before: int, after: int) -> int:
+    def label(self, before: int, after: int) -> int:
         return 0
 
     def taken(self, before: int, after: int) -> int:
         return 1 << after
 
-    def possible(self, state: int) -> int:
+    def enabled(self, state: int) -> int:
         return sum(1 << each for each in self._moves[state])
 
 
-MANY: Final = 7
+STATE_COUNT: Final = 7
 
 
-def graph_of(moves: dict[int, set[int]], bad: set[int]) -> type[Spec]:
+def graph_spec(moves: dict[int, set[int]], bad: set[int]) -> type[Spec]:
     """Return a spec whose state graph is `moves`."""
 
     class Graph(Spec):
@@ -297,17 +303,17 @@ def test_viability_agrees_with_the_fair_lasso_search() -> None:
     answers: set[bool] = set()
     for _ in range(60):
         moves = {
-            state: {to for to in range(MANY) if to != state and rng.random() < 0.25}
-            for state in range(MANY)
+            state: {to for to in range(STATE_COUNT) if to != state and rng.random() < 0.25}
+            for state in range(STATE_COUNT)
         }
-        bad = {state for state in range(1, MANY) if rng.random() < 0.4}
-        machine = TransitionSystem(program_of(graph_of(moves, bad)))
-        with use_context(machine.run):
+        bad = {state for state in range(1, STATE_COUNT) if rng.random() < 0.4}
+        machine = TransitionSystem(program_from_class(graph_spec(moves, bad)))
+        with use_context(machine.context):
             viability = SafetyViability(machine, SafetyMonitor(machine, "good"), 1000)
-            for state in set(range(MANY)) - bad:
-                graph = _Good(moves, bad, state)
-                lasso = find_lasso(Eventually(Proposition(0)), ("weak",) * MANY, graph)
-                result = viability.is_open([machine.instances.packed((state,))])
+            for state in set(range(STATE_COUNT)) - bad:
+                graph = _SafeSubgraph(moves, bad, state)
+                lasso = find_lasso(Eventually(Proposition(0)), ("weak",) * STATE_COUNT, graph)
+                result = viability.is_viable([machine.instances.intern_values((state,))])
                 assert result is (lasso is not None), (moves, bad, state)
                 answers.add(result)
     assert answers == {True, False}

@@ -14,11 +14,11 @@ from support.manual_kernels import grid_kernel
 from modelcheck.explicit.abi.search_context import SearchField, Status, WorkerField
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, state_id_format
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define
+from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define_function
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
-from modelcheck.explicit.kernel.hash_table import bucket_of
+from modelcheck.explicit.kernel.hash_table import home_bucket_index
 from modelcheck.explicit.store.array_store import ArrayStateStore
-from modelcheck.explicit.store.memory import Budget, max_budget_bytes
+from modelcheck.explicit.store.memory import MemoryBudget, max_budget_bytes
 from modelcheck.explicit.store.worker_buffers import WorkerBuffers
 
 GIB = 1 << 30
@@ -47,7 +47,7 @@ def test_ids_are_32_bit_if_the_state_has_too_few_bits_to_need_more() -> None:
 @given(st.integers(1, 64), st.integers(0, 1 << 50))
 def test_the_chosen_id_format_holds_the_most_states(words: int, size: int) -> None:
     capacities = {
-        each: min(each.most_states(words, size), each.no_parent) for each in (IDS_32, IDS_64)
+        each: min(each.max_states(words, size), each.no_parent) for each in (IDS_32, IDS_64)
     }
     assert capacities[state_id_format(words, words * 64, size)] == max(capacities.values())
 
@@ -66,37 +66,37 @@ def test_every_bucket_is_the_image_of_some_hash(data: st.DataObject, buckets: in
 
 
 @cache
-def _pick() -> tuple[Kernel, Callable[[int, int], int]]:
-    """Return the kernel that owns the compiled `bucket_of`, and the function."""
+def _compile_bucket_function() -> tuple[Kernel, Callable[[int, int], int]]:
+    """Return the kernel that owns the compiled `home_bucket_index`, and the function."""
 
     def pick(code: FunctionBuilder, hash_: U64, buckets: U64) -> None:
-        code.give(bucket_of(hash_, buckets))
+        code.ret(home_bucket_index(hash_, buckets))
 
     module = llvm.Module("pick")
-    define(module, "pick", (0, 0), pick, is_public=True)
-    owner = load_kernel([compile_module(str(module), OptLevel.PLAIN)], 1, IDS_32)
+    define_function(module, "pick", (0, 0), pick, is_public=True)
+    owner = load_kernel([compile_module(str(module), OptLevel.LIGHT)], 1, IDS_32)
     kind = ctypes.CFUNCTYPE(ctypes.c_uint64, ctypes.c_uint64, ctypes.c_uint64)
     return owner, kind(owner.engine.get_function_address("pick"))
 
 
 def bucket(hash_: int, buckets: int) -> int:
-    return _pick()[1](hash_, buckets)
+    return _compile_bucket_function()[1](hash_, buckets)
 
 
 @pytest.mark.parametrize("limit", [None, 1 << 30, 1 << 60])
 def test_no_budget_exceeds_the_size_that_the_id_format_was_chosen_for(limit: int | None) -> None:
-    assert Budget.available(limit).bytes <= max_budget_bytes(limit)
+    assert MemoryBudget.available(limit).bytes <= max_budget_bytes(limit)
     assert limit is None or max_budget_bytes(limit) <= limit
 
 
 def test_a_bucket_fills_a_cache_line_in_both_formats() -> None:
-    assert [(each.slots, each.first_slot, each.filled) for each in (IDS_32, IDS_64)] == [
+    assert [(each.slots, each.first_slot, each.max_load) for each in (IDS_32, IDS_64)] == [
         (12, 4, 9),
         (6, 2, 4),
     ]
 
 
-FAR = (1 << 32) + 5
+LARGE_ID = (1 << 32) + 5
 """A state id that does not fit in 32 bits."""
 
 
@@ -104,34 +104,36 @@ FAR = (1 << 32) + 5
 def test_states_with_ids_above_32_bits_are_found_with_their_parents(words: int) -> None:
     # Only the states added here are written; the rest is untouched address space.
     kernel = grid_kernel(5, words, IDS_64)
-    store = ArrayStateStore(words, IDS_64, 5, 16, Budget(1 << 40))
-    assert store.left > (FAR + 4) * (words * 8 + IDS_64.bytes)
+    store = ArrayStateStore(words, IDS_64, 5, 16, MemoryBudget(1 << 40))
+    assert store.free_bytes > (LARGE_ID + 4) * (words * 8 + IDS_64.bytes)
     buffers = WorkerBuffers(0, words, IDS_64, 4)
     for field, value in (
-        (SearchField.STORED, FAR),
-        (SearchField.CAPACITY, FAR + 4),
-        (SearchField.LIMIT, (1 << 64) - 1),
+        (SearchField.STORED_COUNT, LARGE_ID),
+        (SearchField.CAPACITY, LARGE_ID + 4),
+        (SearchField.STATE_LIMIT, (1 << 64) - 1),
     ):
-        store.numbers[field] = value
-    steps = ((5, IDS_64.no_parent, 1), (0, FAR, 2), (1, FAR + 1, 3), (2, FAR + 2, 1))
+        store.context[field] = value
+    steps = ((5, IDS_64.no_parent, 1), (0, LARGE_ID, 2), (1, LARGE_ID + 1, 3), (2, LARGE_ID + 2, 1))
     for position, (action, parent, state) in enumerate(steps):
-        buffers.put(position, action, parent, state)
-    buffers.numbers[WorkerField.COUNT] = len(steps)
+        buffers.write_successor(position, action, parent, state)
+    buffers.context[WorkerField.COUNT] = len(steps)
     for repeat in (1, 2):
-        assert kernel.follow(store.numbers.address, buffers.numbers.address) == Status.DONE
-        assert store.numbers[SearchField.GENERATED] == repeat * len(steps)
-        assert store.stored == FAR + 3
-    assert [store.state(FAR + offset) for offset in range(3)] == [1, 2, 3]
-    assert store.path(FAR + 2) == [FAR, FAR + 1, FAR + 2]
-    assert store.grow_table(FAR + 4)
-    kernel.refill(store.numbers.address, FAR, FAR + 3)
-    assert kernel.follow(store.numbers.address, buffers.numbers.address) == Status.DONE
-    assert store.stored == FAR + 3
-    assert not store.is_outside(FAR + 2)
+        assert (
+            kernel.insert_successors(store.context.address, buffers.context.address) == Status.DONE
+        )
+        assert store.context[SearchField.GENERATED_COUNT] == repeat * len(steps)
+        assert store.stored_count == LARGE_ID + 3
+    assert [store.state(LARGE_ID + offset) for offset in range(3)] == [1, 2, 3]
+    assert store.path_to(LARGE_ID + 2) == [LARGE_ID, LARGE_ID + 1, LARGE_ID + 2]
+    assert store.grow_table(LARGE_ID + 4)
+    kernel.rehash(store.context.address, LARGE_ID, LARGE_ID + 3)
+    assert kernel.insert_successors(store.context.address, buffers.context.address) == Status.DONE
+    assert store.stored_count == LARGE_ID + 3
+    assert not store.is_excluded(LARGE_ID + 2)
 
 
 def test_the_store_refuses_to_grow_beyond_the_32_bit_ids() -> None:
-    store = ArrayStateStore(1, IDS_32, 5, 16, Budget(1 << 40))
-    assert store.left > 1 << 39
+    store = ArrayStateStore(1, IDS_32, 5, 16, MemoryBudget(1 << 40))
+    assert store.free_bytes > 1 << 39
     assert not store.grow_table(IDS_32.no_parent + 1)
-    assert store.numbers[SearchField.CAPACITY] == 16 * IDS_32.filled
+    assert store.context[SearchField.CAPACITY] == 16 * IDS_32.max_load

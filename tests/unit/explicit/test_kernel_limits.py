@@ -5,23 +5,23 @@ from __future__ import annotations
 import psutil
 import pytest
 from support.manual_kernels import (
+    CLAIM_MASKS,
     FINAL,
-    MEANING,
     Graph,
     Node,
     NoFallback,
-    bottomless_kernel,
+    always_overflowing_kernel,
     graph_kernel,
     grid_kernel,
 )
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
-from modelcheck.explicit.abi.search_context import MOST_ACTIONS, SearchField, Status, WorkerField
+from modelcheck.explicit.abi.search_context import MAX_ACTIONS, SearchField, Status, WorkerField
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
-from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.array_store import ArrayStateStore
-from modelcheck.explicit.store.memory import Budget
+from modelcheck.explicit.store.memory import MemoryBudget
 from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_capacity
 from modelcheck.semantics.results.verdict import Limits, Reason
 
@@ -30,26 +30,28 @@ from modelcheck.semantics.results.verdict import Limits, Reason
 def test_a_state_limit_beyond_64_bits_is_no_limit(max_states: int) -> None:
     # 2**64 + 1 must not wrap to a limit of one state.
     config = SearchConfig(2, Limits(states=max_states))
-    result = search(grid_kernel(2, 1), ClaimMasks(final=1), [bytes(8)], NoFallback(), config)
+    result = parallel_bfs(grid_kernel(2, 1), ClaimMasks(final=1), [bytes(8)], NoFallback(), config)
     assert (result.stopped, result.distinct) == (None, 64)
 
 
 def test_the_highest_action_index_is_distinct_from_no_action() -> None:
-    last = MOST_ACTIONS - 1
+    last = MAX_ACTIONS - 1
     steps = ((0, 0), (last, 1), (last, 0))
     graph = Graph((Node(steps=steps), Node(FINAL)), (0,))
-    result = search(graph_kernel(graph), MEANING, [bytes(8)], graph, SearchConfig(MOST_ACTIONS))
-    assert result.taken == (1, *[0] * (MOST_ACTIONS - 2), 2)
+    result = parallel_bfs(
+        graph_kernel(graph), CLAIM_MASKS, [bytes(8)], graph, SearchConfig(MAX_ACTIONS)
+    )
+    assert result.action_counts == (1, *[0] * (MAX_ACTIONS - 2), 2)
     assert result.generated == 4
 
 
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 def test_more_successors_than_fit_in_memory_stop_the_search(indexes: StateIdFormat) -> None:
-    kernel, requested = bottomless_kernel(indexes)
+    kernel, requested = always_overflowing_kernel(indexes)
     spare = 32 << 20
     limit = psutil.Process().memory_info().rss + spare
-    config = SearchConfig(1, Limits(memory_bytes=limit), room=1)
-    result = search(kernel, ClaimMasks(), [bytes(8)], NoFallback(), config)
+    config = SearchConfig(1, Limits(memory_bytes=limit), buffer_capacity=1)
+    result = parallel_bfs(kernel, ClaimMasks(), [bytes(8)], NoFallback(), config)
     assert (result.stopped, result.distinct, result.generated) == (Reason.MEMORY, 1, 1)
     assert 1 << 10 < requested[0] <= max_buffer_capacity(1, indexes, spare)
 
@@ -68,21 +70,21 @@ def test_the_buffer_capacity_is_limited_by_memory_and_index_width(
 def test_a_kernel_call_pauses_at_its_work_quota_whatever_the_chunk_size() -> None:
     # The chunk size assumes few successors per state, but later states may have many.
     kernel, states, capacity = grid_kernel(5, 1), 300, 5
-    store = ArrayStateStore(1, IDS_32, 5, 1 << 10, Budget(1 << 24))
+    store = ArrayStateStore(1, IDS_32, 5, 1 << 10, MemoryBudget(1 << 24))
     buffers, first = WorkerBuffers(0, 1, IDS_32, capacity), WorkerBuffers(0, 1, IDS_32, states)
     for state in range(states):
-        first.put(state, 5, IDS_32.no_parent, state)
-    first.numbers[WorkerField.COUNT] = states
+        first.write_successor(state, 5, IDS_32.no_parent, state)
+    first.context[WorkerField.COUNT] = states
     for field, value in (
-        (SearchField.LIMIT, (1 << 64) - 1),
-        (SearchField.UNTIL, states),
-        (SearchField.CHUNK, 256),
+        (SearchField.STATE_LIMIT, (1 << 64) - 1),
+        (SearchField.RANGE_STOP, states),
+        (SearchField.CHUNK_SIZE, 256),
         (SearchField.PAUSE_AT, states + 7),
     ):
-        store.numbers[field] = value
-    assert kernel.follow(store.numbers.address, first.numbers.address) == Status.DONE
-    assert store.stored == store.numbers[SearchField.GENERATED] == states
-    kernel.explore(store.numbers.address, buffers.numbers.address)
-    assert store.numbers[SearchField.STATUS] == Status.PAUSE
-    assert states + 7 <= store.numbers[SearchField.GENERATED] < states + 7 + capacity
-    assert 1 <= store.numbers[SearchField.AT] <= 3
+        store.context[field] = value
+    assert kernel.insert_successors(store.context.address, first.context.address) == Status.DONE
+    assert store.stored_count == store.context[SearchField.GENERATED_COUNT] == states
+    kernel.explore(store.context.address, buffers.context.address)
+    assert store.context[SearchField.STATUS] == Status.PAUSED
+    assert states + 7 <= store.context[SearchField.GENERATED_COUNT] < states + 7 + capacity
+    assert 1 <= store.context[SearchField.CURRENT_STATE] <= 3

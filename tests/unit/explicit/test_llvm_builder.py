@@ -16,11 +16,11 @@ I64: Final = llvm.integer(64)
 WORD: Final = llvm.FunctionType(I64, (I64, I64))
 
 
-def signed(number: int, width: int) -> int:
+def to_signed(number: int, width: int) -> int:
     return number - (number >> width - 1 << width)
 
 
-MEANINGS: Final[dict[str, Callable[[int, int], int]]] = {
+OPERATIONS: Final[dict[str, Callable[[int, int], int]]] = {
     "add": operator.add,
     "sub": operator.sub,
     "mul": operator.mul,
@@ -40,8 +40,10 @@ RELATIONS: Final[dict[str, Callable[[int, int], bool]]] = {
 }
 
 
-def operation(builder: llvm.IRBuilder, name: str, a: llvm.Operand, b: llvm.Operand) -> llvm.Operand:
-    if name in MEANINGS:
+def emit_operation(
+    builder: llvm.IRBuilder, name: str, a: llvm.Operand, b: llvm.Operand
+) -> llvm.Operand:
+    if name in OPERATIONS:
         emitted: llvm.Operand = getattr(builder, name)(a, b)
         return emitted
     kind, _, relation = name.partition(" ")
@@ -49,17 +51,17 @@ def operation(builder: llvm.IRBuilder, name: str, a: llvm.Operand, b: llvm.Opera
     return compared
 
 
-def meaning(name: str, a: int, b: int, width: int) -> int:
-    if name in MEANINGS:
-        return MEANINGS[name](a, b) & (1 << width) - 1
+def expected_result(name: str, a: int, b: int, width: int) -> int:
+    if name in OPERATIONS:
+        return OPERATIONS[name](a, b) & (1 << width) - 1
     kind, _, relation = name.partition(" ")
     if kind == "signed":
-        a, b = signed(a, width), signed(b, width)
+        a, b = to_signed(a, width), to_signed(b, width)
     return RELATIONS[relation](a, b)
 
 
 NAMES: Final = (
-    *MEANINGS,
+    *OPERATIONS,
     *(f"{kind} {each}" for kind in ("signed", "unsigned") for each in RELATIONS),
 )
 
@@ -79,21 +81,21 @@ def test_an_operation_has_the_same_result_whichever_operands_are_constants(width
                 for constants in ("", "a", "b", "ab"):
                     function_name = f"{name} {a} {b} {constants}"
                     function = llvm.Function(module, WORD, function_name)
-                    builder = llvm.IRBuilder(function.block("entry"))
+                    builder = llvm.IRBuilder(function.append_block("entry"))
                     left, right = (builder.trunc(each, type_) for each in function.arguments)
                     left = llvm.Constant(type_, a) if "a" in constants else left
                     right = llvm.Constant(type_, b) if "b" in constants else right
-                    value = operation(builder, name, left, right)
+                    value = emit_operation(builder, name, left, right)
                     assert isinstance(value, llvm.Constant) or constants != "ab"
                     builder.ret(builder.zext(value, I64))
-                    expected[function_name] = a, b, meaning(name, a, b, width)
-    call = compiled(module)
+                    expected[function_name] = a, b, expected_result(name, a, b, width)
+    call = jit_compile(module)
     assert {each: call(each, a, b) for each, (a, b, _) in expected.items()} == {
         each: result for each, (_, _, result) in expected.items()
     }
 
 
-def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
+def jit_compile(module: llvm.Module) -> Callable[[str, int, int], int]:
     """Compile `module` and return a function that calls into it by name."""
     binding.initialize_native_target()
     binding.initialize_native_asmprinter()
@@ -114,13 +116,13 @@ def compiled(module: llvm.Module) -> Callable[[str, int, int], int]:
 
 def test_mismatched_operand_types_are_rejected() -> None:
     function = llvm.Function(llvm.Module("types"), WORD, "wrong")
-    builder = llvm.IRBuilder(function.block("entry"))
+    builder = llvm.IRBuilder(function.append_block("entry"))
     with pytest.raises(TypeError, match="mismatched operand types i64 and i8"):
         builder.add(function.arguments[0], llvm.Constant(llvm.integer(8), 1))
 
 
 def test_duplicate_names_are_made_unique() -> None:
     function = llvm.Function(llvm.Module("names"), WORD, "twice")
-    builder = llvm.IRBuilder(function.block("größe"))
+    builder = llvm.IRBuilder(function.append_block("größe"))
     texts = [builder.alloca(I64, name="größe").text, builder.alloca(I64, name="m").text]
     assert texts == ['%"größe.1"', "%m"]

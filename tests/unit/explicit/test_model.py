@@ -10,7 +10,12 @@ from modelcheck.explicit.engines.sequential_bfs import check_safety
 from modelcheck.explicit.hits import ClaimInfo, Hit
 from modelcheck.explicit.model import INIT_ACTION, ActionInfo, Claims, Model, Signature, Transition
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.traces.replay import Accepted, Refused, StateMismatch, replay
+from modelcheck.explicit.traces.replay import (
+    AcceptedTrace,
+    RejectedStep,
+    StateMismatch,
+    replay_trace,
+)
 from modelcheck.explicit.traces.shrinker import Shrinker
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
@@ -25,10 +30,10 @@ SOLUTION = [(0, 0), (0, 5), (3, 2), (0, 2), (2, 0), (2, 5), (3, 4)]
 
 
 class JugClaims(Claims):
-    def of_state(self, state: tuple[int, int], /) -> list[Hit]:
+    def check_state(self, state: tuple[int, int], /) -> list[Hit]:
         return [FOUR_GALLONS] if state[BIG] == 4 else []
 
-    def of_stuck(self, _state: tuple[int, int], /) -> list[Hit]:
+    def check_deadlock(self, _state: tuple[int, int], /) -> list[Hit]:
         return [Hit("deadlock", ClaimKind.DEADLOCK)]
 
 
@@ -76,7 +81,7 @@ def path_of(moves: list[tuple[int, int]]) -> tuple[Transition, ...]:
 def test_the_search_counts_the_states_and_finds_the_shortest_counterexample() -> None:
     result = check_safety(Jugs(), Options(keep_going=True))
     # A state is reachable if some jug is empty or full: 4 * 6 - 2 * 4.  Each has six successors.
-    assert (result.figures.distinct, result.figures.generated) == (16, 1 + 16 * 6)
+    assert (result.statistics.distinct, result.statistics.generated) == (16, 1 + 16 * 6)
     violated, holding = (each.verdict for each in result.properties)
     assert isinstance(violated, Violated)
     assert [step.state for step in violated.trace.steps] == SOLUTION
@@ -87,14 +92,14 @@ def test_replay_fills_in_missing_states_and_rejects_a_wrong_one() -> None:
     model = Jugs()
     steps = tuple(map(model.to_step, path_of(SOLVING_MOVES)))
     actions_only = Trace(tuple(replace(step, state=None) for step in steps))
-    assert replay(model, actions_only) == Accepted(Trace(steps))
+    assert replay_trace(model, actions_only) == AcceptedTrace(Trace(steps))
     wrong = Trace((*steps[:2], replace(steps[2], state=(3, 1))))
-    assert replay(model, wrong) == Refused(2, "pour", StateMismatch((("big", 1, 2),)))
+    assert replay_trace(model, wrong) == RejectedStep(2, "pour", StateMismatch((("big", 1, 2),)))
 
 
 def test_shrinking_removes_a_cycle_and_a_detour() -> None:
     cycle, detour = [(FILL, SMALL), (EMPTY, SMALL)], [(FILL, SMALL), (POUR, SMALL)]
-    shrunk = Shrinker(Jugs()).shortened(path_of(cycle + detour + SOLVING_MOVES), FOUR_GALLONS)
+    shrunk = Shrinker(Jugs()).shrink(path_of(cycle + detour + SOLVING_MOVES), FOUR_GALLONS)
     assert [transition[3] for transition in shrunk] == SOLUTION
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import program_of
+from support.engines import load_program
 
 from modelcheck.explicit.engines.native import TRIVIAL_GROUP
 from modelcheck.explicit.jit.cache import Cache
@@ -24,17 +24,17 @@ def test_code_is_compiled_unoptimised_first_and_optimised_once_on_demand(
 
     def compile_quickly(text: str, level: OptLevel) -> bytes:
         levels.append(level)
-        return compile_module(text, OptLevel.QUICK)
+        return compile_module(text, OptLevel.NONE)
 
     monkeypatch.setattr(
         "modelcheck.explicit.jit.tiered_compilation.compile_module", compile_quickly
     )
-    program = program_of(ISIS, "Isis")
+    program = load_program(ISIS, "Isis")
     code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
-    assert levels == [OptLevel.QUICK] * 3
-    assert code.better is not None
-    code.better()
-    assert levels[3:] == [OptLevel.PLAIN, OptLevel.FULL, OptLevel.FULL]
+    assert levels == [OptLevel.NONE] * 3
+    assert code.compile_optimised is not None
+    code.compile_optimised()
+    assert levels[3:] == [OptLevel.LIGHT, OptLevel.FULL, OptLevel.FULL]
 
 
 def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
@@ -50,9 +50,9 @@ def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
         "modelcheck.explicit.jit.tiered_compilation.compile_module", compile_quickly
     )
     for name, module_count in (("Isis", 3), ("WithoutHoldingBack", 1)):
-        module = program_of(ISIS, name).module
-        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
+        module = load_program(ISIS, name).module
+        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE)
         assert len(texts) == module_count
         texts.clear()
-        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.QUICK)
+        compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE)
         assert not texts

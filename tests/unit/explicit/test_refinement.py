@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.engines import means, program_of
+from support.engines import load_program, native_options
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
 from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.replay import find_trace, stop_at
-from modelcheck.explicit.engines.native import EVERY_STATE
+from modelcheck.commands.replay import find_trace, prepare_breakpoint
+from modelcheck.explicit.engines.native import SYMMETRY_UNSOUND_NOTE
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.reference import Options, explore
@@ -262,15 +262,15 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 KEEP_GOING = Options(keep_going=True)
 
 
-program = cache(program_of)  # no file is changed after it was read
+cached_program = cache(load_program)  # no file is changed after it was read
 
 
-def explored(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
-    return explore(program(path, name), options)
+def explore_in_python(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
+    return explore(cached_program(path, name), options)
 
 
-def orbits(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
-    return explore_natively(program(path, name), options, means())
+def explore_with_symmetry(path: Path, name: str, options: Options = KEEP_GOING) -> Result:
+    return explore_natively(cached_program(path, name), options, native_options())
 
 
 def verdict_on(result: Result, name: str) -> Verdict:
@@ -278,7 +278,7 @@ def verdict_on(result: Result, name: str) -> Verdict:
 
 
 def test_a_spec_whose_steps_match_or_stutter_refines_the_abstract_spec(path: Path) -> None:
-    result = explored(path, "Vote")
+    result = explore_in_python(path, "Vote")
     assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
     assert [each.kind for each in result.properties if each.name == "counted"] == [
         ClaimKind.REFINEMENT
@@ -287,30 +287,30 @@ def test_a_spec_whose_steps_match_or_stutter_refines_the_abstract_spec(path: Pat
 
 def test_abstract_actions_that_are_never_matched_are_reported(path: Path) -> None:
     matched = (AbstractActionCoverage("counted", "Counted", ("vote", "close"), ("overflow",)),)
-    assert explored(path, "Vote").matched == matched
-    assert orbits(path, "Vote").matched == matched
+    assert explore_in_python(path, "Vote").refinement_coverage == matched
+    assert explore_with_symmetry(path, "Vote").refinement_coverage == matched
 
 
 def test_a_mapping_that_only_stutters_holds_and_matches_nothing(path: Path) -> None:
-    result = explored(path, "Blind")
+    result = explore_in_python(path, "Blind")
     assert verdict_on(result, "counted") == Holds(Completeness(result.method, None))
-    assert result.matched == (
+    assert result.refinement_coverage == (
         AbstractActionCoverage("counted", "Counted", (), ("vote", "close", "overflow")),
     )
 
 
 def test_the_abstract_spec_has_the_parameters_of_the_spec(path: Path) -> None:
     for size in ("1", "4"):
-        sized = program(path, "Vote", N=size)
+        sized = cached_program(path, "Vote", N=size)
         assert dict(sized.abstract["counted"].module.parameters) == {"N": int(size)}
 
 
 def test_refinement_is_checked_only_against_the_directly_named_spec(path: Path) -> None:
-    assert not program(path, "Vote").abstract["counted"].module.refinements
+    assert not cached_program(path, "Vote").abstract["counted"].module.refinements
 
 
 def test_an_unmatched_step_ends_a_shortest_counterexample(path: Path) -> None:
-    verdict = verdict_on(explored(path, "Late"), "counted")
+    verdict = verdict_on(explore_in_python(path, "Late"), "counted")
     assert isinstance(verdict, Violated)
     assert [each.action for each in verdict.trace.steps] == [None, "close", "vote"]
     unmatched = verdict.unmatched
@@ -318,16 +318,16 @@ def test_an_unmatched_step_ends_a_shortest_counterexample(path: Path) -> None:
     assert unmatched.before is not None
     assert unmatched.before[1:] == unmatched.after[1:] == (True,)
     assert unmatched.before[0] != unmatched.after[0]
-    assert unmatched.ways == (("vote", ()), ("close", ()), ("overflow", ()))
+    assert unmatched.allowed == (("vote", ()), ("close", ()), ("overflow", ()))
 
 
 def test_an_initial_state_must_map_to_an_abstract_initial_state(path: Path) -> None:
-    verdict = verdict_on(explored(path, "Begun"), "counted")
+    verdict = verdict_on(explore_in_python(path, "Begun"), "counted")
     assert isinstance(verdict, Violated)
     assert verdict.trace.depth == 0
     assert verdict.unmatched is not None
     assert verdict.unmatched.before is None
-    ((start, (begin,)),) = verdict.unmatched.ways
+    ((start, (begin,)),) = verdict.unmatched.allowed
     assert start == "start"
     assert begin[1:] == verdict.unmatched.after[1:]
 
@@ -339,26 +339,26 @@ def test_an_initial_state_must_map_to_an_abstract_initial_state(path: Path) -> N
 def test_a_mapping_that_gives_no_valid_state_is_an_evaluation_error(
     path: Path, variant: str, depth: int, message: str
 ) -> None:
-    for result in (explored(path, variant), orbits(path, variant)):
+    for result in (explore_in_python(path, variant), explore_with_symmetry(path, variant)):
         assert verdict_on(result, "counted") != Holds(Completeness(result.method, None))
         verdict = verdict_on(result, "evaluation")
         assert isinstance(verdict, Violated)
-        assert (verdict.trace.depth, verdict.raiser) == (depth, "counted")
+        assert (verdict.trace.depth, verdict.raising_claim) == (depth, "counted")
         assert message in (verdict.message or "")
 
 
 def test_symmetry_reduction_is_disabled_if_the_mapping_raises(path: Path) -> None:
-    result = orbits(path, "Raising")
+    result = explore_with_symmetry(path, "Raising")
     assert result.symmetry.group_order == 1
-    assert EVERY_STATE in (result.note or "")
+    assert SYMMETRY_UNSOUND_NOTE in (result.note or "")
 
 
 @pytest.mark.parametrize("name", ["Vote", "Late", "Unnamed", "Begun", "Blind"])
 def test_symmetry_reduction_does_not_change_the_refinement_verdict(path: Path, name: str) -> None:
-    reduced, full = orbits(path, name), explored(path, name)
+    reduced, full = explore_with_symmetry(path, name), explore_in_python(path, name)
     assert reduced.symmetry.group_order == 6
-    assert reduced.figures.distinct < full.figures.distinct
-    assert reduced.matched == full.matched
+    assert reduced.statistics.distinct < full.statistics.distinct
+    assert reduced.refinement_coverage == full.refinement_coverage
     depths = [
         [(each.name, isinstance(each.verdict, Violated)) for each in actual.properties]
         for actual in (reduced, full)
@@ -370,33 +370,43 @@ def test_symmetry_reduction_does_not_change_the_refinement_verdict(path: Path, n
 
 
 def test_by_default_the_search_stops_at_the_level_of_the_unmatched_step(path: Path) -> None:
-    assert explored(path, "Late", Options()).stopped is Reason.STOPPED
-    assert explored(path, "Late", Options()).figures == explored_natively(path, "Late").figures
+    assert explore_in_python(path, "Late", Options()).stopped is Reason.STOPPED
+    assert (
+        explore_in_python(path, "Late", Options()).statistics
+        == explore_without_symmetry(path, "Late").statistics
+    )
 
 
-def explored_natively(path: Path, name: str) -> Result:
-    return explore_natively(program(path, name), Options(), means(is_symmetric=False))
+def explore_without_symmetry(path: Path, name: str) -> Result:
+    return explore_natively(
+        cached_program(path, name), Options(), native_options(is_symmetric=False)
+    )
 
 
 def test_a_refinement_that_is_not_selected_is_not_checked(path: Path) -> None:
-    result = explored(path, "Late", Options(keep_going=True, properties=frozenset({"few"})))
+    result = explore_in_python(
+        path, "Late", Options(keep_going=True, properties=frozenset({"few"}))
+    )
     assert [each.name for each in result.properties] == ["few"]
-    assert not result.matched
+    assert not result.refinement_coverage
 
 
 def test_a_refinement_is_inconclusive_under_a_limit(path: Path) -> None:
     options = Options(limits=Limits(depth=1))
-    for actual in (explored(path, "Vote", options), orbits(path, "Vote", options)):
+    for actual in (
+        explore_in_python(path, "Vote", options),
+        explore_with_symmetry(path, "Vote", options),
+    ):
         assert verdict_on(actual, "counted") == Inconclusive(Reason.DEPTH)
 
 
 def test_simulation_finds_the_unmatched_step(path: Path) -> None:
-    result = simulate(program(path, "Late"), SimulationOptions(50, 6, seed=1))
+    result = simulate(cached_program(path, "Late"), SimulationOptions(50, 6, seed=1))
     verdict = verdict_on(result, "counted")
     assert isinstance(verdict, Violated)
     assert verdict.unmatched is not None
     initial = verdict_on(
-        simulate(program(path, "Begun"), SimulationOptions(50, 6, seed=1)), "counted"
+        simulate(cached_program(path, "Begun"), SimulationOptions(50, 6, seed=1)), "counted"
     )
     assert isinstance(initial, Violated)
     assert initial.trace.depth == 0
@@ -497,15 +507,15 @@ def test_a_spec_may_refine_several_specs_including_its_base_class(
     path = tmp_path / "twice.py"
     path.write_text(TWICE, encoding="utf-8")
     options = Options(keep_going=True, properties=frozenset({"counts", "blinks"}))
-    results = [explored(path, name, options), orbits(path, name, options)]
+    results = [explore_in_python(path, name, options), explore_with_symmetry(path, name, options)]
     for result in results:
         assert {each.name for each in result.properties} == {"counts", "blinks"}
         violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
         assert violated == expected
-    assert results[0].matched == results[1].matched
+    assert results[0].refinement_coverage == results[1].refinement_coverage
     if not expected:
-        assert [each.missed for each in results[0].matched] == [(), ()]
-    report, _ = reported("check", f"{path}::{name}", "--keep-going")
+        assert [each.missed for each in results[0].refinement_coverage] == [(), ()]
+    report, _ = run_cli_json("check", f"{path}::{name}", "--keep-going")
     assert [each["abstract"] for each in report["refinements"]] == ["Count", "Light"]
     assert report["refinement"] == report["refinements"][0]
 
@@ -594,7 +604,7 @@ def test_two_modules_may_have_classes_with_the_same_name(
     path = tmp_path / "latch.py"
     (tmp_path / "door.py").write_text(DOOR, encoding="utf-8")
     path.write_text(LATCH.replace("FOUND", seen), encoding="utf-8")
-    for result in (explored(path, "Latch"), orbits(path, "Latch")):
+    for result in (explore_in_python(path, "Latch"), explore_with_symmetry(path, "Latch")):
         assert isinstance(verdict_on(result, "door"), Holds) == holds
     assert "door.State" in show_typed(lower(load_spec_file(path, {}), "Latch").module)
 
@@ -700,7 +710,10 @@ def test_a_fair_refinement_requires_the_abstract_fairness_constraints(
     path.write_text(text, encoding="utf-8")
     options = Options(properties=frozenset({"tally"}))
     for name in ("Ballots", "Weaker", "Idle"):
-        for result in (explored(path, name, options), orbits(path, name, options)):
+        for result in (
+            explore_in_python(path, name, options),
+            explore_with_symmetry(path, name, options),
+        ):
             (actual,) = result.properties
             assert (actual.name, actual.kind) == ("tally", ClaimKind.REFINEMENT)
             assert isinstance(actual.verdict, Violated) == (name in expected)
@@ -737,13 +750,13 @@ def test_a_lasso_that_is_unfair_in_the_abstract_spec_is_reported_and_replays(
         "@action\n    def vote", '@action(fair="weak")\n    def vote'
     )
     path.write_text(text, encoding="utf-8")
-    text, code = called("check", f"{path}::Idle")
+    text, code = run_cli("check", f"{path}::Idle")
     assert code == 13
     sentence = "seen as Tally, vote is enabled continuously from step 2 on, and never taken"
     assert sentence in " ".join(text.split())
-    saved.write_text(called("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
-    assert "tally is not violated by it" in called("replay", f"{path}::Ballots", str(saved))[0]
-    explained = " ".join(called("why", str(saved))[0].split())
+    saved.write_text(run_cli("check", f"{path}::Idle", "--json")[0], encoding="utf-8")
+    assert "tally is not violated by it" in run_cli("replay", f"{path}::Ballots", str(saved))[0]
+    explained = " ".join(run_cli("why", str(saved))[0].split())
     assert sentence in explained
     assert "lost" not in explained
 
@@ -751,24 +764,24 @@ def test_a_lasso_that_is_unfair_in_the_abstract_spec_is_reported_and_replays(
 # Reports on the command line
 
 
-def called(*arguments: str) -> tuple[str, int]:
+def run_cli(*arguments: str) -> tuple[str, int]:
     stream = io.StringIO()
     with redirect_stdout(stream):
         code = run(list(arguments))
     return stream.getvalue(), code
 
 
-def reported(*arguments: str) -> tuple[dict[str, Any], int]:
-    text, code = called(*arguments, "--json")
+def run_cli_json(*arguments: str) -> tuple[dict[str, Any], int]:
+    text, code = run_cli(*arguments, "--json")
     actual: dict[str, Any] = json.loads(text.splitlines()[-1])
     return actual, code
 
 
 def test_an_abstract_action_that_is_never_taken_is_exit_code_14(path: Path) -> None:
-    text, code = called("check", f"{path}::Vote")
+    text, code = run_cli("check", f"{path}::Vote")
     assert code == 14
     assert "not matched  overflow of Counted: counted may be vacuous" in text
-    report, _ = reported("check", f"{path}::Vote")
+    report, _ = run_cli_json("check", f"{path}::Vote")
     assert report["reason"] == "never taken in Counted: overflow"
     assert report["verdict"] == "holds"
     assert report["refinement"] == {
@@ -783,7 +796,7 @@ def test_an_abstract_action_that_is_never_taken_is_exit_code_14(path: Path) -> N
 
 
 def test_an_unmatched_step_is_reported_with_exit_code_12(path: Path) -> None:
-    text, code = called("check", f"{path}::Late")
+    text, code = run_cli("check", f"{path}::Late")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
         "because    mapped to Counted, the step goes",
@@ -795,7 +808,7 @@ def test_an_unmatched_step_is_reported_with_exit_code_12(path: Path) -> None:
         "             close     disabled",
         "             overflow  disabled",
     ]
-    report, _ = reported("check", f"{path}::Late")
+    report, _ = run_cli_json("check", f"{path}::Late")
     (actual,) = [each for each in report["properties"] if each["name"] == "counted"]
     assert actual["kind"] == "refinement"
     assert actual["depth"] == 2
@@ -809,7 +822,7 @@ def test_an_unmatched_step_is_reported_with_exit_code_12(path: Path) -> None:
 
 
 def test_an_unmatched_initial_state_is_reported(path: Path) -> None:
-    text, code = called("check", f"{path}::Begun")
+    text, code = run_cli("check", f"{path}::Begun")
     assert code == 12
     assert text.split("model")[0].splitlines()[1:] == [
         "because    mapped to Counted, the initial state is",
@@ -822,18 +835,18 @@ def test_an_unmatched_initial_state_is_reported(path: Path) -> None:
 
 def test_a_variant_may_but_need_not_declare_that_it_violates_the_refinement(path: Path) -> None:
     for name, actual in (("Late", ["counted"]), ("Begun", ["counted"]), ("Unnamed", ["few"])):
-        report, _ = reported("check", f"{path}::Vote", "--variant", name)
+        report, _ = run_cli_json("check", f"{path}::Vote", "--variant", name)
         assert report["variant"] == {"breaks": actual, "found": actual, "as_declared": True}
-    report, code = reported("check", f"{path}::Vote", "--variant", "Blind")
+    report, code = run_cli_json("check", f"{path}::Vote", "--variant", "Blind")
     assert code == 14
     assert report["variant"]["as_declared"] is False
 
 
 def test_a_counterexample_to_a_refinement_replays(path: Path, tmp_path: Path) -> None:
     saved = tmp_path / "run.json"
-    _, code = called("check", f"{path}::Late", "--report", "json", "-o", str(saved))
+    _, code = run_cli("check", f"{path}::Late", "--report", "json", "-o", str(saved))
     assert code == 12
-    text, code = called("replay", f"{path}::Late", str(saved))
+    text, code = run_cli("replay", f"{path}::Late", str(saved))
     assert code == 0
     assert text.startswith("allowed    2 steps of Late\n")
 
@@ -841,7 +854,7 @@ def test_a_counterexample_to_a_refinement_replays(path: Path, tmp_path: Path) ->
 def test_a_mapping_that_raises_can_be_debugged(path: Path) -> None:
     actual = find_trace(f"{path}::Raising", (), "evaluation")
     assert actual.raiser == "counted"
-    entry = stop_at(actual, None).entry
+    entry = prepare_breakpoint(actual, None).entry
     assert isinstance(entry, DebugCall)
     with pytest.raises(KeyError):
         entry.context.run(entry.method, *entry.arguments)
@@ -919,8 +932,15 @@ class Talk(Spec):
 def test_the_symmetry_group_fixes_the_constants_of_the_abstract_spec(tmp_path: Path) -> None:
     (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
     (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
-    reduced, full = orbits(tmp_path / "talk.py", "Talk"), explored(tmp_path / "talk.py", "Talk")
-    assert (reduced.symmetry.group_order, reduced.figures.distinct, full.figures.distinct) == (
+    reduced, full = (
+        explore_with_symmetry(tmp_path / "talk.py", "Talk"),
+        explore_in_python(tmp_path / "talk.py", "Talk"),
+    )
+    assert (
+        reduced.symmetry.group_order,
+        reduced.statistics.distinct,
+        full.statistics.distinct,
+    ) == (
         2,
         6,
         8,

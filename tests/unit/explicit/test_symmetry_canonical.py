@@ -6,7 +6,7 @@ import random
 from itertools import pairwise
 
 import pytest
-from support.oracles.brute_force_orbits import Canonical
+from support.oracles.brute_force_orbits import Canonicaliser
 
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import Permutation
@@ -18,14 +18,14 @@ from modelcheck.semantics.trace import State
 SIZE = 7
 P = SortType("P", SIZE, symmetric=True)
 COPY = RecordType("Copy", (("source", P), ("target", P)))
-WHOLE = SymmetryGroup((SortPartition(P, (tuple(range(SIZE)),)),))
+FULL_GROUP = SymmetryGroup((SortPartition(P, (tuple(range(SIZE)),)),))
 
 
 def atom(index: int) -> Atom:
     return Atom("P", f"P{index + 1}", index)
 
 
-def edges(*cycles: tuple[int, ...], back: bool = False) -> State:
+def cycle_graph(*cycles: tuple[int, ...], back: bool = False) -> State:
     """Return a state whose only field holds the edges of these cycles."""
     pairs = [pair for cycle in cycles for pair in pairwise((*cycle, cycle[0]))]
     if back:
@@ -33,7 +33,7 @@ def edges(*cycles: tuple[int, ...], back: bool = False) -> State:
     return (frozenset(Record("Copy", ("source", "target"), (atom(a), atom(b))) for a, b in pairs),)
 
 
-def some(count: int) -> list[Permutation]:
+def random_permutations(count: int) -> list[Permutation]:
     """Return `count` pseudo-random permutations, from a fixed seed."""
     rng = random.Random(3)  # noqa: S311  # not for cryptography
     return [{"P": tuple(rng.sample(range(SIZE), SIZE))} for _ in range(count)]
@@ -42,23 +42,29 @@ def some(count: int) -> list[Permutation]:
 @pytest.mark.parametrize(
     "state",
     [
-        edges((0, 1), (2, 3, 4)),
-        edges((0, 1, 2), (3, 4, 5, 6)),
-        edges((0, 1, 2), (3, 4, 5, 6), back=True),
-        edges((0, 1, 2, 3, 4, 5, 6), back=True),
-        edges((0, 1), (2, 3), (4, 5)),
-        edges((0,), (1,), (2, 3)),
-        edges((0, 1, 2), (3, 4, 5), (6,)),
+        cycle_graph((0, 1), (2, 3, 4)),
+        cycle_graph((0, 1, 2), (3, 4, 5, 6)),
+        cycle_graph((0, 1, 2), (3, 4, 5, 6), back=True),
+        cycle_graph((0, 1, 2, 3, 4, 5, 6), back=True),
+        cycle_graph((0, 1), (2, 3), (4, 5)),
+        cycle_graph((0,), (1,), (2, 3)),
+        cycle_graph((0, 1, 2), (3, 4, 5), (6,)),
     ],
 )
 def test_regular_graphs_have_one_canonical_state_each(state: State) -> None:
-    Canonical.of((Field("network", SetType(COPY)),), WHOLE).check(state, some(200))
+    Canonicaliser.compile((Field("network", SetType(COPY)),), FULL_GROUP).checked_canonical_form(
+        state, random_permutations(200)
+    )
 
 
 def test_non_isomorphic_graphs_have_different_canonical_states() -> None:
-    canonical = Canonical.of((Field("network", SetType(COPY)),), WHOLE)
-    one = canonical.check(edges((0, 1, 2), (3, 4, 5, 6), back=True), some(5))
-    other = canonical.check(edges((0, 1, 2, 3, 4, 5, 6), back=True), some(5))
+    canonical = Canonicaliser.compile((Field("network", SetType(COPY)),), FULL_GROUP)
+    one = canonical.checked_canonical_form(
+        cycle_graph((0, 1, 2), (3, 4, 5, 6), back=True), random_permutations(5)
+    )
+    other = canonical.checked_canonical_form(
+        cycle_graph((0, 1, 2, 3, 4, 5, 6), back=True), random_permutations(5)
+    )
     assert one != other
 
 
@@ -73,7 +79,9 @@ def test_a_state_of_many_words_has_a_canonical_state() -> None:
         return MapValue((atom(i), number()) for i in range(SIZE) if rng.random() < 0.7)
 
     state: State = (MapValue((atom(i), row()) for i in range(SIZE)),)
-    Canonical.of((Field("grid", wide),), WHOLE).check(state, some(100))
+    Canonicaliser.compile((Field("grid", wide),), FULL_GROUP).checked_canonical_form(
+        state, random_permutations(100)
+    )
 
 
 @pytest.mark.parametrize("size", [3, 25, 60])
@@ -87,7 +95,9 @@ def test_columns_of_any_number_and_width_are_sorted(size: int) -> None:
     permutations: list[Permutation] = [
         {"P": (0, *rng.sample(range(1, size), size - 1))} for _ in range(50)
     ]
-    canonical_state = Canonical.of(fields, group).check((members, counts), permutations)
+    canonical_state = Canonicaliser.compile(fields, group).checked_canonical_form(
+        (members, counts), permutations
+    )
     after = canonical_state[1]
     assert isinstance(after, MapValue)
     columns = [(atom(i) in canonical_state[0], after[atom(i)]) for i in range(1, size)]  # type: ignore[operator]  # a set

@@ -10,7 +10,7 @@ import pytest
 from modelcheck.explicit.abi.layout import layout_fields
 from modelcheck.explicit.symmetry.canonical import plan_canonicalisation
 from modelcheck.explicit.symmetry.column_sort import batcher_network
-from modelcheck.explicit.symmetry.columns import StridedBits, columns_of
+from modelcheck.explicit.symmetry.columns import StridedBits, find_columns
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_value
 from modelcheck.ir.expr import Constant
@@ -47,7 +47,7 @@ def each(sort: SortType, *values: Value) -> Value:
     return MapValue((atom(sort, i), value) for i, value in enumerate(values))
 
 
-def spec(
+def module_reading(
     *constants: Value, written: Value = None, sorts: tuple[SortType, ...] = (P, Q, R)
 ) -> Module:
     """Return a module that reads `constants`, and `written` as an undeclared constant."""
@@ -71,7 +71,7 @@ def spec(
 
 
 def test_without_constants_all_elements_of_symmetric_sorts_are_interchangeable() -> None:
-    group = symmetry_group(spec())
+    group = symmetry_group(module_reading())
     assert group == BOTH
     assert group.order == 24 * 6
     assert group.names == ("P", "Q")
@@ -79,12 +79,12 @@ def test_without_constants_all_elements_of_symmetric_sorts_are_interchangeable()
 
 def test_an_unread_constant_does_not_distinguish_elements() -> None:
     read_by_a_variant = NamedConstant("LEADER", atom(P, 0), parameter=False)
-    assert symmetry_group(replace(spec(), constants=(read_by_a_variant,))) == BOTH
-    assert symmetry_group(spec(atom(P, 0))) != BOTH
+    assert symmetry_group(replace(module_reading(), constants=(read_by_a_variant,))) == BOTH
+    assert symmetry_group(module_reading(atom(P, 0))) != BOTH
 
 
 def test_an_ordered_sort_has_no_symmetry() -> None:
-    assert symmetry_group(spec(sorts=(R,), written=atom(P, 0))).names == ("P",)
+    assert symmetry_group(module_reading(sorts=(R,), written=atom(P, 0))).names == ("P",)
 
 
 @pytest.mark.parametrize(
@@ -109,20 +109,23 @@ def test_an_ordered_sort_has_no_symmetry() -> None:
 def test_a_constant_partitions_the_elements_of_a_sort(
     constant: Value, classes: tuple[tuple[int, ...], ...]
 ) -> None:
-    for group in (symmetry_group(spec(constant)), symmetry_group(spec(written=constant))):
+    for group in (
+        symmetry_group(module_reading(constant)),
+        symmetry_group(module_reading(written=constant)),
+    ):
         assert {each.sort.name: each.classes for each in group.sorts}.get(
             "P", ((0,), (1,), (2,), (3,))
         ) == classes
 
 
 def test_several_constants_refine_the_partition_together() -> None:
-    group = symmetry_group(spec(atom(P, 0), each(P, 1, 2, 2, 1), each(Q, 3, 3, 4)))
+    group = symmetry_group(module_reading(atom(P, 0), each(P, 1, 2, 2, 1), each(Q, 3, 3, 4)))
     assert group.sorts == (SortPartition(P, ((0,), (1, 2), (3,))), SortPartition(Q, ((0, 1), (2,))))
     assert group.order == 4
 
 
 def test_a_sort_without_interchangeable_elements_is_not_in_the_group() -> None:
-    assert symmetry_group(spec(each(P, 1, 2, 3, 4))).names == ("Q",)
+    assert symmetry_group(module_reading(each(P, 1, 2, 3, 4))).names == ("Q",)
 
 
 def test_a_permutation_applies_to_nested_elements() -> None:
@@ -162,7 +165,7 @@ def test_a_permutation_applies_to_nested_elements() -> None:
 def test_a_type_whose_bits_each_concern_one_element_has_columns(
     type_: Type, runs: tuple[StridedBits, ...]
 ) -> None:
-    assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) == runs
+    assert find_columns(P, BOTH, layout_fields((Field("x", type_),))) == runs
 
 
 @pytest.mark.parametrize(
@@ -181,7 +184,7 @@ def test_a_type_whose_bits_each_concern_one_element_has_columns(
     ],
 )
 def test_a_type_that_relates_elements_has_no_columns(type_: Type) -> None:
-    assert columns_of(P, BOTH, layout_fields((Field("x", type_),))) is None
+    assert find_columns(P, BOTH, layout_fields((Field("x", type_),))) is None
 
 
 def test_sorts_with_columns_are_sorted_and_the_others_searched() -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.engines import natively, program_of
+from support.engines import explore_native, load_program
 
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.semantics.results.verdict import Limits
@@ -47,7 +47,7 @@ class Lamp(Spec):
     def lit_or_not(self) -> bool:
         return self.lit or not self.lit
 '''
-ASKING: Final = {
+READERS: Final = {
     "an invariant": """
     @invariant
     def often(self) -> bool:
@@ -89,24 +89,24 @@ ASKING: Final = {
 }
 
 
-def unread(folder: Path, more: str = "", even: str = "not self.lit") -> tuple[str, ...]:
+def unread_ghosts(folder: Path, more: str = "", even: str = "not self.lit") -> tuple[str, ...]:
     """Return the unread ghost fields, asserting that both engines agree."""
     path = folder / "lamp.py"
     path.write_text(SPEC.replace("{even}", even) + more, encoding="utf-8")
-    program, options = program_of(path, "Lamp"), Options(Limits(states=50))
+    program, options = load_program(path, "Lamp"), Options(Limits(states=50))
     result = explore(program, options)
-    assert natively(program, options, workers=1).unread == result.unread
-    return result.unread
+    assert explore_native(program, options, workers=1).unused_ghosts == result.unused_ghosts
+    return result.unused_ghosts
 
 
 def test_an_unread_ghost_that_multiplies_states_is_reported(tmp_path: Path) -> None:
     # `even` is a function of `lit`, so it adds no states.
-    assert unread(tmp_path) == ("presses",)
+    assert unread_ghosts(tmp_path) == ("presses",)
 
 
-@pytest.mark.parametrize("more", ASKING.values(), ids=ASKING)
+@pytest.mark.parametrize("more", READERS.values(), ids=READERS)
 def test_a_ghost_that_a_claim_depends_on_is_not_reported(more: str, tmp_path: Path) -> None:
-    assert unread(tmp_path, more) == ()
+    assert unread_ghosts(tmp_path, more) == ()
 
 
 def test_a_ghost_that_a_used_ghost_depends_on_is_not_reported(tmp_path: Path) -> None:
@@ -115,4 +115,4 @@ def test_a_ghost_that_a_used_ghost_depends_on_is_not_reported(tmp_path: Path) ->
     def is_even(self) -> bool:
         return self.even
 """
-    assert unread(tmp_path, claim, "self.presses % 2 == 0") == ()
+    assert unread_ghosts(tmp_path, claim, "self.presses % 2 == 0") == ()

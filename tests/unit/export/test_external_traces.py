@@ -6,11 +6,11 @@ import json
 from pathlib import Path
 
 import pytest
-from support.spec_library import SPECS, spec_of
+from support.spec_library import SPECS, lower_cached_spec
 
-from modelcheck.commands.common.loader import program_of
+from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
-from modelcheck.explicit.traces.replay import Accepted
+from modelcheck.explicit.traces.replay import AcceptedTrace
 from modelcheck.export.traces.decoder import decode_value
 from modelcheck.export.traces.parser import parse_trace
 from modelcheck.export.traces.raw_trace import RawFunction, RawTrace, RawValue, TraceParseError
@@ -20,7 +20,7 @@ from modelcheck.ir.values import Atom, MapValue, format_value
 
 RANK = SortType("Rank", 2, symmetric=False)
 
-PRINTED = """\
+TLC_OUTPUT = """\
 Error: Invariant all_committed is violated.
 Error: The behavior up to this point is:
 State 1: <Initial predicate>
@@ -83,11 +83,11 @@ def test_a_value_of_the_wrong_type_is_rejected() -> None:
         decode_value(True, IntType(0, 1))
 
 
-def taken(trace: RawTrace | None) -> Accepted | NoMatchingStep:
+def replay_on_two_phase(trace: RawTrace | None) -> AcceptedTrace | NoMatchingStep:
     """Replay a parsed trace on the two-phase commit spec."""
     assert trace is not None
     path = next(each for each in SPECS if each.stem == "two_phase_commit")
-    program = program_of(spec_of(path, "TwoPhaseCommit"))
+    program = build_program(lower_cached_spec(path, "TwoPhaseCommit"))
     types = {each.name: each.type for each in program.module.fields}
     states = [
         {name: decode_value(raw, types[name]) for name, raw in each.items()}
@@ -97,8 +97,8 @@ def taken(trace: RawTrace | None) -> Accepted | NoMatchingStep:
 
 
 def test_the_first_state_without_a_matching_step_is_reported() -> None:
-    trace = parse_trace(PRINTED)
-    outcome = taken(trace)
+    trace = parse_trace(TLC_OUTPUT)
+    outcome = replay_on_two_phase(trace)
     assert isinstance(outcome, NoMatchingStep)
     assert (outcome.number, trace.actions[outcome.number]) == (2, "rm_receive_commit")
     assert [each.action for each in outcome.before.steps] == [None, "rm_prepare"]
@@ -108,7 +108,7 @@ def test_the_first_state_without_a_matching_step_is_reported() -> None:
 
 
 def test_tlc_text_tlc_json_and_itf_parse_to_the_same_trace() -> None:
-    trace = parse_trace(PRINTED.partition("State 3")[0])
+    trace = parse_trace(TLC_OUTPUT.partition("State 3")[0])
     states = [
         {
             "rm": {f"ResourceManager{n}": kind if n == 2 else "WORKING" for n in (1, 2, 3)},
@@ -134,8 +134,10 @@ def test_tlc_text_tlc_json_and_itf_parse_to_the_same_trace() -> None:
             ],
         }
     )
-    outcomes = [taken(each) for each in (trace, parse_trace(written), parse_trace(itf))]
-    assert isinstance(outcomes[0], Accepted)
+    outcomes = [
+        replay_on_two_phase(each) for each in (trace, parse_trace(written), parse_trace(itf))
+    ]
+    assert isinstance(outcomes[0], AcceptedTrace)
     assert outcomes == [outcomes[0]] * 3
 
 
@@ -145,7 +147,7 @@ def test_a_saved_report_is_not_an_external_trace() -> None:
 
 
 def test_the_loop_start_of_a_lasso_is_parsed() -> None:
-    trace = parse_trace(PRINTED.replace("State 3: <rm", "Back to state 1: <rm"))
+    trace = parse_trace(TLC_OUTPUT.replace("State 3: <rm", "Back to state 1: <rm"))
     assert trace is not None
     assert trace.loop == 0
     assert len(trace.states) == 2
@@ -157,6 +159,6 @@ def test_replay_names_the_step_that_is_not_allowed(
     from modelcheck.cli.main import run
 
     path = next(each for each in SPECS if each.stem == "two_phase_commit")
-    (tmp_path / "tlc.out").write_text(PRINTED, encoding="utf-8")
+    (tmp_path / "tlc.out").write_text(TLC_OUTPUT, encoding="utf-8")
     assert run(["replay", str(path), str(tmp_path / "tlc.out")]) == 12
     assert "not allowed  step 2, rm_receive_commit" in capsys.readouterr().out

@@ -6,10 +6,10 @@ import re
 from pathlib import Path
 
 import pytest
-from support.spec_library import SPECS, spec_of
+from support.spec_library import SPECS, lower_cached_spec
 
 from modelcheck.cli.main import run
-from modelcheck.export.tla.module import TlaModule, export, variant_module
+from modelcheck.export.tla.module import TlaModule, export_module, variant_module
 from modelcheck.export.tla.syntax.prelude import (
     BOUND_NAMES,
     DEFINITIONS,
@@ -85,24 +85,26 @@ class Things(Spec):
 """
 
 
-def exported(tmp_path: Path, *methods: str) -> TlaModule:
+def export_with_methods(tmp_path: Path, *methods: str) -> TlaModule:
     """Export the sample spec with these methods added."""
     body = "\n\n".join(methods)
     path = tmp_path / "things.py"
     path.write_text(HEAD + "".join(f"    {line}\n" for line in body.splitlines()), "utf-8")
-    return export(lower(load_spec_file(path, {}), "Things").module)
+    return export_module(lower(load_spec_file(path, {}), "Things").module)
 
 
-def said(tmp_path: Path, condition: str) -> str:
+def invariant_tla(tmp_path: Path, condition: str) -> str:
     """Return the TLA+ text of an invariant that returns `condition`."""
-    text = exported(tmp_path, f"@invariant\ndef claim(self) -> bool:\n    return {condition}")
+    text = export_with_methods(
+        tmp_path, f"@invariant\ndef claim(self) -> bool:\n    return {condition}"
+    )
     return " ".join(text.definitions["claim"].removeprefix("claim ==").split())
 
 
-def done(tmp_path: Path, *lines: str, parameters: str = "") -> str:
+def action_tla(tmp_path: Path, *lines: str, parameters: str = "") -> str:
     """Return the TLA+ text of an action, without its UNCHANGED clause."""
     body = "".join(f"\n    {line}" for line in lines)
-    module = exported(tmp_path, f"@action\ndef act(self{parameters}) -> None:{body}")
+    module = export_with_methods(tmp_path, f"@action\ndef act(self{parameters}) -> None:{body}")
     text = " ".join(module.definitions["act"].partition("==")[2].split())
     return text.partition(r" /\ UNCHANGED")[0].removeprefix("/\\ ")
 
@@ -136,7 +138,7 @@ def done(tmp_path: Path, *lines: str, parameters: str = "") -> str:
     ],
 )
 def test_a_condition_is_translated_to_idiomatic_tla(tmp_path: Path, python: str, tla: str) -> None:
-    assert said(tmp_path, python) == tla
+    assert invariant_tla(tmp_path, python) == tla
 
 
 @pytest.mark.parametrize(
@@ -156,16 +158,16 @@ def test_a_condition_is_translated_to_idiomatic_tla(tmp_path: Path, python: str,
 def test_an_action_is_translated_to_idiomatic_tla(
     tmp_path: Path, lines: list[str], tla: str
 ) -> None:
-    assert done(tmp_path, *lines, parameters=", p: P") == tla
+    assert action_tla(tmp_path, *lines, parameters=", p: P") == tla
 
 
 def test_fail_becomes_an_assert(tmp_path: Path) -> None:
-    text = done(tmp_path, "if self.n > 1:", "    fail('too many')", "self.n += 1")
+    text = action_tla(tmp_path, "if self.n > 1:", "    fail('too many')", "self.n += 1")
     assert text == r"""Assert(n <= 1, "too many") /\ n' = n + 1"""
 
 
 def test_a_step_invariant_uses_primed_variables(tmp_path: Path) -> None:
-    module = exported(
+    module = export_with_methods(
         tmp_path,
         "@step_invariant\ndef grows(self) -> bool:\n    return old(self).n <= self.n",
         "@step_invariant\ndef told(self) -> bool:\n    return not happened(self.go) or self.n == 0",
@@ -179,14 +181,16 @@ def test_a_step_invariant_uses_primed_variables(tmp_path: Path) -> None:
 
 
 def test_reserved_names_are_renamed_and_listed(tmp_path: Path) -> None:
-    module = exported(tmp_path, "@invariant\ndef Len(self) -> bool:\n    return self.n == 0")
+    module = export_with_methods(
+        tmp_path, "@invariant\ndef Len(self) -> bool:\n    return self.n == 0"
+    )
     assert "Len_2 == n = 0" in module.text
     assert "Len is Len_2" in module.about
 
 
 def test_an_inexpressible_construct_is_rejected_with_its_location(tmp_path: Path) -> None:
     with pytest.raises(SpecError) as raised:
-        exported(
+        export_with_methods(
             tmp_path,
             "@temporal\ndef rings(self) -> Formula:\n    return eventually(lambda: happened())",
         )
@@ -197,7 +201,10 @@ def test_an_inexpressible_construct_is_rejected_with_its_location(tmp_path: Path
 
 def test_a_variant_module_lists_the_definitions_that_differ() -> None:
     path = next(each for each in SPECS if each.stem == "isis")
-    base, variant = (export(spec_of(path, name).module) for name in ("Isis", "WithoutHoldingBack"))
+    base, variant = (
+        export_module(lower_cached_spec(path, name).module)
+        for name in ("Isis", "WithoutHoldingBack")
+    )
     assert "It differs from Isis in learn." in variant_module(variant, base).about
     assert variant_module(base, base).body == "EXTENDS Isis\n"
 
@@ -235,7 +242,9 @@ def test_a_variant_module_lists_the_definitions_that_differ() -> None:
 def test_a_temporal_property_is_translated_to_idiomatic_tla(
     tmp_path: Path, formula: str, tla: str
 ) -> None:
-    module = exported(tmp_path, f"@temporal\ndef told(self) -> Formula:\n    return {formula}")
+    module = export_with_methods(
+        tmp_path, f"@temporal\ndef told(self) -> Formula:\n    return {formula}"
+    )
     assert " ".join(module.definitions["told"].split()) == f"told == {tla}"
 
 
@@ -258,7 +267,7 @@ def test_a_helper_is_inlined_instead_of_primed_if_its_argument_is_already_primed
 def claim(self) -> bool:
     one = the(p for p in P if self.whole[p] == 3)
     return self.n == old(self).n or self.few(one)"""
-    text = exported(tmp_path, helper, claim).text
+    text = export_with_methods(tmp_path, helper, claim).text
     assert "few(" not in text.partition("claim ==")[2]
     assert "whole'[" in text.partition("claim ==")[2]
 
@@ -275,7 +284,7 @@ def claim(self) -> bool:
 def test_a_fairness_constraint_covers_only_steps_of_next(
     tmp_path: Path, condition: str, tla: str
 ) -> None:
-    module = exported(
+    module = export_with_methods(
         tmp_path,
         "def gone(self) -> bool:\n    return len(self.seen) == 2",
         "@invariant\ndef claim(self) -> bool:\n    return not self.gone()",
@@ -285,7 +294,7 @@ def test_a_fairness_constraint_covers_only_steps_of_next(
 
 
 def test_a_record_field_does_not_depend_on_a_definition_of_the_same_name(tmp_path: Path) -> None:
-    module = exported(
+    module = export_with_methods(
         tmp_path,
         "def by(self) -> bool:\n    return self.billed()",
         "def billed(self) -> bool:\n    return any(m.by == min(Rank) for m in self.post)",
@@ -295,7 +304,7 @@ def test_a_record_field_does_not_depend_on_a_definition_of_the_same_name(tmp_pat
 
 
 def test_arguments_of_a_formula_helper_do_not_capture_each_other(tmp_path: Path) -> None:
-    module = exported(
+    module = export_with_methods(
         tmp_path,
         "def before(self, p: P, q: P) -> Formula:\n"
         "    return leads_to(lambda: p in self.seen, lambda: q in self.seen)",
@@ -319,7 +328,7 @@ def test_a_union_of_a_list_and_a_dict_is_rejected(tmp_path: Path) -> None:
     either = "Annotated[list[Rank], MaxLen(1)] | dict[Rank, Rank] | None"
     path.write_text(HEAD.replace("Note | Signal | None", either), "utf-8")
     with pytest.raises(SpecError, match="the difference between"):
-        export(lower(load_spec_file(path, {}), "Things").module)
+        export_module(lower(load_spec_file(path, {}), "Things").module)
 
 
 def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
@@ -327,6 +336,6 @@ def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
     action = "    @action\n    def put(self, p: P) -> None:\n        if self.mixed is not None:\n"
     action += "            self.n = 1 if self.mixed.get(p, False) else len(self.mixed)\n"
     path.write_text(HEAD.replace("Note | Signal | None", "dict[P, bool] | None") + action, "utf-8")
-    module = export(lower(load_spec_file(path, {}), "Things").module)
+    module = export_module(lower(load_spec_file(path, {}), "Things").module)
     assert "Given(mixed, p, FALSE)" in module.definitions["put"]
     assert "Cardinality(DOMAIN mixed)" in module.definitions["put"]

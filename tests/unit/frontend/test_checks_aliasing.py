@@ -6,7 +6,7 @@ from pathlib import Path
 from textwrap import indent
 
 import pytest
-from support.expected_diagnostics import compare
+from support.expected_diagnostics import actual_and_expected_diagnostics
 
 SPEC = '''
 from __future__ import annotations
@@ -62,12 +62,12 @@ class Sharing(Spec):
 '''
 
 
-def check(body: str, folder: Path) -> None:
-    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", folder)
+def assert_diagnostics(body: str, folder: Path) -> None:
+    actual, expected = actual_and_expected_diagnostics(SPEC + indent(body, " " * 8) + "\n", folder)
     assert actual == expected
 
 
-AGREE = {
+ACCEPTED = {
     "a name that is only read": "seen = self.d[p]\nself.n = len(seen)\nself.n += len(seen)",
     "a name read before the change": "seen = self.d[p]\nself.n = len(seen)\nself.d[p].add(r)",
     "a name whose field is not changed": "seen = self.d[p]\nself.e[p].add(r)\nself.n = len(seen)",
@@ -129,12 +129,12 @@ AGREE = {
 }
 
 
-@pytest.mark.parametrize("body", AGREE.values(), ids=AGREE.keys())
+@pytest.mark.parametrize("body", ACCEPTED.values(), ids=ACCEPTED.keys())
 def test_harmless_aliasing_is_accepted(body: str, tmp_path: Path) -> None:
-    check(body, tmp_path)
+    assert_diagnostics(body, tmp_path)
 
 
-DIFFER = {
+REJECTED = {
     "the state changes through a local": "seen = self.d[p]\nseen.add(r)  # error: MC180",
     "the state changes through a nested local": (
         "row = self.dd[p]\ncell = row[r]\ncell.add(p)  # error: MC180"
@@ -220,12 +220,12 @@ DIFFER = {
 }
 
 
-@pytest.mark.parametrize("body", DIFFER.values(), ids=DIFFER.keys())
+@pytest.mark.parametrize("body", REJECTED.values(), ids=REJECTED.keys())
 def test_observable_aliasing_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"
     if body.startswith("self.grow(self.a"):  # the mutation is in the helper
         text = text.replace("given.add(p)", "given.add(p)  # error: MC180", 1)
-    actual, expected = compare(text, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(text, tmp_path)
     assert expected
     assert actual == expected
 
@@ -236,7 +236,7 @@ def test_a_claim_may_not_change_the_state_through_a_local(tmp_path: Path) -> Non
         "        seen = self.d[p]\n        seen.add(p)  # error: MC180\n"
         "        return len(seen) > 0\n"
     )
-    actual, expected = compare(SPEC + " " * 8 + claim, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + claim, tmp_path)
     assert actual == expected
 
 
@@ -245,5 +245,7 @@ def test_entries_that_share_one_object_from_init_are_rejected(tmp_path: Path) ->
         "self.d = {p: set() for p in P}",
         "one: set[P] = set()\n        self.d = {p: one for p in P}  # error: MC183",
     )
-    actual, expected = compare(text + " " * 8 + "self.d[p].add(r)\n", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        text + " " * 8 + "self.d[p].add(r)\n", tmp_path
+    )
     assert actual == expected

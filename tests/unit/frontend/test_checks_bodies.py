@@ -6,7 +6,7 @@ from pathlib import Path
 from textwrap import indent
 
 import pytest
-from support.expected_diagnostics import compare
+from support.expected_diagnostics import actual_and_expected_diagnostics
 
 SPEC = '''
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Bodies(Spec):
     def step(self, p: P, r: P) -> None:
 '''
 
-FINE = {
+ACCEPTED = {
     "a ghost updated with everything": "self.past |= self.seen\nself.steps += 1\nself.n += 1",
     "a ghost updated under a ghost condition": (
         "self.n += 1\nif p in self.past:\n    self.steps += 1\nelse:\n    self.past.add(p)"
@@ -90,13 +90,15 @@ FINE = {
 }
 
 
-@pytest.mark.parametrize("body", FINE.values(), ids=FINE.keys())
+@pytest.mark.parametrize("body", ACCEPTED.values(), ids=ACCEPTED.keys())
 def test_valid_uses_of_ghosts_and_counts_are_accepted(body: str, tmp_path: Path) -> None:
-    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        SPEC + indent(body, " " * 8) + "\n", tmp_path
+    )
     assert actual == expected
 
 
-BAD = {
+REJECTED = {
     "a guard reads a ghost": "require(p in self.past)  # error: MC192\nself.n += 1",
     "an update reads a ghost": "self.n = self.steps  # error: MC192",
     "a key is a ghost's value": "self.bag[min(self.past)] += 1  # error: MC192",
@@ -146,9 +148,11 @@ BAD = {
 }
 
 
-@pytest.mark.parametrize("body", BAD.values(), ids=BAD.keys())
+@pytest.mark.parametrize("body", REJECTED.values(), ids=REJECTED.keys())
 def test_ghost_leaks_and_observable_zero_counts_are_rejected(body: str, tmp_path: Path) -> None:
-    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        SPEC + indent(body, " " * 8) + "\n", tmp_path
+    )
     assert expected
     assert actual == expected
 
@@ -170,7 +174,9 @@ CLAIMS = {
 @pytest.mark.parametrize("body", CLAIMS.values(), ids=CLAIMS.keys())
 def test_a_claim_must_be_pure(body: str, tmp_path: Path) -> None:
     claim = "    @invariant\n    def claim(self, p: P) -> bool:\n" + indent(body, " " * 8) + "\n"
-    actual, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        f"{SPEC}        self.n += 1\n\n{claim}", tmp_path
+    )
     assert actual == expected
 
 
@@ -179,7 +185,9 @@ def test_an_assumption_may_not_read_a_field(tmp_path: Path) -> None:
         "    @assume\n    def enough(self) -> bool:\n"
         "        return len(P) > self.n  # error: MC199\n"
     )
-    actual, expected = compare(f"{SPEC}        self.n += 1\n\n{claim}", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        f"{SPEC}        self.n += 1\n\n{claim}", tmp_path
+    )
     assert actual == expected
 
 
@@ -187,7 +195,7 @@ def test_an_action_must_assign_a_field(tmp_path: Path) -> None:
     text = SPEC.replace(
         "def step(self, p: P, r: P) -> None:", "def step(self, p: P, r: P) -> None:  # error: MC197"
     )
-    actual, expected = compare(
+    actual, expected = actual_and_expected_diagnostics(
         f"{text}        require(p in self.seen)\n        n = self.n\n", tmp_path
     )
     assert actual == expected
@@ -247,5 +255,5 @@ class Initial(Spec):
     def step(self) -> None:
         self.n += 1
 '''
-    actual, expected = compare(text, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(text, tmp_path)
     assert actual == expected

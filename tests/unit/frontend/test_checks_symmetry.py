@@ -6,7 +6,7 @@ from pathlib import Path
 from textwrap import indent
 
 import pytest
-from support.expected_diagnostics import compare
+from support.expected_diagnostics import actual_and_expected_diagnostics
 
 SPEC = '''
 from __future__ import annotations
@@ -69,7 +69,7 @@ class Loops(Spec):
     def step(self, s: S) -> None:
 '''
 
-BLIND = {
+ORDER_INDEPENDENT = {
     "writes under its own key": "for x in S:\n    self.view[x] = {x}",
     "changes under its own key": "for x in S:\n    self.view[x].add(s)",
     "own key at an inner level": "for x in S:\n    self.grid[s][x] = True",
@@ -132,13 +132,15 @@ BLIND = {
 }
 
 
-@pytest.mark.parametrize("body", BLIND.values(), ids=BLIND.keys())
+@pytest.mark.parametrize("body", ORDER_INDEPENDENT.values(), ids=ORDER_INDEPENDENT.keys())
 def test_order_independent_code_is_accepted(body: str, tmp_path: Path) -> None:
-    actual, expected = compare(SPEC + indent(body, " " * 8) + "\n", tmp_path)
+    actual, expected = actual_and_expected_diagnostics(
+        SPEC + indent(body, " " * 8) + "\n", tmp_path
+    )
     assert actual == expected
 
 
-SHOWN = {
+ORDER_DEPENDENT = {
     "the last iteration wins": "for x in S:\n    self.last = x  # error: MC187",
     "the last iteration wins under another key": (
         "for x in S:\n    self.grid[s][s] = x == s  # error: MC187"
@@ -216,13 +218,13 @@ SHOWN = {
 }
 
 
-@pytest.mark.parametrize("body", SHOWN.values(), ids=SHOWN.keys())
+@pytest.mark.parametrize("body", ORDER_DEPENDENT.values(), ids=ORDER_DEPENDENT.keys())
 def test_order_dependent_code_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"
     if "SIZE" in body:
         text = text.replace("return len(self.net)", "return len(self.net)  # error: MC188")
         text = text.replace("SIZE", "self.size() > 1")
-    actual, expected = compare(text, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(text, tmp_path)
     assert expected
     assert actual == expected
 
@@ -232,7 +234,7 @@ def test_a_search_loop_that_returns_only_a_constant_is_accepted(tmp_path: Path) 
         "self.n += 1\n\n    @invariant\n    def all_empty(self) -> bool:\n        for x in S:\n"
         "            if len(self.view[x]) > 0:\n                return False\n        return True\n"
     )
-    actual, expected = compare(SPEC + " " * 8 + claim, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + claim, tmp_path)
     assert actual == expected
 
 
@@ -243,7 +245,7 @@ def test_a_comprehension_variable_shadows_the_loop_variable(tmp_path: Path) -> N
         "    def is_empty(self, x: S) -> bool:\n"
         "        return len(self.view[x]) == 0  # error: MC188\n"
     )
-    actual, expected = compare(SPEC + " " * 8 + step, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + step, tmp_path)
     assert actual == expected
 
 
@@ -257,7 +259,7 @@ def test_an_early_exit_is_rejected_if_another_iteration_may_disable_the_step(
         "            if len(self.view[x]) == 0:\n                return True  # error: MC189\n"
         f"            {other}\n        return False\n"
     )
-    actual, expected = compare(SPEC + " " * 8 + helper, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + helper, tmp_path)
     assert actual == expected
 
 
@@ -267,5 +269,5 @@ def test_a_loop_that_returns_the_current_element_is_rejected(tmp_path: Path) -> 
         "            if len(self.view[x]) > 0:\n                return x  # error: MC189\n"
         "        return None\n"
     )
-    actual, expected = compare(SPEC + " " * 8 + helper, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + helper, tmp_path)
     assert actual == expected

@@ -5,15 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.sample_specs import SPEC, changed
+from support.sample_specs import SPEC, replace_once
 
 from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.frontend.loader.loader import load_spec_file
 
 CLAIM = "return len(self.on) <= 1"
-SHARED = changed(SPEC, "\n\nclass Lamp", "from shared import MOST, few\n\n\nclass Lamp")
-USING = changed(SHARED, CLAIM, "return few(len(self.on))")
-BESIDE = """
+SHARED = replace_once(SPEC, "\n\nclass Lamp", "from shared import MOST, few\n\n\nclass Lamp")
+USING = replace_once(SHARED, CLAIM, "return few(len(self.on))")
+SHARED_MODULE = """
 from typing import Final
 
 MOST: Final = 1
@@ -24,11 +24,11 @@ def few(n: int) -> bool:
 """
 
 
-def asked(folder: Path, text: str, beside: str = BESIDE) -> str:
+def digest_of_source(folder: Path, text: str, beside: str = SHARED_MODULE) -> str:
     (folder / "shared.py").write_text(beside, encoding="utf-8")
     (folder / "room.py").write_text(text, encoding="utf-8")
     file = load_spec_file(folder / "room.py", {})
-    return claim_digest(file, file.main().cls)
+    return claim_digest(file, file.main_spec().cls)
 
 
 @pytest.mark.parametrize(
@@ -45,8 +45,10 @@ def asked(folder: Path, text: str, beside: str = BESIDE) -> str:
 def test_a_changed_claim_field_or_sort_changes_the_digest(
     before: str, after: str, tmp_path: Path
 ) -> None:
-    text = changed(SPEC, "cover, init", "cover, final, init")
-    assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
+    text = replace_once(SPEC, "cover, init", "cover, final, init")
+    assert digest_of_source(tmp_path, text) != digest_of_source(
+        tmp_path, replace_once(text, before, after)
+    )
 
 
 @pytest.mark.parametrize(
@@ -63,15 +65,28 @@ def test_a_changed_claim_field_or_sort_changes_the_digest(
 def test_actions_variants_and_layout_do_not_affect_the_digest(
     before: str, after: str, tmp_path: Path
 ) -> None:
-    assert asked(tmp_path, SPEC) == asked(tmp_path, changed(SPEC, before, after))
+    assert digest_of_source(tmp_path, SPEC) == digest_of_source(
+        tmp_path, replace_once(SPEC, before, after)
+    )
 
 
 def test_the_digest_covers_the_helpers_and_constants_that_a_claim_uses(tmp_path: Path) -> None:
-    baseline = asked(tmp_path, USING)
-    assert asked(tmp_path, USING, changed(BESIDE, "MOST: Final = 1", "MOST: Final = 9")) != baseline
-    assert asked(tmp_path, USING, changed(BESIDE, "n <= MOST", "n <= MOST + 1")) != baseline
+    baseline = digest_of_source(tmp_path, USING)
     assert (
-        asked(tmp_path, USING, changed(BESIDE, "OTHER: Final = 1", "OTHER: Final = 9")) == baseline
+        digest_of_source(
+            tmp_path, USING, replace_once(SHARED_MODULE, "MOST: Final = 1", "MOST: Final = 9")
+        )
+        != baseline
+    )
+    assert (
+        digest_of_source(tmp_path, USING, replace_once(SHARED_MODULE, "n <= MOST", "n <= MOST + 1"))
+        != baseline
+    )
+    assert (
+        digest_of_source(
+            tmp_path, USING, replace_once(SHARED_MODULE, "OTHER: Final = 1", "OTHER: Final = 9")
+        )
+        == baseline
     )
 
 
@@ -83,9 +98,9 @@ def test_a_helper_of_the_same_name_from_another_module_changes_the_digest(tmp_pa
     (tmp_path / "strict.py").write_text(STRICT, encoding="utf-8")
     (tmp_path / "loose.py").write_text(LOOSE, encoding="utf-8")
     both = "import loose, strict\nfrom strict import few"
-    text = changed(USING, "from shared import MOST, few", both)
-    other = changed(text, "from strict import few", "from loose import few")
-    assert asked(tmp_path, text) != asked(tmp_path, other)
+    text = replace_once(USING, "from shared import MOST, few", both)
+    other = replace_once(text, "from strict import few", "from loose import few")
+    assert digest_of_source(tmp_path, text) != digest_of_source(tmp_path, other)
 
 
 @pytest.mark.parametrize(
@@ -115,17 +130,19 @@ LOW, HIGH = 0, 1
 LATER = []
 LATER.append(1)
 """
-    text = changed(SPEC, "from __future__ import annotations\n", constants)
-    text = changed(text, CLAIM, f'{CLAIM} + MOST + LIMITS["most"] + HIGH + LATER[0]')
-    assert asked(tmp_path, text) != asked(tmp_path, changed(text, before, after))
+    text = replace_once(SPEC, "from __future__ import annotations\n", constants)
+    text = replace_once(text, CLAIM, f'{CLAIM} + MOST + LIMITS["most"] + HIGH + LATER[0]')
+    assert digest_of_source(tmp_path, text) != digest_of_source(
+        tmp_path, replace_once(text, before, after)
+    )
 
 
 def test_moving_an_import_under_type_checking_does_not_affect_the_digest(tmp_path: Path) -> None:
-    text = changed(SHARED, "MOST, few", "MOST")
-    moved = changed(
+    text = replace_once(SHARED, "MOST, few", "MOST")
+    moved = replace_once(
         text, "from shared", "from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n    from shared"
     )
-    assert asked(tmp_path, moved) == asked(tmp_path, text)
+    assert digest_of_source(tmp_path, moved) == digest_of_source(tmp_path, text)
 
 
 def test_the_digest_covers_a_claim_defined_under_an_if(tmp_path: Path) -> None:
@@ -136,9 +153,9 @@ def test_the_digest_covers_a_claim_defined_under_an_if(tmp_path: Path) -> None:
             return not self.on
 
 """
-    text = changed(SPEC, "    @cover\n", f"{claim}    @cover\n")
-    assert asked(tmp_path, text) != asked(
-        tmp_path, changed(text, "return not self.on", "return True")
+    text = replace_once(SPEC, "    @cover\n", f"{claim}    @cover\n")
+    assert digest_of_source(tmp_path, text) != digest_of_source(
+        tmp_path, replace_once(text, "return not self.on", "return True")
     )
 
 
@@ -170,9 +187,9 @@ def test_the_digest_covers_the_actions_of_the_abstract_spec(tmp_path: Path) -> N
         (tmp_path / "room.py").write_text(text, encoding="utf-8")
         (tmp_path / "house.py").write_text(REFINING, encoding="utf-8")
         file = load_spec_file(tmp_path / "house.py", {})
-        return claim_digest(file, file.main().cls)
+        return claim_digest(file, file.main_spec().cls)
 
-    loose = changed(SPEC, "        require(len(self.on) == 0)\n", "")
+    loose = replace_once(SPEC, "        require(len(self.on) == 0)\n", "")
     assert digest(SPEC) != digest(loose)
 
 
@@ -183,14 +200,14 @@ def test_the_digest_covers_modules_outside_the_folder(
     (tmp_path / "library").mkdir()
     (tmp_path / "specs").mkdir()
     limits = tmp_path / "library" / "limits_of_lamps.py"
-    text = changed(SHARED, "from shared import MOST, few", "from limits_of_lamps import MOST")
-    text = changed(text, "<= 1", "<= MOST")
+    text = replace_once(SHARED, "from shared import MOST, few", "from limits_of_lamps import MOST")
+    text = replace_once(text, "<= 1", "<= MOST")
     limits.write_text("MOST = 1\n", encoding="utf-8")
-    before = asked(tmp_path / "specs", text)
+    before = digest_of_source(tmp_path / "specs", text)
     limits.write_text("MOST = 19\n", encoding="utf-8")
-    assert asked(tmp_path / "specs", text) != before
+    assert digest_of_source(tmp_path / "specs", text) != before
 
 
 def test_the_digest_is_stable_across_releases(tmp_path: Path) -> None:
     # Users' manifests store it, so neither a release nor a Python version may change it.
-    assert asked(tmp_path, SPEC) == "369aef44"
+    assert digest_of_source(tmp_path, SPEC) == "369aef44"

@@ -66,25 +66,25 @@ class Talk(Spec):
 '''
 
 
-def lowered(folder: Path, text: str, **parameters: str) -> LoadedSpec:
+def lower_source(folder: Path, text: str, **parameters: str) -> LoadedSpec:
     path = folder / "talk.py"
     path.write_text(text, encoding="utf-8")
     loaded = load_spec_file(path, parameters, shown="talk.py")
-    return lower(loaded, loaded.main().name)
+    return lower(loaded, loaded.main_spec().name)
 
 
 def program_of(spec: LoadedSpec) -> Program:
     return Program(spec.module, spec.spec_class, spec.classes, spec.domains, spec.components)
 
 
-def finding(folder: Path, text: str) -> Diagnostic:
+def first_diagnostic(folder: Path, text: str) -> Diagnostic:
     with pytest.raises(ModelcheckError) as raised:
-        lowered(folder, text)
+        lower_source(folder, text)
     return raised.value.diagnostics[0]
 
 
 def test_each_instance_of_a_component_has_its_own_state(tmp_path: Path) -> None:
-    module = lowered(tmp_path, TWO_LINKS).module
+    module = lower_source(tmp_path, TWO_LINKS).module
     assert [each.name for each in module.fields] == ["answered", "questions.net", "answers.net"]
     assert [each.name for each in module.actions] == [
         "ask",
@@ -94,13 +94,13 @@ def test_each_instance_of_a_component_has_its_own_state(tmp_path: Path) -> None:
 
 
 def test_a_helper_of_a_component_is_named_by_its_attribute_path(tmp_path: Path) -> None:
-    module = lowered(tmp_path, TWO_LINKS).module
+    module = lower_source(tmp_path, TWO_LINKS).module
     helpers = [each.name for each in transitive_callees([each.function for each in module.actions])]
     assert helpers == ["questions.send", "asked", "answers.send", "heard"]
 
 
 def test_a_trace_includes_component_actions_which_can_be_debugged(tmp_path: Path) -> None:
-    program = program_of(lowered(tmp_path, TWO_LINKS))
+    program = program_of(lower_source(tmp_path, TWO_LINKS))
     (result,) = explore(program, Options()).properties[:1]
     assert isinstance(result.verdict, Violated)
     trace = result.verdict.trace
@@ -115,14 +115,14 @@ def test_a_trace_includes_component_actions_which_can_be_debugged(tmp_path: Path
 
 def test_loading_a_spec_does_not_modify_the_component_library(tmp_path: Path) -> None:
     before = {name: each for name, each in sys.modules.items() if "components" in name}
-    spec = lowered(tmp_path, TWO_LINKS)
+    spec = lower_source(tmp_path, TWO_LINKS)
     assert {name: each for name, each in sys.modules.items() if "components" in name} == before
     assert spec.components[0].cls is not modelcheck.components.PerfectLinks
     assert spec.components[0].cls.__name__ == "PerfectLinks"
 
 
 def test_the_components_of_the_library_are_sources_of_a_spec(tmp_path: Path) -> None:
-    assert "modelcheck/components/links.py" in lowered(tmp_path, TWO_LINKS).sources
+    assert "modelcheck/components/links.py" in lower_source(tmp_path, TWO_LINKS).sources
 
 
 @pytest.mark.parametrize(("given", "crashes"), [({}, 1), ({"MOST": "2"}, 2)])
@@ -151,8 +151,8 @@ class Talk(Spec):
         return len(self.faults.crashed) <= 2
 '''
     )
-    result = explore(program_of(lowered(tmp_path, text, **given)), Options())
-    assert result.figures.depth == crashes
+    result = explore(program_of(lower_source(tmp_path, text, **given)), Options())
+    assert result.statistics.depth == crashes
 
 
 CRASHES = '''
@@ -198,35 +198,35 @@ class Talk(Spec):
 
 
 def test_a_component_may_be_passed_a_method_of_another(tmp_path: Path) -> None:
-    result = explore(program_of(lowered(tmp_path, CRASHES)), Options())
+    result = explore(program_of(lower_source(tmp_path, CRASHES)), Options())
     (lost,) = result.covers
     assert lost.witness is not None
     assert [step.action for step in lost.witness.steps] == [None, "say", "faults.crash"]
     assert len(lost.witness.steps[-1].choices) == 2
 
 
-MADE_FIRST = "        self.links = PerfectLinks(Process, deliver=self.heard)\n"
+LINKS_CONSTRUCTION = "        self.links = PerfectLinks(Process, deliver=self.heard)\n"
 LOSES = "stop=self.links.lose_some)\n"
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        CRASHES.replace(MADE_FIRST, "").replace(LOSES, LOSES + MADE_FIRST),
+        CRASHES.replace(LINKS_CONSTRUCTION, "").replace(LOSES, LOSES + LINKS_CONSTRUCTION),
         CRASHES.replace(LOSES, "stop=self.links.lose_all)\n"),
     ],
 )
 def test_a_callback_must_be_a_method_of_an_already_constructed_component(
     tmp_path: Path, text: str
 ) -> None:
-    result = finding(tmp_path, text)
+    result = first_diagnostic(tmp_path, text)
     assert (result.code, result.span.path) == ("MC291", "talk.py")
     assert result.message.endswith("is not a method of this class, or of a component made before")
 
 
 def test_an_error_in_a_callback_is_reported_with_the_line_of_the_spec(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("        self.answered.add(p)\n", '        fail("an answer")\n')
-    result = explore(program_of(lowered(tmp_path, text)), Options())
+    result = explore(program_of(lower_source(tmp_path, text)), Options())
     (raised,) = (each for each in result.properties if each.name == "evaluation")
     assert isinstance(raised.verdict, Violated)
     line = text.splitlines().index('        fail("an answer")') + 1
@@ -238,7 +238,7 @@ def test_a_component_call_that_always_fails_is_rejected_at_its_line(
     tmp_path: Path, call: str
 ) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("send(p, q, m)", call)
-    result = finding(tmp_path, text)
+    result = first_diagnostic(tmp_path, text)
     line = text.splitlines().index(f"        self.questions.{call}") + 1
     assert (result.code, result.span.path, result.span.line) == ("MC295", "talk.py", line)
     assert result.message == f"`self.questions.{call}` always fails: a process sends to itself"
@@ -246,7 +246,7 @@ def test_a_component_call_that_always_fails_is_rejected_at_its_line(
 
 def test_a_component_call_that_sometimes_fails_is_an_evaluation_error(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("p != q and p", "p")
-    result = explore(program_of(lowered(tmp_path, text)), Options())
+    result = explore(program_of(lower_source(tmp_path, text)), Options())
     (raised,) = (each for each in result.properties if each.name == "evaluation")
     assert isinstance(raised.verdict, Violated)
     line = text.splitlines().index("        self.questions.send(p, q, m)") + 1
@@ -257,30 +257,50 @@ def test_a_call_with_a_separate_choice_per_argument_is_accepted(tmp_path: Path) 
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks")
     anybody = "oneof(r for r in Process)"
     text = text.replace("self.questions.send(p, q, ", f"self.questions.send({anybody}, {anybody}, ")
-    assert lowered(tmp_path, text).module.actions
+    assert lower_source(tmp_path, text).module.actions
 
 
 def test_send_to_all_on_peer_links_skips_the_sender(tmp_path: Path) -> None:
     text = TWO_LINKS.replace("PerfectLinks", "PeerLinks").replace("p != q and p", "p")
     text = text.replace("self.questions.send(p, q, m)", "self.questions.send_to_all(p, m)")
-    result = explore(program_of(lowered(tmp_path, text)), Options())
+    result = explore(program_of(lower_source(tmp_path, text)), Options())
     taken = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
     assert taken == {"no_answer"}
 
 
-MADE = "self.answers = PerfectLinks(Process, self.heard)"
+CONSTRUCTION = "self.answers = PerfectLinks(Process, self.heard)"
 DECLARED = "answers: PerfectLinks[Process, Answer]"
 
 
 @pytest.mark.parametrize(
     ("old", "new", "code", "expected"),
     [
-        (MADE, "self.answers = PerfectLinks(Process)", "MC219", "needs `deliver`"),
-        (MADE, "self.answers = PerfectLinks(Process, deliver=self.asked)", "MC291", "(Process"),
-        (MADE, "self.answers = PerfectLinks(Answer, self.heard)", "MC291", "is given `Answer`"),
-        (MADE, "self.answers = FairLossLinks(Process, self.heard)", "MC290", "is not a `Perfect"),
-        (MADE, f"{MADE}\n        {MADE}", "MC290", "another statement makes it"),
-        (MADE, f"if MOST > 0:\n            {MADE}", "MC290", "has no statement"),
+        (CONSTRUCTION, "self.answers = PerfectLinks(Process)", "MC219", "needs `deliver`"),
+        (
+            CONSTRUCTION,
+            "self.answers = PerfectLinks(Process, deliver=self.asked)",
+            "MC291",
+            "(Process",
+        ),
+        (
+            CONSTRUCTION,
+            "self.answers = PerfectLinks(Answer, self.heard)",
+            "MC291",
+            "is given `Answer`",
+        ),
+        (
+            CONSTRUCTION,
+            "self.answers = FairLossLinks(Process, self.heard)",
+            "MC290",
+            "is not a `Perfect",
+        ),
+        (
+            CONSTRUCTION,
+            f"{CONSTRUCTION}\n        {CONSTRUCTION}",
+            "MC290",
+            "another statement makes it",
+        ),
+        (CONSTRUCTION, f"if MOST > 0:\n            {CONSTRUCTION}", "MC290", "has no statement"),
         (DECLARED, "answers: PerfectLinks", "MC293", "says not of which types"),
         (DECLARED, "answers: PerfectLinks[Process, int]", "MC201", "has no bounds"),
         ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "`post` is not a field"),
@@ -293,7 +313,7 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
 def test_misuse_of_a_component_is_rejected_at_the_users_line(
     tmp_path: Path, old: str, new: str, code: str, expected: str
 ) -> None:
-    result = finding(tmp_path, TWO_LINKS.replace(old, new))
+    result = first_diagnostic(tmp_path, TWO_LINKS.replace(old, new))
     assert (result.code, result.span.path) == (code, "talk.py")
     assert expected in result.message
 
@@ -301,24 +321,27 @@ def test_misuse_of_a_component_is_rejected_at_the_users_line(
 def test_a_variant_that_reconstructs_a_component_after_super_gets_a_hint(
     tmp_path: Path,
 ) -> None:
-    start = f"    @init\n    def start(self) -> None:\n        super().start()\n        {MADE}\n"
+    start = (
+        "    @init\n    def start(self) -> None:\n   "
+        f"     super().start()\n        {CONSTRUCTION}\n"
+    )
     path = tmp_path / "talk.py"
     path.write_text(f"{TWO_LINKS}\n\nclass Variant(Talk):\n{start}", encoding="utf-8")
     with pytest.raises(ModelcheckError) as raised:
         lower(load_spec_file(path, {}, shown="talk.py"), "Variant")
     (result,) = raised.value.diagnostics
     assert result.code == "MC290"
-    assert TWO_LINKS.splitlines()[result.span.line - 1].strip() == MADE
+    assert TWO_LINKS.splitlines()[result.span.line - 1].strip() == CONSTRUCTION
     assert result.help.startswith("`Variant` makes another one: let it call no `super()` here")
 
 
 def test_a_library_component_without_bounds_is_rejected(tmp_path: Path) -> None:
-    result = finding(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks"))
+    result = first_diagnostic(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks"))
     assert result.code == "MC293"
     assert result.message == "`FifoLinks` leaves the bounds of `queues` to those who use it"
 
 
-OWN = '''
+CUSTOM_COMPONENT = '''
 from __future__ import annotations
 from collections.abc import Callable
 from typing import Generic, TypeVar
@@ -379,12 +402,12 @@ class Talk(Spec):
     ],
 )
 def test_an_invalid_component_is_rejected(tmp_path: Path, old: str, new: str, code: str) -> None:
-    assert lowered(tmp_path, OWN).module.actions
-    assert old in OWN
-    assert finding(tmp_path, OWN.replace(old, new)).code == code
+    assert lower_source(tmp_path, CUSTOM_COMPONENT).module.actions
+    assert old in CUSTOM_COMPONENT
+    assert first_diagnostic(tmp_path, CUSTOM_COMPONENT.replace(old, new)).code == code
 
 
 def test_the_loss_actions_of_components_are_faults(tmp_path: Path) -> None:
-    module = lowered(tmp_path, TWO_LINKS.replace("PerfectLinks", "FairLossLinks")).module
+    module = lower_source(tmp_path, TWO_LINKS.replace("PerfectLinks", "FairLossLinks")).module
     lossy = ["questions.lose", "answers.lose"]
     assert [each.name for each in module.actions if each.fault] == lossy

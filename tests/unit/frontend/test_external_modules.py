@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.errors.loading import ExecutedOnce
+from modelcheck.frontend.errors.loading import ReimportFailed
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.host.supervisor import call_in_child
 from modelcheck.source.diagnostic import SpecError
@@ -67,16 +67,16 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.syspath_prepend(str(tmp_path / "src"))
     monkeypatch.delitem(sys.modules, "tables", raising=False)
     (tmp_path / "specs").mkdir()
-    write(tmp_path, metrics=METRICS, settings=SETTINGS)
+    write_modules(tmp_path, metrics=METRICS, settings=SETTINGS)
     return tmp_path
 
 
-def write(folder: Path, **texts: str) -> None:
+def write_modules(folder: Path, **texts: str) -> None:
     for name, text in texts.items():
         (folder / "src" / f"{name}.py").write_text(text, "utf-8")
 
 
-def found(folder: Path, *lines: str) -> object:
+def load_and_read(folder: Path, *lines: str) -> object:
     """Load a spec that starts with `lines`, and return its global `FOUND`."""
     path = folder / "specs" / "s.py"
     path.write_text("\n".join([*lines, SPEC]), "utf-8")
@@ -94,26 +94,28 @@ def test_a_spec_can_be_reloaded_although_its_module_cannot(folder: Path) -> None
 
 
 def test_a_module_that_can_run_only_once_is_available_to_each_spec(folder: Path) -> None:
-    found(folder, "import settings, metrics", "metrics.LABELS['a'] = settings.TRIES.append(9)")
-    assert found(folder, "import metrics", "FOUND = len(metrics.LABELS)") == 0
+    load_and_read(
+        folder, "import settings, metrics", "metrics.LABELS['a'] = settings.TRIES.append(9)"
+    )
+    assert load_and_read(folder, "import metrics", "FOUND = len(metrics.LABELS)") == 0
     both = ("import metrics, settings", "FOUND = metrics.LABELS, settings.TRIES")
-    assert found(folder, *both) == ({}, [3])
+    assert load_and_read(folder, *both) == ({}, [3])
 
 
 def test_a_change_made_before_importing_a_run_once_module_is_not_shared(folder: Path) -> None:
-    found(folder, "import settings", "settings.LIMITS.clear()", "import metrics")
+    load_and_read(folder, "import settings", "settings.LIMITS.clear()", "import metrics")
     probe = "FOUND = settings.LIMITS, metrics.LABELS"
-    assert found(folder, "import metrics, settings", probe) == ({"tries": 3}, {})
+    assert load_and_read(folder, "import metrics, settings", probe) == ({"tries": 3}, {})
 
 
 def test_run_once_modules_can_be_imported_in_any_order(folder: Path) -> None:
     for name in ("orders", "prices"):
-        write(folder, **{name: METRICS.replace("metrics", name)})
-    found(folder, "import settings, orders, metrics")
-    found(folder, "import settings, orders, metrics")
-    found(folder, "import prices")
+        write_modules(folder, **{name: METRICS.replace("metrics", name)})
+    load_and_read(folder, "import settings, orders, metrics")
+    load_and_read(folder, "import settings, orders, metrics")
+    load_and_read(folder, "import prices")
     for names in ("metrics, prices, orders", "prices, orders, settings"):
-        assert found(folder, f"import {names}", "FOUND = len(orders.LABELS)") == 0
+        assert load_and_read(folder, f"import {names}", "FOUND = len(orders.LABELS)") == 0
 
 
 @pytest.mark.parametrize(
@@ -136,49 +138,51 @@ def test_run_once_modules_can_be_imported_in_any_order(folder: Path) -> None:
     ],
 )
 def test_no_spec_sees_the_changes_of_another(folder: Path, change: str, expression: str) -> None:
-    original = found(folder, "import settings", f"FOUND = {expression}")
-    found(folder, "import settings", change)
-    assert found(folder, "import settings", f"FOUND = {expression}") == original
+    original = load_and_read(folder, "import settings", f"FOUND = {expression}")
+    load_and_read(folder, "import settings", change)
+    assert load_and_read(folder, "import settings", f"FOUND = {expression}") == original
 
 
 def test_a_module_sees_the_environment_of_the_importing_spec(folder: Path) -> None:
     probe = ("import settings", "FOUND = settings.FROM_ENVIRONMENT")
-    assert found(folder, "import os", "os.environ['TRIES'] = '9'", *probe) == "9"
-    assert found(folder, *probe) == "3"
+    assert load_and_read(folder, "import os", "os.environ['TRIES'] = '9'", *probe) == "9"
+    assert load_and_read(folder, *probe) == "3"
 
 
 def test_a_registration_by_a_module_is_visible_only_if_it_is_imported(folder: Path) -> None:
-    write(folder, registry="KNOWN = []\n", plugin="import registry\nregistry.KNOWN.append(1)\n")
+    write_modules(
+        folder, registry="KNOWN = []\n", plugin="import registry\nregistry.KNOWN.append(1)\n"
+    )
     both = ("import registry", "import plugin", "FOUND = len(registry.KNOWN)")
     for _ in range(2):
-        assert found(folder, *both) == 1
-        assert found(folder, "import registry", "FOUND = len(registry.KNOWN)") == 0
-        assert found(folder, "import plugin, registry", "FOUND = len(registry.KNOWN)") == 1
+        assert load_and_read(folder, *both) == 1
+        assert load_and_read(folder, "import registry", "FOUND = len(registry.KNOWN)") == 0
+        assert load_and_read(folder, "import plugin, registry", "FOUND = len(registry.KNOWN)") == 1
 
 
 def test_a_module_is_executed_once_for_each_spec(folder: Path) -> None:
-    write(folder, large="import tables\ntables.KNOWN.append('large')\n")
+    write_modules(folder, large="import tables\ntables.KNOWN.append('large')\n")
     for _ in range(3):
-        times = found(folder, "import large, tables", "FOUND = tables.KNOWN.count('large')")
+        times = load_and_read(folder, "import large, tables", "FOUND = tables.KNOWN.count('large')")
         assert times == 1
 
 
 def test_a_changed_file_is_read_again(folder: Path) -> None:
-    write(folder, large="MOST = 3\n")
-    assert found(folder, "from large import MOST as FOUND") == 3
-    write(folder, large="MOST = 10\n")
-    assert found(folder, "from large import MOST as FOUND") == 10
+    write_modules(folder, large="MOST = 3\n")
+    assert load_and_read(folder, "from large import MOST as FOUND") == 3
+    write_modules(folder, large="MOST = 10\n")
+    assert load_and_read(folder, "from large import MOST as FOUND") == 10
 
 
 def test_a_module_beside_the_spec_shadows_the_imports_of_external_modules(folder: Path) -> None:
-    write(folder, rules="MOST = 3\n", large="from rules import MOST\n")
+    write_modules(folder, rules="MOST = 3\n", large="from rules import MOST\n")
     probe = ("from large import MOST as FOUND",)
-    assert found(folder, *probe) == 3
+    assert load_and_read(folder, *probe) == 3
     beside = folder / "specs" / "rules.py"
     beside.write_text("MOST = 4\n", "utf-8")
-    assert found(folder, *probe) == 4
+    assert load_and_read(folder, *probe) == 4
     beside.write_text("MOST = 5\n", "utf-8")
-    assert found(folder, "import rules", *probe) == 5
+    assert load_and_read(folder, "import rules", *probe) == 5
 
 
 def test_a_package_has_only_the_submodules_that_the_spec_imports(folder: Path) -> None:
@@ -186,12 +190,12 @@ def test_a_package_has_only_the_submodules_that_the_spec_imports(folder: Path) -
     package.mkdir()
     for name in ("__init__", "orders", "prices"):
         (package / f"{name}.py").write_text("MOST = []\n", "utf-8")
-    found(folder, "import shop.orders", "import shop.prices")
+    load_and_read(folder, "import shop.orders", "import shop.prices")
     probe = "FOUND = hasattr(shop, 'orders'), hasattr(shop, 'prices')"
-    assert found(folder, "import shop.prices", probe) == (False, True)
-    assert found(folder, "import shop", probe) == (False, False)
+    assert load_and_read(folder, "import shop.prices", probe) == (False, True)
+    assert load_and_read(folder, "import shop", probe) == (False, False)
     same = "FOUND = shop.orders is orders"
-    assert found(folder, "import shop.orders", "from shop import orders", same) is True
+    assert load_and_read(folder, "import shop.orders", "from shop import orders", same) is True
 
 
 def test_an_editable_install_counts_as_user_code(
@@ -213,11 +217,11 @@ def test_an_editable_install_counts_as_user_code(
 
 
 def test_parameters_of_a_module_that_is_executed_once_can_be_set_once(folder: Path) -> None:
-    write(folder, metrics=f"from typing import Final\n{METRICS}N: Final = 3\n")
+    write_modules(folder, metrics=f"from typing import Final\n{METRICS}N: Final = 3\n")
     path = folder / "specs" / "s.py"
     path.write_text(f"import metrics\nFOUND = metrics.N{SPEC}", "utf-8")
     assert load_spec_file(path, {"metrics.N": "5"}).namespace["FOUND"] == 5
     with pytest.raises(SpecError) as caught:
         load_spec_file(path, {"metrics.N": "6"})
     (finding,) = caught.value.diagnostics
-    assert isinstance(finding, ExecutedOnce)
+    assert isinstance(finding, ReimportFailed)

@@ -36,14 +36,14 @@ def load(folder: Path, text: str, name: str = "s.py", **files: str) -> LoadedFil
     return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=0.5)
 
 
-def rejected(folder: Path, text: str, **files: str) -> Diagnostic:
+def rejection(folder: Path, text: str, **files: str) -> Diagnostic:
     with pytest.raises(SpecError) as caught:
         load(folder, text, **files)
     (diagnostic,) = caught.value.diagnostics
     return diagnostic
 
 
-def unreadable(path: Path) -> errors.UnreadableFile:
+def unreadable_file_error(path: Path) -> errors.UnreadableFile:
     with pytest.raises(ConfigError) as caught:
         load_spec_file(path, {}, shown="it")
     (diagnostic,) = caught.value.diagnostics
@@ -53,7 +53,7 @@ def unreadable(path: Path) -> errors.UnreadableFile:
     return diagnostic
 
 
-def at(diagnostic: Diagnostic) -> tuple[str, int, int, int]:
+def location(diagnostic: Diagnostic) -> tuple[str, int, int, int]:
     span = diagnostic.span
     return (span.path, span.line, span.column, span.end_column)
 
@@ -82,31 +82,31 @@ def test_a_files_specs_are_those_it_defines_in_source_order(tmp_path: Path) -> N
 
 def test_the_main_spec_is_the_one_that_is_not_a_variant(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "@variant(breaks='x')\nclass T(S): ...\n")
-    assert loaded.main().name == "S"
-    assert loaded.named("T").variant is not None
+    assert loaded.main_spec().name == "S"
+    assert loaded.get_spec("T").variant is not None
 
 
 def test_several_specs_need_a_name(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "class T(Spec): ...\n")
     with pytest.raises(SpecError) as caught:
-        loaded.main()
+        loaded.main_spec()
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC106"
     assert diagnostic.message == "`specs/s.py` has several specs: `S`, `T`"
-    assert at(diagnostic) == ("specs/s.py", 4, 7, 8)
+    assert location(diagnostic) == ("specs/s.py", 4, 7, 8)
 
 
 def test_a_file_of_variants_has_no_main_spec(tmp_path: Path) -> None:
     loaded = load(tmp_path, HEAD + "@variant(breaks='x')\nclass T(Spec): ...\n")
     with pytest.raises(SpecError, match="has only variants") as caught:
-        loaded.main()
+        loaded.main_spec()
     assert caught.value.diagnostics[0].code == "MC105"
 
 
 def test_an_unknown_class_is_reported_with_the_available_ones(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC.replace("class S", "class Bounded"))
     with pytest.raises(ConfigError) as caught:
-        loaded.named("Bonded")
+        loaded.get_spec("Bonded")
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC103"
     assert diagnostic.message == "`specs/s.py` has no spec `Bonded`; it has `Bounded`"
@@ -115,13 +115,13 @@ def test_an_unknown_class_is_reported_with_the_available_ones(tmp_path: Path) ->
 
 @pytest.mark.parametrize("text", ["", "\n\n", "# nothing\n", "\ufeff"])
 def test_an_empty_file_is_rejected(tmp_path: Path, text: str) -> None:
-    diagnostic = rejected(tmp_path, text)
+    diagnostic = rejection(tmp_path, text)
     assert (diagnostic.code, diagnostic.message) == ("MC105", "`specs/s.py` is empty")
     assert diagnostic.span.path == "specs/s.py"
 
 
 def test_a_file_without_a_spec_class_is_rejected(tmp_path: Path) -> None:
-    diagnostic = rejected(tmp_path, "from b import S\n", b=SPEC)
+    diagnostic = rejection(tmp_path, "from b import S\n", b=SPEC)
     assert diagnostic.code == "MC105"
     assert diagnostic.message == "`specs/s.py` has no class that derives from `Spec`"
 
@@ -131,27 +131,27 @@ def test_a_file_without_a_spec_class_is_rejected(tmp_path: Path) -> None:
 
 def test_a_missing_file_is_reported_with_the_closest_name(tmp_path: Path) -> None:
     (tmp_path / "isis.py").write_text("")
-    diagnostic = unreadable(tmp_path / "issis.py")
+    diagnostic = unreadable_file_error(tmp_path / "issis.py")
     assert diagnostic.message == "`it` does not exist"
     assert diagnostic.help == "did you mean `isis.py`?"
 
 
 def test_a_path_in_a_missing_folder_is_rejected(tmp_path: Path) -> None:
-    assert "no folder" in unreadable(tmp_path / "no" / "s.py").help
+    assert "no folder" in unreadable_file_error(tmp_path / "no" / "s.py").help
 
 
 def test_a_folder_is_rejected_as_a_file(tmp_path: Path) -> None:
-    assert unreadable(tmp_path).message == "`it` is a folder"
+    assert unreadable_file_error(tmp_path).message == "`it` is a folder"
 
 
 def test_a_file_that_is_not_python_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "s.toml").write_text("")
-    assert unreadable(tmp_path / "s.toml").message == "`it` is not a Python file"
+    assert unreadable_file_error(tmp_path / "s.toml").message == "`it` is not a Python file"
 
 
 def test_a_fifo_is_rejected_without_blocking(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "s.py")
-    assert unreadable(tmp_path / "s.py").message == "`it` is not a regular file"
+    assert unreadable_file_error(tmp_path / "s.py").message == "`it` is not a regular file"
 
 
 def test_an_unreadable_file_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -160,13 +160,15 @@ def test_an_unreadable_file_is_rejected(tmp_path: Path, monkeypatch: pytest.Monk
 
     (tmp_path / "s.py").write_text(SPEC)
     monkeypatch.setattr(Path, "read_bytes", refuse)
-    assert unreadable(tmp_path / "s.py").message == "`it` cannot be read: permission denied"
+    assert (
+        unreadable_file_error(tmp_path / "s.py").message == "`it` cannot be read: permission denied"
+    )
 
 
 @pytest.mark.parametrize("name", ["\0.py", "x" * 5000 + ".py", "file.py/s.py"])
 def test_an_invalid_path_is_rejected(tmp_path: Path, name: str) -> None:
     (tmp_path / "file.py").write_text("")
-    assert unreadable(tmp_path / name).message.startswith("`it` ")
+    assert unreadable_file_error(tmp_path / name).message.startswith("`it` ")
 
 
 @pytest.mark.parametrize(
@@ -230,10 +232,10 @@ def test_encodings_are_read_as_cpython_reads_them(tmp_path: Path, data: bytes) -
 def test_a_syntax_error_has_its_columns_in_characters(
     tmp_path: Path, text: str, place: tuple[int, int, int], why: str
 ) -> None:
-    diagnostic = rejected(tmp_path, text)
+    diagnostic = rejection(tmp_path, text)
     assert diagnostic.code == "MC104"
     assert why in diagnostic.message
-    assert at(diagnostic) == ("specs/s.py", *place)
+    assert location(diagnostic) == ("specs/s.py", *place)
 
 
 @pytest.mark.parametrize(
@@ -242,7 +244,7 @@ def test_a_syntax_error_has_its_columns_in_characters(
     ids=["operators", "parentheses", "a long sum"],
 )
 def test_absurd_nesting_is_an_error_of_the_spec(tmp_path: Path, text: str) -> None:
-    diagnostic = rejected(tmp_path, text)
+    diagnostic = rejection(tmp_path, text)
     assert diagnostic.code == "MC104"
     assert "nested" in diagnostic.message
 
@@ -252,11 +254,11 @@ def test_absurd_nesting_is_an_error_of_the_spec(tmp_path: Path, text: str) -> No
 
 @pytest.mark.parametrize("package", ["modelcheck", "modelcheck.lang"])
 def test_until_is_rejected_with_a_hint(tmp_path: Path, package: str) -> None:
-    diagnostic = rejected(tmp_path, f"from {package} import Spec, until as it\n")
+    diagnostic = rejection(tmp_path, f"from {package} import Spec, until as it\n")
     assert diagnostic.code == "MC108"
     assert "is a @step_invariant" in diagnostic.help
     column = len(f"from {package} import Spec, ") + 1
-    assert at(diagnostic) == ("specs/s.py", 1, column, column + len("until as it"))
+    assert location(diagnostic) == ("specs/s.py", 1, column, column + len("until as it"))
 
 
 @pytest.mark.parametrize(
@@ -273,21 +275,21 @@ def test_an_unknown_name_is_detected_through_any_form_of_import(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
     b = "from modelcheck.lang import until\n"
-    diagnostic = rejected(tmp_path, text, b=b)
+    diagnostic = rejection(tmp_path, text, b=b)
     assert diagnostic.code == "MC108"
-    assert at(diagnostic)[1:] == place
+    assert location(diagnostic)[1:] == place
     assert diagnostic.span.path == ("specs/b.py" if " b " in text else "specs/s.py")
 
 
 def test_an_unknown_name_is_reported_with_the_closest_one(tmp_path: Path) -> None:
-    diagnostic = rejected(tmp_path, "from modelcheck.lang import Spek\n")
+    diagnostic = rejection(tmp_path, "from modelcheck.lang import Spek\n")
     assert diagnostic.code == "MC108"
     assert diagnostic.help == "did you mean `Spec`?"
-    assert at(diagnostic) == ("specs/s.py", 1, 29, 33)
+    assert location(diagnostic) == ("specs/s.py", 1, 29, 33)
 
 
 def test_an_unknown_name_without_a_close_match_lists_all_names(tmp_path: Path) -> None:
-    diagnostic = rejected(tmp_path, "import modelcheck.lang as mc\nmc.qqqq\n")
+    diagnostic = rejection(tmp_path, "import modelcheck.lang as mc\nmc.qqqq\n")
     assert diagnostic.code == "MC108"
     assert "invariant" in diagnostic.help
 
@@ -298,7 +300,7 @@ def test_an_unknown_name_without_a_close_match_lists_all_names(tmp_path: Path) -
 def test_a_name_from_another_module_gets_the_right_import_as_a_hint(
     tmp_path: Path, name: str, module: str
 ) -> None:
-    diagnostic = rejected(tmp_path, f"from modelcheck import {name}\n")
+    diagnostic = rejection(tmp_path, f"from modelcheck import {name}\n")
     assert diagnostic.code == "MC108"
     assert diagnostic.help == f"write `from {module} import {name}`"
 
@@ -340,32 +342,32 @@ def test_all_unknown_names_are_reported_together(tmp_path: Path) -> None:
 def test_a_module_that_fails_is_reported_at_the_failing_line(
     tmp_path: Path, text: str, code: str, what: str, place: tuple[int, int, int]
 ) -> None:
-    diagnostic = rejected(tmp_path, text)
+    diagnostic = rejection(tmp_path, text)
     assert diagnostic.code == code
     assert what in diagnostic.message
     assert "\n" not in diagnostic.message
-    assert at(diagnostic) == ("specs/s.py", *place)
+    assert location(diagnostic) == ("specs/s.py", *place)
 
 
 def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:
     text = "class E(Exception):\n    def __str__(self): return 1 / 0\nraise E\n"
-    assert rejected(tmp_path, text).message == "reading this file raises E"
+    assert rejection(tmp_path, text).message == "reading this file raises E"
 
 
 def test_a_failure_in_a_local_module_is_shown_there(tmp_path: Path) -> None:
-    diagnostic = rejected(tmp_path, "import b\n", b="x = 1\ny = x // 0\n")
-    assert at(diagnostic) == ("specs/b.py", 2, 5, 11)
+    diagnostic = rejection(tmp_path, "import b\n", b="x = 1\ny = x // 0\n")
+    assert location(diagnostic) == ("specs/b.py", 2, 5, 11)
 
 
 def test_a_size_in_a_local_module_is_shown_there(tmp_path: Path) -> None:
     b = "from modelcheck.lang import Ordered\nclass P(Ordered, size=5000): ...\n"
-    diagnostic = rejected(tmp_path, "import b\n", b=b)
+    diagnostic = rejection(tmp_path, "import b\n", b=b)
     assert (diagnostic.code, diagnostic.message) == ("MC113", "`P` cannot have 5000 elements")
-    assert at(diagnostic)[:2] == ("specs/b.py", 2)
+    assert location(diagnostic)[:2] == ("specs/b.py", 2)
 
 
 def test_a_long_message_is_truncated(tmp_path: Path) -> None:
-    assert len(rejected(tmp_path, "raise ValueError('x' * 10_000)\n").message) < 300
+    assert len(rejection(tmp_path, "raise ValueError('x' * 10_000)\n").message) < 300
 
 
 @pytest.mark.parametrize(
@@ -374,9 +376,9 @@ def test_a_long_message_is_truncated(tmp_path: Path) -> None:
 def test_a_syntax_error_in_a_local_module_is_shown_there(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
-    diagnostic = rejected(tmp_path, "import b\n", b=text)
+    diagnostic = rejection(tmp_path, "import b\n", b=text)
     assert diagnostic.code == "MC104"
-    assert at(diagnostic) == ("specs/b.py", *place)
+    assert location(diagnostic) == ("specs/b.py", *place)
 
 
 def test_ctrl_c_during_loading_propagates(tmp_path: Path) -> None:
@@ -434,7 +436,7 @@ def make_package(folder: Path) -> dict[str, str]:
 
 def test_the_interpreter_is_left_as_it_was_after_a_failure(tmp_path: Path) -> None:
     before = (list(sys.path), dict(sys.modules), sys.stdout)
-    rejected(tmp_path, "import b\nwhile True: pass\n", b="")
+    rejection(tmp_path, "import b\nwhile True: pass\n", b="")
     assert (list(sys.path), dict(sys.modules), sys.stdout) == before
     assert signal.getitimer(signal.ITIMER_REAL) == (0, 0)
 
@@ -466,10 +468,10 @@ def test_a_replaced_builtin_is_rejected_and_restored(
     tmp_path: Path, text: str, place: tuple[int, int, int]
 ) -> None:
     before = dict(vars(builtins))
-    diagnostic = rejected(tmp_path, text + "b = 1\n")
+    diagnostic = rejection(tmp_path, text + "b = 1\n")
     assert vars(builtins) == before
     assert diagnostic.code == "MC284"
-    assert at(diagnostic) == ("specs/s.py", *place)
+    assert location(diagnostic) == ("specs/s.py", *place)
 
 
 def test_a_loaded_module_of_the_same_name_is_restored(tmp_path: Path) -> None:
@@ -507,7 +509,7 @@ def test_a_module_can_be_loaded_outside_of_the_main_thread(tmp_path: Path) -> No
     thread = threading.Thread(target=lambda: loaded.append(load(tmp_path, SPEC)))
     thread.start()
     thread.join()
-    assert loaded[0].main().name == "S"
+    assert loaded[0].main_spec().name == "S"
 
 
 def test_debuggers_find_the_current_source_lines(tmp_path: Path) -> None:
@@ -532,8 +534,8 @@ def test_annotations_are_evaluated_in_the_namespace_of_their_class(tmp_path: Pat
         "class Theirs: ...\nclass Base(Spec):\n    x: Theirs\n",
     )
     hints: dict[str, object] = {}
-    for cls in loaded.main().cls.__mro__[:2]:
-        module = loaded.source_of(cls.__module__)
+    for cls in loaded.main_spec().cls.__mro__[:2]:
+        module = loaded.local_module(cls.__module__)
         assert module is not None
         single = type(cls.__name__, (), {"__annotations__": cls.__annotations__})
         hints |= typing.get_type_hints(single, dict(module.namespace))
@@ -543,13 +545,13 @@ def test_annotations_are_evaluated_in_the_namespace_of_their_class(tmp_path: Pat
 
 def test_the_sources_of_local_modules_are_available(tmp_path: Path) -> None:
     loaded = load(tmp_path, SPEC + "import b, json\n", b="y = 2\n")
-    own, other = loaded.source_of("s"), loaded.source_of("b")
+    own, other = loaded.local_module("s"), loaded.local_module("b")
     assert own is not None
     assert own.tree is loaded.tree
     assert other is not None
     assert (other.source.path, other.source.text) == ("specs/b.py", "y = 2\n")
     assert isinstance(other.tree.body[0], ast.Assign)
-    assert loaded.source_of("json") is None
+    assert loaded.local_module("json") is None
 
 
 def test_the_hash_depends_only_on_the_source_texts(tmp_path: Path) -> None:
@@ -631,8 +633,8 @@ def test_every_loading_diagnostic_is_listed_and_has_a_unique_code() -> None:
         for each in vars(errors).values()
         if isinstance(each, type) and issubclass(each, Diagnostic) and each is not Diagnostic
     }
-    assert set(errors.LOADING) == defined
-    codes = sorted(each.code for each in errors.LOADING)
+    assert set(errors.LOADING_DIAGNOSTICS) == defined
+    codes = sorted(each.code for each in errors.LOADING_DIAGNOSTICS)
     assert codes == [
         f"MC{number}" for number in (*range(101, 107), *range(108, 120), 281, 282, 284, 285)
     ]

@@ -67,7 +67,7 @@ CLAIM = """
 """
 
 
-def typed(folder: Path, body: str, **given: str) -> Typed:
+def lower_both(folder: Path, body: str, **given: str) -> Typed:
     (folder / "switches.py").write_text(SWITCHES, "utf-8")
     path = folder / "both.py"
     path.write_text(HEAD + ALWAYS + body, "utf-8")
@@ -75,8 +75,10 @@ def typed(folder: Path, body: str, **given: str) -> Typed:
     return lower(load_spec_file(path, texts), "Both").module
 
 
-def model(module: Typed) -> dict[str, object]:
-    shown = {name: value for name, value in module.parameters if name not in module.idle}
+def model_constants(module: Typed) -> dict[str, object]:
+    shown = {
+        name: value for name, value in module.parameters if name not in module.unused_parameters
+    }
     return shown | dict(module.fixed)
 
 
@@ -104,28 +106,28 @@ def test_the_model_lists_every_constant_that_the_states_depend_on(
     body: str, shown: dict[str, object], tmp_path: Path
 ) -> None:
     # The file's own `N` sizes nothing and must not be shown; there are three processes.
-    assert model(typed(tmp_path, body)) == SIZES | shown
+    assert model_constants(lower_both(tmp_path, body)) == SIZES | shown
 
 
 @pytest.mark.parametrize("name", ["switches__N", "Process", "switches__Process"])
 def test_a_size_is_set_by_each_of_its_names(name: str, tmp_path: Path) -> None:
-    constants = model(typed(tmp_path, STEP, **{name: "2"}))
+    constants = model_constants(lower_both(tmp_path, STEP, **{name: "2"}))
     assert constants == {"switches.N": 2, "Process": 2}
 
 
 def test_parameters_of_two_modules_may_refer_to_each_other(tmp_path: Path) -> None:
     body = STEP + CLAIM.format("N")
-    one = model(typed(tmp_path, body, N="4", switches__N="N + 1"))
+    one = model_constants(lower_both(tmp_path, body, N="4", switches__N="N + 1"))
     assert (one["N"], one["switches.N"], one["Process"]) == (4, 5, 5)
-    other = model(typed(tmp_path, body, N="switches.SPARE + 4"))
+    other = model_constants(lower_both(tmp_path, body, N="switches.SPARE + 4"))
     assert (other["N"], other["switches.N"]) == (5, 3)
 
 
 def test_an_enum_parameter_of_another_module_is_set_like_a_local_one(tmp_path: Path) -> None:
     body = STEP + CLAIM.format("(3 if switches.MODE == switches.Mode.SLOW else 2)")
     for text in ("FAST", "Mode.FAST"):
-        module = typed(tmp_path, body, switches__MODE=text)
-        assert getattr(model(module)["switches.MODE"], "name", None) == "FAST"
+        module = lower_both(tmp_path, body, switches__MODE=text)
+        assert getattr(model_constants(module)["switches.MODE"], "name", None) == "FAST"
 
 
 def test_a_constant_read_from_a_file_is_shown_and_a_derived_one_is_not(
@@ -142,13 +144,13 @@ def test_a_constant_read_from_a_file_is_shown_and_a_derived_one_is_not(
     text = HEAD.replace("class Both", f"{constants}class Both") + ALWAYS + STEP
     path.write_text(text + CLAIM.format("min(MOST, TWICE)"), "utf-8")
     module = lower(load_spec_file(path, {}), "Both").module
-    assert model(module) == SIZES | {"N": 2, "MOST": 7}
+    assert model_constants(module) == SIZES | {"N": 2, "MOST": 7}
 
 
 def test_an_unused_parameter_is_accepted_with_a_note(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    typed(tmp_path, STEP)
+    lower_both(tmp_path, STEP)
     assert run(["check", str(tmp_path / "both.py"), "-p", "N=5", "-p", "Process=2"]) == 0
     captured = capsys.readouterr()
     assert captured.err == "note: nothing in Both depends on `N`\n"
@@ -158,7 +160,7 @@ def test_an_unused_parameter_is_accepted_with_a_note(
 def test_a_saved_trace_is_replayed_with_the_sizes_of_other_modules(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    typed(tmp_path, STEP + CLAIM.format(3))
+    lower_both(tmp_path, STEP + CLAIM.format(3))
     spec, saved = str(tmp_path / "both.py"), str(tmp_path / "run.json")
     assert run(["check", spec, "-p", "Process=4", "--report", "json", "-o", saved]) == 12
     capsys.readouterr()
@@ -175,7 +177,7 @@ def test_replay_notes_external_constants_that_have_changed(
     rules.parent.mkdir()
     rules.write_text("MOST = 2\n", "utf-8")
     monkeypatch.syspath_prepend(str(rules.parent))
-    typed(folder, STEP)
+    lower_both(folder, STEP)
     spec, saved = folder / "both.py", tmp_path / "run.json"
     text = spec.read_text("utf-8").replace("import switches\n", "import rules\nimport switches\n")
     spec.write_text(text + CLAIM.format("rules.MOST"), "utf-8")
@@ -193,7 +195,7 @@ def test_replay_notes_external_constants_that_have_changed(
 def test_setting_a_parameter_by_two_names_is_an_error(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    typed(tmp_path, STEP)
+    lower_both(tmp_path, STEP)
     spec = str(tmp_path / "both.py")
     assert run(["check", spec, "-p", "Process=2", "-p", "switches.N=3"]) == 2
     expected = "error[MC117]: `switches.N` is given twice: `Process=2` and `switches.N=3`\n"
@@ -202,7 +204,7 @@ def test_setting_a_parameter_by_two_names_is_an_error(
     target = Target(Path(spec), "Both")
     merged = (("Process", "4"), ("switches.N", "2"))
     file, _ = load_target(target, merged, merged[1:])
-    assert model(lower(file, "Both").module) == {"switches.N": 2, "Process": 2}
+    assert model_constants(lower(file, "Both").module) == {"switches.N": 2, "Process": 2}
 
 
 def test_a_specs_change_to_an_external_module_is_not_seen_by_the_next_spec(

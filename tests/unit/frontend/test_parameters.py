@@ -10,12 +10,12 @@ import pytest
 from modelcheck.frontend.errors.loading import (
     ComputedConstant,
     CyclicParameters,
+    EachLengthMismatch,
     ImportedParameter,
     InvalidSortSize,
     ParameterTypeMismatch,
     RepeatedParameter,
     UnknownParameter,
-    WrongLength,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides
@@ -80,14 +80,14 @@ def spec(tmp_path: Path) -> Path:
     return path
 
 
-def values(loaded: LoadedFile) -> dict[str, object]:
+def parameter_values(loaded: LoadedFile) -> dict[str, object]:
     return {
         each.name: each.value.name if isinstance(each.value, Enum) else each.value
         for each in loaded.parameters
     }
 
 
-def findings(path: Path, **given: str) -> tuple[Diagnostic, ...]:
+def override_errors(path: Path, **given: str) -> tuple[Diagnostic, ...]:
     with pytest.raises(ConfigError) as caught:
         load_spec_file(path, given, shown="s.py")
     return caught.value.diagnostics
@@ -110,7 +110,7 @@ DEFAULTS: dict[str, object] = {
 
 def test_the_parameters_are_the_literal_constants_and_sizes_in_source_order(spec: Path) -> None:
     loaded = load_spec_file(spec, {})
-    assert list(values(loaded).items()) == list(DEFAULTS.items())
+    assert list(parameter_values(loaded).items()) == list(DEFAULTS.items())
     assert [each.name for each in loaded.parameters if each.of == "sort"] == ["Process", "Slot"]
     assert [each.name for each in loaded.parameters if each.of == "each"] == ["K"]
 
@@ -159,7 +159,7 @@ def test_a_parameters_span_is_its_literal(spec: Path) -> None:
 def test_a_value_is_parsed_as_the_type_of_its_parameter(
     spec: Path, given: dict[str, str], expected: dict[str, object]
 ) -> None:
-    actual = values(load_spec_file(spec, given))
+    actual = parameter_values(load_spec_file(spec, given))
     assert {name: actual[name] for name in expected} == expected
 
 
@@ -186,7 +186,7 @@ def test_the_tree_keeps_the_literals_as_written(spec: Path) -> None:
     [("N", 3), ("LOW", -2), ("FAST", True), ("LOSSY", False), ("PLAIN", (1, 2)), ("PLAIN", (4,))],
 )
 def test_a_formatted_value_parses_back_to_itself(spec: Path, name: str, value: object) -> None:
-    assert values(load_spec_file(spec, {name: format_override(value)}))[name] == value
+    assert parameter_values(load_spec_file(spec, {name: format_override(value)}))[name] == value
 
 
 def test_an_enum_member_is_formatted_as_its_name(spec: Path) -> None:
@@ -195,7 +195,7 @@ def test_an_enum_member_is_formatted_as_its_name(spec: Path) -> None:
 
 
 def test_an_unknown_parameter_is_reported_with_the_closest_one(spec: Path) -> None:
-    (diagnostic,) = findings(spec, Proces="3")
+    (diagnostic,) = override_errors(spec, Proces="3")
     assert isinstance(diagnostic, UnknownParameter)
     assert diagnostic.code == "MC111"
     assert diagnostic.help == "did you mean `Process`?"
@@ -203,12 +203,12 @@ def test_an_unknown_parameter_is_reported_with_the_closest_one(spec: Path) -> No
 
 
 def test_an_unknown_parameter_without_a_close_match_gets_a_definition_as_help(spec: Path) -> None:
-    (diagnostic,) = findings(spec, zzz="3")
+    (diagnostic,) = override_errors(spec, zzz="3")
     assert diagnostic.help.startswith("parameters are the sizes of sorts")
 
 
 def test_a_constant_that_is_not_final_is_not_a_parameter(spec: Path) -> None:
-    (diagnostic,) = findings(spec, loose="3")
+    (diagnostic,) = override_errors(spec, loose="3")
     assert isinstance(diagnostic, UnknownParameter)
     assert "loose: Final" in diagnostic.help
 
@@ -257,7 +257,7 @@ DECLARED = {
 def test_a_value_of_the_wrong_type_is_reported_at_the_declaration(
     spec: Path, name: str, text: str
 ) -> None:
-    (diagnostic,) = findings(spec, **{name: text})
+    (diagnostic,) = override_errors(spec, **{name: text})
     assert isinstance(diagnostic, ParameterTypeMismatch)
     assert diagnostic.code == "MC112"
     assert diagnostic.name == name
@@ -266,30 +266,30 @@ def test_a_value_of_the_wrong_type_is_reported_at_the_declaration(
 
 
 def test_a_close_enum_member_is_suggested(spec: Path) -> None:
-    (diagnostic,) = findings(spec, RULE="MAJORTY")
+    (diagnostic,) = override_errors(spec, RULE="MAJORTY")
     assert diagnostic.message == "`MAJORTY` is not a value for `RULE`, which is a member of `Rule`"
     assert diagnostic.help == "did you mean `MAJORITY`?"
 
 
 def test_a_value_may_refer_only_to_parameters(spec: Path) -> None:
-    (diagnostic,) = findings(spec, N="QUORUM + 1")
+    (diagnostic,) = override_errors(spec, N="QUORUM + 1")
     assert diagnostic.message == "`QUORUM + 1` is not a value for `N`, which is an integer"
     assert "over numbers and integer parameters" in diagnostic.help
 
 
 def test_a_close_parameter_is_suggested(spec: Path) -> None:
-    (diagnostic,) = findings(spec, N="Proces")
+    (diagnostic,) = override_errors(spec, N="Proces")
     assert diagnostic.help == "did you mean `Process`?"
 
 
 def test_an_empty_value_is_reported_as_nothing(spec: Path) -> None:
-    (diagnostic,) = findings(spec, FAST="")
+    (diagnostic,) = override_errors(spec, FAST="")
     assert diagnostic.message == "nothing is not a value for `FAST`, which is a bool"
 
 
 @pytest.mark.parametrize("size", ["0", "-1", "4097", "100000000000"])
 def test_a_sort_size_out_of_range_is_rejected(spec: Path, size: str) -> None:
-    (diagnostic,) = findings(spec, Process=size)
+    (diagnostic,) = override_errors(spec, Process=size)
     assert isinstance(diagnostic, InvalidSortSize)
     assert diagnostic.code == "MC113"
     assert diagnostic.message == f"`Process` cannot have {size} elements"
@@ -299,7 +299,7 @@ def test_a_sort_size_out_of_range_is_rejected(spec: Path, size: str) -> None:
 
 @pytest.mark.parametrize("n", ["1", "-5", "1000000000"])
 def test_an_invalid_computed_size_is_a_usage_error(spec: Path, n: str) -> None:
-    (diagnostic,) = findings(spec, N=n)
+    (diagnostic,) = override_errors(spec, N=n)
     assert isinstance(diagnostic, InvalidSortSize)
     assert diagnostic.name == "Correct"
     assert (diagnostic.span.line, diagnostic.span.column) == (38, 29)
@@ -323,8 +323,8 @@ def test_an_invalid_literal_size_is_a_spec_error(spec: Path) -> None:
 def test_a_constant_per_element_needs_a_value_per_element(
     spec: Path, given: dict[str, str], message: str
 ) -> None:
-    (diagnostic,) = findings(spec, **given)
-    assert isinstance(diagnostic, WrongLength)
+    (diagnostic,) = override_errors(spec, **given)
+    assert isinstance(diagnostic, EachLengthMismatch)
     assert diagnostic.message == message
     assert (diagnostic.span.line, diagnostic.span.column) == (42, 26)
 
@@ -340,7 +340,7 @@ def test_a_length_mismatch_in_the_file_is_a_spec_error(spec: Path) -> None:
 
 def test_a_length_is_checked_against_a_computed_size(spec: Path) -> None:
     spec.write_text(SPEC.replace("each(Process, (2, 1, 0))", "each(Correct, (2, 1))"))
-    (diagnostic,) = findings(spec, N="4")
+    (diagnostic,) = override_errors(spec, N="4")
     assert diagnostic.message == "`K` has 2 values for the 3 elements of `Correct`"
 
 
@@ -348,7 +348,7 @@ def test_an_imported_constant_that_is_not_a_parameter_is_rejected_with_its_modul
     spec: Path,
 ) -> None:
     spec.with_name("helper.py").write_text("LIMIT = 2\n")
-    (diagnostic,) = findings(spec, LIMIT="3")
+    (diagnostic,) = override_errors(spec, LIMIT="3")
     assert isinstance(diagnostic, ImportedParameter)
     assert (
         diagnostic.message
@@ -366,7 +366,7 @@ def test_an_imported_constant_that_is_not_a_parameter_is_rejected_with_its_modul
     ],
 )
 def test_cyclic_parameters_are_reported_once(spec: Path, given: dict[str, str], path: str) -> None:
-    (diagnostic,) = findings(spec, **given)
+    (diagnostic,) = override_errors(spec, **given)
     assert isinstance(diagnostic, CyclicParameters)
     assert diagnostic.path == path
 
@@ -383,20 +383,20 @@ def test_cyclic_parameters_are_reported_once(spec: Path, given: dict[str, str], 
 def test_a_computed_constant_is_rejected_with_the_parameters_it_depends_on(
     spec: Path, name: str, expression: str, advice: str
 ) -> None:
-    (diagnostic,) = findings(spec, **{name: "3"})
+    (diagnostic,) = override_errors(spec, **{name: "3"})
     assert isinstance(diagnostic, ComputedConstant)
     assert diagnostic.expression == expression
     assert diagnostic.help == advice
 
 
 def test_a_literal_of_an_unsupported_type_is_not_a_parameter(spec: Path) -> None:
-    (diagnostic,) = findings(spec, NAME="y")
+    (diagnostic,) = override_errors(spec, NAME="y")
     assert isinstance(diagnostic, ComputedConstant)
     assert diagnostic.help.startswith("only literals can be set")
 
 
 def test_all_parameter_errors_are_reported_together(spec: Path) -> None:
-    codes = [each.code for each in findings(spec, N="x y", Process="0", zzz="1", QUORUM="2")]
+    codes = [each.code for each in override_errors(spec, N="x y", Process="0", zzz="1", QUORUM="2")]
     assert codes == ["MC112", "MC113", "MC111", "MC118"]
 
 
@@ -470,11 +470,11 @@ def test_a_nested_tuple_parameter_can_be_set(
 
 @pytest.mark.parametrize("text", ["()", "1", "(1,2,3)", "(1,true)", "(1,2),3"])
 def test_a_tuple_of_the_wrong_shape_is_rejected_with_an_example(graph: Path, text: str) -> None:
-    (diagnostic,) = findings(graph, EDGES=text)
+    (diagnostic,) = override_errors(graph, EDGES=text)
     assert isinstance(diagnostic, ParameterTypeMismatch)
     assert "-p EDGES=(1,2),(2,3)" in diagnostic.help
 
 
 def test_tuples_of_mixed_lengths_are_not_a_parameter(graph: Path) -> None:
-    (diagnostic,) = findings(graph, MIXED="(1,2)")
+    (diagnostic,) = override_errors(graph, MIXED="(1,2)")
     assert isinstance(diagnostic, ComputedConstant)

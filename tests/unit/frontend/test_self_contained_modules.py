@@ -52,7 +52,7 @@ class Counter(Spec):
 """
 
 
-def closed(more: str, sizes: str = "LARGEST = 1\n") -> bool:
+def is_hermetic_with(more: str, sizes: str = "LARGEST = 1\n") -> bool:
     texts = {"specs/counter.py": SPEC + more, "specs/sizes.py": sizes}
     modules = [
         UserModule(Path(path).stem, SourceFile(path, text), {"__file__": path})
@@ -85,7 +85,7 @@ def closed(more: str, sizes: str = "LARGEST = 1\n") -> bool:
     ],
 )
 def test_a_module_of_pure_definitions_is_hermetic(more: str) -> None:
-    assert closed(more)
+    assert is_hermetic_with(more)
 
 
 @pytest.mark.parametrize(
@@ -124,18 +124,18 @@ def test_a_module_of_pure_definitions_is_hermetic(more: str) -> None:
     ],
 )
 def test_a_module_that_runs_other_code_is_not_hermetic(more: str) -> None:
-    assert not closed(more)
+    assert not is_hermetic_with(more)
 
 
 def test_an_imported_module_must_be_hermetic_too() -> None:
-    assert not closed("", "import os\nLARGEST = len(os.sep)\n")
+    assert not is_hermetic_with("", "import os\nLARGEST = len(os.sep)\n")
 
 
 def test_a_rebound_builtin_is_not_trusted() -> None:
-    assert not closed("M: Final = max(2, 1)", "LARGEST = 1\nmax = min\nN = max(1, 2)\n")
+    assert not is_hermetic_with("M: Final = max(2, 1)", "LARGEST = 1\nmax = min\nN = max(1, 2)\n")
 
 
 @pytest.mark.parametrize("name", ["isis", "paxos", "two_phase_commit", "eager_reliable_broadcast"])
 def test_the_shipped_specs_are_hermetic(name: str) -> None:
     loaded = load_spec_file(ROOT / f"specs/{name}.py", {})
-    assert is_hermetic(loaded.modules())
+    assert is_hermetic(loaded.local_modules())

@@ -5,16 +5,16 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.sample_specs import SPEC, changed
+from support.sample_specs import SPEC, replace_once
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
-TWIN = SPEC[SPEC.index("@variant") :]
+VARIANT = SPEC[SPEC.index("@variant") :]
 HELPER = "def is_one(n: int) -> bool:\n    return n == 1\n\n\n"
 
 
-def findings(text: str, folder: Path, **modules: str) -> list[tuple[str, str]]:
+def load_errors(text: str, folder: Path, **modules: str) -> list[tuple[str, str]]:
     for name, other in modules.items():
         (folder / f"{name}.py").write_text(other, encoding="utf-8")
     (folder / "room.py").write_text(text, encoding="utf-8")
@@ -28,7 +28,7 @@ def findings(text: str, folder: Path, **modules: str) -> list[tuple[str, str]]:
 @pytest.mark.parametrize(
     ("before", "after", "line"),
     [
-        pytest.param("@variant", f"{TWIN}\n\n@variant", "class Bright(Room):", id="variant"),
+        pytest.param("@variant", f"{VARIANT}\n\n@variant", "class Bright(Room):", id="variant"),
         pytest.param(
             "class Room", f"{HELPER}{HELPER}class Room", "def is_one(n: int) -> bool:", id="helper"
         ),
@@ -63,8 +63,8 @@ def test_a_duplicate_definition_is_rejected(
     before: str, after: str, line: str, tmp_path: Path
 ) -> None:
     head = "from modelcheck.lang import Spec, "
-    text = changed(SPEC, head, f"from typing import Final, NamedTuple\n\n{head}")
-    assert findings(changed(text, before, after), tmp_path) == [("MC178", line)]
+    text = replace_once(SPEC, head, f"from typing import Final, NamedTuple\n\n{head}")
+    assert load_errors(replace_once(text, before, after), tmp_path) == [("MC178", line)]
 
 
 @pytest.mark.parametrize(
@@ -78,23 +78,25 @@ def test_a_duplicate_definition_is_rejected(
     ],
 )
 def test_an_intentional_redefinition_is_accepted(text: str, tmp_path: Path) -> None:
-    assert findings(f"import other\n{SPEC.partition('annotations')[2]}", tmp_path, other=text) == []
+    assert (
+        load_errors(f"import other\n{SPEC.partition('annotations')[2]}", tmp_path, other=text) == []
+    )
 
 
 def test_a_claim_outside_a_class_is_rejected(tmp_path: Path) -> None:
     claim = "@invariant\ndef dark(self) -> bool:\n    return True\n\n\n@variant"
     line = "def dark(self) -> bool:"
-    assert findings(changed(SPEC, "@variant", claim), tmp_path) == [("MC370", line)]
+    assert load_errors(replace_once(SPEC, "@variant", claim), tmp_path) == [("MC370", line)]
 
 
 def test_a_spec_class_nested_in_a_function_or_class_is_rejected(tmp_path: Path) -> None:
     factory = (
         "def make():\n    class Hall(Spec): ...\n    return Hall\n\n\nHall = make()\n\n\n@variant"
     )
-    errors = findings(changed(SPEC, "@variant", factory), tmp_path)
+    errors = load_errors(replace_once(SPEC, "@variant", factory), tmp_path)
     assert errors == [("MC369", "    class Hall(Spec): ...")]
     inside = "class Group:\n    class Hall(Spec): ...\n\n\n@variant"
-    errors = findings(changed(SPEC, "@variant", inside), tmp_path)
+    errors = load_errors(replace_once(SPEC, "@variant", inside), tmp_path)
     assert errors == [("MC369", "    class Hall(Spec): ...")]
 
 

@@ -36,7 +36,7 @@ from modelcheck.passes.simplify import simplify
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
-from modelcheck.source.render import render
+from modelcheck.source.render import render_diagnostics
 
 SPEC = '''from __future__ import annotations
 
@@ -132,33 +132,37 @@ class Variant(Tally):
 '''
 
 
-def opened(folder: Path, text: str, given: Mapping[str, str]) -> tuple[LoadedFile, LoadedSpec]:
+def load_and_lower(
+    folder: Path, text: str, given: Mapping[str, str]
+) -> tuple[LoadedFile, LoadedSpec]:
     path = folder / "tally.py"
     path.write_text(text, encoding="utf-8")
     file = load_spec_file(path, given, shown="tally.py")
-    return file, lower(file, file.main().name)
+    return file, lower(file, file.main_spec().name)
 
 
-def found(folder: Path, text: str = SPEC, names: str = "N,T") -> SymbolicParameters:
-    return analyse_symbolic_parameters(*opened(folder, text, {}), tuple(names.split(",")))
+def analyse(folder: Path, text: str = SPEC, names: str = "N,T") -> SymbolicParameters:
+    return analyse_symbolic_parameters(*load_and_lower(folder, text, {}), tuple(names.split(",")))
 
 
-def refused(folder: Path, old: str, new: str, names: str = "N,T") -> tuple[Diagnostic, ...]:
+def errors_after_edit(
+    folder: Path, old: str, new: str, names: str = "N,T"
+) -> tuple[Diagnostic, ...]:
     """Return the diagnostics for the spec with `old` replaced by `new`."""
     assert SPEC.count(old) == 1
     with pytest.raises(ConfigError) as caught:
-        found(folder, SPEC.replace(old, new), names)
+        analyse(folder, SPEC.replace(old, new), names)
     return caught.value.diagnostics
 
 
-def value(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Expr]) -> int:
+def evaluate_at(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Expr]) -> int:
     """Evaluate `expr` with these values for the symbolic parameters."""
 
     def substitute(each: Expr) -> Expr:
         if not isinstance(each, Constant):
             return each
         if each.name in definitions:
-            number = value(definitions[each.name], constants, definitions)
+            number = evaluate_at(definitions[each.name], constants, definitions)
         elif each.name in constants:
             number = constants[each.name]
         else:
@@ -170,18 +174,18 @@ def value(expr: Expr, constants: Mapping[str, int], definitions: Mapping[str, Ex
     return result
 
 
-def agrees(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
+def bounds_match(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
     """Return whether `bounds`, evaluated by `number`, are those of `type_`."""
     match bounds:
         case IntBounds(low, high):
             ends = [None if each is None else number(each) for each in (low, high)]
             return type_ == IntType(*ends)
         case MapBounds(of):
-            return isinstance(type_, MapType) and agrees(of, type_.value, number)
+            return isinstance(type_, MapType) and bounds_match(of, type_.value, number)
         case RecordBounds(fields):
             assert isinstance(type_, RecordType)
             pairs = zip(fields, type_.fields, strict=True)
-            return all(a == b and agrees(of, each, number) for (a, of), (b, each) in pairs)
+            return all(a == b and bounds_match(of, each, number) for (a, of), (b, each) in pairs)
         case NoSymbolicBounds():
             return not isinstance(type_, IntType | MapType | RecordType)
         case _:
@@ -190,22 +194,24 @@ def agrees(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> bool:
 
 @pytest.mark.parametrize(("n", "t"), [(7, 2), (4, 1), (30, 9), (12, 0), (5, 3)])
 def test_bounds_and_definitions_follow_the_parameters(n: int, t: int, tmp_path: Path) -> None:
-    symbolic = found(tmp_path)
+    symbolic = analyse(tmp_path)
     definitions = dict(symbolic.definitions)
     assert [*definitions] == ["MOST", "LEFT"]
-    file, spec = opened(tmp_path, SPEC, {"N": str(n), "T": str(t)})
+    file, spec = load_and_lower(tmp_path, SPEC, {"N": str(n), "T": str(t)})
     constants = {"N": n, "T": t}
     for name, expr in definitions.items():
-        assert value(expr, constants, definitions) == file.namespace[name]
+        assert evaluate_at(expr, constants, definitions) == file.namespace[name]
     for (name, bounds), field in zip(symbolic.bounds, spec.module.fields, strict=True):
         assert name == field.name
-        assert agrees(bounds, field.type, lambda each: value(each, constants, definitions))
+        assert bounds_match(
+            bounds, field.type, lambda each: evaluate_at(each, constants, definitions)
+        )
 
 
 def test_a_bound_that_does_not_depend_on_a_symbolic_parameter_stays_concrete(
     tmp_path: Path,
 ) -> None:
-    bounds = dict(found(tmp_path, names="T").bounds)
+    bounds = dict(analyse(tmp_path, names="T").bounds)
     assert bounds["fixed"] == IntBounds(Literal(0, IntType(0, 0)), Literal(3, IntType(3, 3)))
     assert bounds["flag"] == bounds["nodes"] == bounds["log"] == NoSymbolicBounds()
     votes = bounds["votes"]
@@ -217,15 +223,15 @@ def test_a_bound_that_does_not_depend_on_a_symbolic_parameter_stays_concrete(
 
 
 def test_a_variant_has_the_bounds_of_its_base_and_its_own(tmp_path: Path) -> None:
-    file, _ = opened(tmp_path, SPEC, {})
+    file, _ = load_and_lower(tmp_path, SPEC, {})
     bounds = dict(analyse_symbolic_parameters(file, lower(file, "Variant"), ("N", "T")).bounds)
     most = Constant("MOST", 5, INT)
     assert bounds["more"] == IntBounds(Literal(0, IntType(0, 0)), most)
-    assert bounds["votes"] == dict(found(tmp_path).bounds)["votes"]
+    assert bounds["votes"] == dict(analyse(tmp_path).bounds)["votes"]
 
 
 def test_a_name_given_twice_is_one_symbolic_parameter(tmp_path: Path) -> None:
-    assert found(tmp_path, names="N,T,N") == found(tmp_path)
+    assert analyse(tmp_path, names="N,T,N") == analyse(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -246,7 +252,7 @@ def test_only_integer_parameters_can_be_symbolic(
     names: str, code: str, expected: str, tmp_path: Path
 ) -> None:
     with pytest.raises(ConfigError) as caught:
-        found(tmp_path, names=names)
+        analyse(tmp_path, names=names)
     first = caught.value.diagnostics[0]
     assert first.code == code
     assert expected in f"{first.message}; {first.help}"
@@ -257,7 +263,7 @@ def test_a_parameter_of_another_file_is_rejected_with_its_module(tmp_path: Path)
     text = SPEC.replace("import annotated_types\n", "import annotated_types\nfrom sizes import V\n")
     for name in ("sizes.V", "V"):
         with pytest.raises(ConfigError) as caught:
-            found(tmp_path, text, name)
+            analyse(tmp_path, text, name)
         (diagnostic,) = caught.value.diagnostics
         assert diagnostic.code == "MC341"
         assert "`sizes` defines it, and this is `tally`" in diagnostic.message
@@ -293,7 +299,7 @@ WIDE = "WIDE: Final = True"
 def test_an_unsupported_use_of_a_symbolic_parameter_is_rejected(
     old: str, new: str, tmp_path: Path
 ) -> None:
-    assert "MC343" in [each.code for each in refused(tmp_path, old, new)]
+    assert "MC343" in [each.code for each in errors_after_edit(tmp_path, old, new)]
 
 
 @pytest.mark.parametrize(
@@ -314,10 +320,12 @@ def test_an_unsupported_field_type_is_rejected_with_the_reason(
     new: str, why: str, tmp_path: Path
 ) -> None:
     old = "seen: Ghost[Annotated[int, annotated_types.Interval(ge=-MOST, le=SPARE + N)]]"
-    text = SPEC.replace("        self.seen = 0\n", f"        self.seen = {start(new)}\n")
+    text = SPEC.replace(
+        "        self.seen = 0\n", f"        self.seen = {initial_value_source(new)}\n"
+    )
     assert text.count(old) == 1
     with pytest.raises(ConfigError) as caught:
-        found(tmp_path, text.replace(old, new))
+        analyse(tmp_path, text.replace(old, new))
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC344"
     assert diagnostic.message.startswith("the field `seen` does not count: ")
@@ -342,14 +350,14 @@ def test_a_component_field_is_rejected(tmp_path: Path) -> None:
         1,
     )
     with pytest.raises(ConfigError) as caught:
-        found(tmp_path, text)
+        analyse(tmp_path, text)
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC344"
     assert "the field `faults` does not count: it is a `CrashFaults`" in diagnostic.message
     assert text.splitlines()[diagnostic.span.line - 1] == "    faults: CrashFaults[Node]"
 
 
-def start(annotation: str) -> str:
+def initial_value_source(annotation: str) -> str:
     """Return the source of an initial value for a field of this type."""
     if "set[" in annotation and "dict" not in annotation:
         return "set()"
@@ -359,7 +367,7 @@ def start(annotation: str) -> str:
 def test_action_parameters_need_concrete_bounds(tmp_path: Path) -> None:
     old = "(self, side: Side) -> None:\n        require"
     new = "(self, side: Side, more: Count) -> None:\n        require"
-    (diagnostic,) = refused(tmp_path, old, new)
+    (diagnostic,) = errors_after_edit(tmp_path, old, new)
     assert diagnostic.code == "MC345"
     assert "`more` of `count`" in diagnostic.message
 
@@ -372,9 +380,9 @@ def test_a_constant_of_another_file_is_not_confused_with_the_symbolic_parameter(
     text = SPEC.replace("import annotated_types\n", "import annotated_types\nimport other\n")
     used = text.replace("self.quoted <= N", "self.quoted <= other.most()")
     with pytest.raises(ConfigError) as caught:
-        found(tmp_path, used)
+        analyse(tmp_path, used)
     assert [each.code for each in caught.value.diagnostics] == ["MC346"]
-    assert found(tmp_path, used, names="T").names == ("T",)
+    assert analyse(tmp_path, used, names="T").names == ("T",)
 
 
 def test_a_division_by_a_constant_is_kept_since_it_may_be_zero() -> None:
@@ -392,9 +400,9 @@ def test_a_division_by_a_constant_is_kept_since_it_may_be_zero() -> None:
 
 
 def test_diagnostics_are_rendered_with_their_source_lines(tmp_path: Path) -> None:
-    file, spec = opened(tmp_path, SPEC, {})
+    file, spec = load_and_lower(tmp_path, SPEC, {})
     with pytest.raises(ConfigError) as caught:
         analyse_symbolic_parameters(file, spec, ("SPARE",))
-    text = render(caught.value.diagnostics, {file.path: file.source})
+    text = render_diagnostics(caught.value.diagnostics, {file.path: file.source})
     assert "class Node(Symmetric, size=SPARE):" in text
     assert "the field `nodes` does not count: `set[Node]` depends on `SPARE`" in text

@@ -93,7 +93,7 @@ class World(Spec):
 '''
 
 
-def read(folder: Path, body: str) -> LoadedSpec:
+def lower_with_methods(folder: Path, body: str) -> LoadedSpec:
     """Lower the sample spec with the methods in `body` added."""
     path = folder / "spec.py"
     lines = (f"    {line}" if line else "" for line in body.strip().splitlines())
@@ -101,17 +101,17 @@ def read(folder: Path, body: str) -> LoadedSpec:
     return lower(load_spec_file(path, {}, shown="spec.py"), "World")
 
 
-def shown(folder: Path, body: str) -> str:
+def formula_text(folder: Path, body: str) -> str:
     """Return the formula of the first temporal property in `body`, on one line."""
-    claim, *_ = read(folder, body).module.temporal
+    claim, *_ = lower_with_methods(folder, body).module.temporal
     text = " ".join(line.strip() for line in temporal_lines(claim)[1:])
     return text.replace("( ", "(").replace(" )", ")")
 
 
-def refused(folder: Path, body: str) -> list[Diagnostic]:
+def lowering_errors(folder: Path, body: str) -> list[Diagnostic]:
     """Return the diagnostics for `body`."""
     with pytest.raises(SpecError) as caught:
-        read(folder, body)
+        lower_with_methods(folder, body)
     return list(caught.value.diagnostics)
 
 
@@ -196,7 +196,7 @@ def decided(self) -> Formula:
 def test_a_formula_prints_with_the_operators_it_was_written_with(
     tmp_path: Path, body: str, formula: str
 ) -> None:
-    assert shown(tmp_path, body) == formula
+    assert formula_text(tmp_path, body) == formula
 
 
 @pytest.mark.parametrize(
@@ -276,7 +276,7 @@ def at_first(self) -> Formula:
 def test_formula_helpers_and_comprehensions_are_inlined(
     tmp_path: Path, body: str, formula: str
 ) -> None:
-    assert shown(tmp_path, body) == formula
+    assert formula_text(tmp_path, body) == formula
 
 
 def test_a_dump_has_temporal_properties_fairness_constraints_and_their_helpers(
@@ -295,7 +295,7 @@ def gives(self, request: Request) -> bool:
 def has(self, c: Client, r: Resource) -> bool:
     return r in self.alloc[c]
 """
-    text = show_typed(read(tmp_path, body).module)
+    text = show_typed(lower_with_methods(tmp_path, body).module)
     assert (
         "temporal served(c: Client, r: Resource)\n"
         "  What a client asks for, it gets.\n"
@@ -317,7 +317,7 @@ def many(self, c: Client) -> Formula:
 def at_least(self, c: Client, count: int) -> Formula:
     return eventually(lambda: len(self.alloc[c]) >= count)
 """
-    assert read(tmp_path, body).module.temporal[0].name == "many"
+    assert lower_with_methods(tmp_path, body).module.temporal[0].name == "many"
 
 
 def test_a_fairness_constraint_may_have_a_record_parameter(tmp_path: Path) -> None:
@@ -326,7 +326,7 @@ def test_a_fairness_constraint_may_have_a_record_parameter(tmp_path: Path) -> No
 def gives(self, request: Request) -> bool:
     return happened(self.give, request)
 """
-    (constraint,) = read(tmp_path, body).module.fair
+    (constraint,) = lower_with_methods(tmp_path, body).module.fair
     assert [each.name for each in constraint.function.parameters] == ["request"]
 
 
@@ -361,7 +361,7 @@ def can_gossip(self) -> bool:
 def somebody_talks(self) -> bool:
     return self.can_gossip()
 """
-    (diagnostic,) = refused(tmp_path, body)
+    (diagnostic,) = lowering_errors(tmp_path, body)
     assert diagnostic.message == "`possible` cannot be used in a helper that `wait` calls"
     assert diagnostic.span.line == SPEC.count("\n") + 3
 
@@ -379,7 +379,9 @@ def asked(self) -> bool:
 def was_asked(self) -> bool:
     return happened(self.ask)
 """
-    covers = {each.name: each.over_steps for each in read(tmp_path, body).module.claims}
+    covers = {
+        each.name: each.over_steps for each in lower_with_methods(tmp_path, body).module.claims
+    }
     assert covers == {"all_in_sync": False, "given": True, "asked": True}
 
 
@@ -389,5 +391,5 @@ def test_an_assumption_cannot_use_possible(tmp_path: Path) -> None:
 def enough(self) -> bool:
     return len(Client) > 1 and possible(self.gossip)
 """
-    (diagnostic,) = refused(tmp_path, body)
+    (diagnostic,) = lowering_errors(tmp_path, body)
     assert diagnostic.message == "`possible` cannot be used in an @assume, which is about no state"

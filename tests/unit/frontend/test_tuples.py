@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from support.expected_diagnostics import compare
+from support.expected_diagnostics import actual_and_expected_diagnostics
 
 _SPEC = """
 from __future__ import annotations
@@ -46,5 +46,5 @@ class Queue(Spec):
 
 
 def test_a_tuple_is_rejected_where_cpython_needs_a_list(tmp_path: Path) -> None:
-    actual, expected = compare(_SPEC, tmp_path)
+    actual, expected = actual_and_expected_diagnostics(_SPEC, tmp_path)
     assert actual == expected

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.engines import program_of
+from support.engines import load_program
 
 from modelcheck.source.diagnostic import SpecError
 
@@ -46,4 +46,4 @@ def test_a_loop_whose_counter_a_base_method_resets_is_rejected(tmp_path: Path) -
     path = tmp_path / "counting.py"
     path.write_text(SPEC, encoding="utf-8")
     with pytest.raises(SpecError, match="nothing shows that this `while` ends"):
-        program_of(path, "Forgetful")
+        load_program(path, "Forgetful")

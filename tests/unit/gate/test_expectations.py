@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.sample_specs import write_room
+from support.sample_specs import write_room_spec
 
 from modelcheck.commands.check import check
 from modelcheck.commands.common.engine_options import EngineOptions
@@ -28,12 +28,14 @@ from modelcheck.semantics.results.verdict import (
 )
 
 
-def explored(path: Path, name: str) -> ActualResult:
+def actual_result(path: Path, name: str) -> ActualResult:
     """Check a spec class with and without symmetry reduction."""
 
     def check_once(*, is_symmetric: bool) -> Outcome:
-        means = EngineOptions(is_symmetric=is_symmetric, workers=1)
-        request = CheckRequest(f"{path}::{name}", keep_going=True, means=means, regardless=True)
+        means = EngineOptions(uses_symmetry=is_symmetric, workers=1)
+        request = CheckRequest(
+            f"{path}::{name}", keep_going=True, engine_options=means, regardless=True
+        )
         actual = next(check(request))
         assert isinstance(actual, Outcome)
         return actual
@@ -44,22 +46,22 @@ def explored(path: Path, name: str) -> ActualResult:
 
 @pytest.fixture(scope="module")
 def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return write_room(tmp_path_factory.mktemp("house"))
+    return write_room_spec(tmp_path_factory.mktemp("house"))
 
 
 @pytest.fixture(scope="module")
 def room(path: Path) -> ActualResult:
-    return explored(path, "Room")
+    return actual_result(path, "Room")
 
 
-def said(path: Path, actual: ActualResult) -> list[str]:
+def mismatch_messages(path: Path, actual: ActualResult) -> list[str]:
     """Return the messages of the mismatches with the default model."""
     default, *_ = read_manifest(path).models
     return [each.message for each in find_mismatches(default.expected, actual)]
 
 
 def test_an_expected_result_has_no_mismatches(path: Path, room: ActualResult) -> None:
-    assert said(path, room) == []
+    assert mismatch_messages(path, room) == []
 
 
 def test_a_mismatch_mentions_symmetry_only_if_it_occurs_only_with_symmetry(
@@ -67,11 +69,11 @@ def test_a_mismatch_mentions_symmetry_only_if_it_occurs_only_with_symmetry(
 ) -> None:
     assert room.orbits is not None
     unreached = replace(room.orbits, covers=(CoverResult("light", None, ()),))
-    assert said(path, replace(room, orbits=unreached)) == [
+    assert mismatch_messages(path, replace(room, orbits=unreached)) == [
         "`light` is listed in `covers`, but it is not reached with symmetry"
     ]
-    both = replace(room, orbits=unreached, every_state=replace(room.every_state, covers=()))
-    assert said(path, both) == ["`light` is listed in `covers`, but it is not reached"]
+    both = replace(room, orbits=unreached, unreduced=replace(room.unreduced, covers=()))
+    assert mismatch_messages(path, both) == ["`light` is listed in `covers`, but it is not reached"]
 
 
 def test_a_longer_trace_with_symmetry_is_a_mismatch(path: Path, room: ActualResult) -> None:
@@ -80,15 +82,15 @@ def test_a_longer_trace_with_symmetry_is_a_mismatch(path: Path, room: ActualResu
     assert cover.witness is not None
     steps = (*cover.witness.steps, cover.witness.steps[-1])
     longer = replace(cover, witness=replace(cover.witness, steps=steps))
-    assert said(path, replace(room, orbits=replace(room.orbits, covers=(longer,)))) == [
-        "mismatched `covers.light`: expected 1 step, found 2 steps with symmetry"
-    ]
+    assert mismatch_messages(
+        path, replace(room, orbits=replace(room.orbits, covers=(longer,)))
+    ) == ["mismatched `covers.light`: expected 1 step, found 2 steps with symmetry"]
 
 
 def test_expected_orbits_without_a_symmetric_sort_are_a_mismatch(
     path: Path, room: ActualResult
 ) -> None:
-    assert said(path, replace(room, orbits=None)) == [
+    assert mismatch_messages(path, replace(room, orbits=None)) == [
         "mismatched `orbits`: expected 2, found none (no sort is symmetric)"
     ]
 
@@ -96,22 +98,20 @@ def test_expected_orbits_without_a_symmetric_sort_are_a_mismatch(
 def test_either_search_being_incomplete_is_a_mismatch(path: Path, room: ActualResult) -> None:
     assert room.orbits is not None
     stopped = replace(
-        room.orbits, complete=False, stopped=Reason.MEMORY, figures=Statistics(1, 1, 0)
+        room.orbits, complete=False, stopped=Reason.MEMORY, statistics=Statistics(1, 1, 0)
     )
-    assert said(path, replace(room, orbits=stopped)) == [
+    assert mismatch_messages(path, replace(room, orbits=stopped)) == [
         "the check of `Room` did not finish: reason memory"
     ]
 
 
 def test_a_lasso_is_expected_as_a_loop_instead_of_a_length(path: Path, room: ActualResult) -> None:
-    witness = room.every_state.covers[0].witness
+    witness = room.unreduced.covers[0].witness
     assert witness is not None
     violation = PropertyResult(
         "one_lamp", ClaimKind.TEMPORAL, Violated(witness, (), loop=LassoLoop(0))
     )
-    actual = replace(
-        room, every_state=replace(room.every_state, properties=(violation,)), orbits=None
-    )
+    actual = replace(room, unreduced=replace(room.unreduced, properties=(violation,)), orbits=None)
     default, *_ = read_manifest(path).models
     rest = replace(default.expected, result=ResultKind.LIVENESS, orbits=None, holds=())
 
@@ -129,14 +129,14 @@ def test_a_lasso_is_expected_as_a_loop_instead_of_a_length(path: Path, room: Act
 
 def test_an_unmatched_abstract_action_is_a_mismatch(path: Path, room: ActualResult) -> None:
     matched = AbstractActionCoverage("counted", "Lamps", ("off",), ("on",))
-    full = replace(room.every_state, matched=(matched,))
-    assert said(path, replace(room, every_state=full, orbits=None))[1:] == [
+    full = replace(room.unreduced, refinement_coverage=(matched,))
+    assert mismatch_messages(path, replace(room, unreduced=full, orbits=None))[1:] == [
         "the action `on` of `Lamps` is never taken, but the manifest does not list this"
     ]
 
 
 def test_the_result_kind_follows_the_most_severe_violation(room: ActualResult) -> None:
-    result = room.every_state
+    result = room.unreduced
     witness = result.covers[0].witness
     assert witness is not None
     violated = Violated(witness, ())
@@ -155,7 +155,7 @@ def test_the_result_kind_follows_the_most_severe_violation(room: ActualResult) -
     )
 
 
-ENDLESS = '''
+LIVENESS_SPEC = '''
 from modelcheck.lang import Formula, Spec, action, eventually, fair, final, happened, init, require
 from modelcheck.lang import temporal
 
@@ -202,11 +202,11 @@ untested = ["goes_out"]
 
 def test_a_vacuous_fairness_constraint_may_be_declared_untested(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
-    path.write_text(ENDLESS, encoding="utf-8")
+    path.write_text(LIVENESS_SPEC, encoding="utf-8")
     path.with_suffix(".toml").write_text(EXPECTED, encoding="utf-8")
-    lamp = explored(path, "Lamp")
-    assert said(path, replace(lamp, orbits=None)) == []
+    lamp = actual_result(path, "Lamp")
+    assert mismatch_messages(path, replace(lamp, orbits=None)) == []
     path.with_suffix(".toml").write_text(EXPECTED.replace('"goes_out"', ""), encoding="utf-8")
-    assert said(path, replace(lamp, orbits=None)) == [
+    assert mismatch_messages(path, replace(lamp, orbits=None)) == [
         "no state exercises `goes_out`, but the manifest does not list this"
     ]

@@ -14,18 +14,18 @@ from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.host.interrupts import current_latch, latch_interrupts, sigterm_as_interrupt
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
 from modelcheck.symbolic.smt.interrupts import interruptible_check
-from modelcheck.symbolic.smt.solver import Deadline, Solver, ask_once
+from modelcheck.symbolic.smt.solver import Deadline, Solver, check_with_deadline
 from modelcheck.symbolic.smt.terms import Term, z3
 
 
-class Freed:
+class InterruptedFinaliser:
     """Receives Ctrl-C in its finaliser, as z3 terms may."""
 
     def __del__(self) -> None:
         signal.raise_signal(signal.SIGINT)
 
 
-def pigeons(holes: int) -> list[Term]:
+def pigeonhole_formula(holes: int) -> list[Term]:
     """Return the pigeonhole formula for `holes` holes, which z3 refutes slowly."""
     sits = [[z3.Bool(f"{bird} in {hole}") for hole in range(holes)] for bird in range(holes + 1)]
     alone = [
@@ -41,9 +41,9 @@ def pigeons(holes: int) -> list[Term]:
 def test_an_interrupt_whose_exception_is_swallowed_still_stops_the_search() -> None:
     with latch_interrupts():
         monitor = LimitMonitor(NO_LIMITS, None)
-        freed = Freed()
+        freed = InterruptedFinaliser()
         del freed  # Python prints the exception and continues
-        assert monitor.reached(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
+        assert monitor.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
 
 
 def test_nested_latches_share_one_state() -> None:
@@ -51,9 +51,9 @@ def test_nested_latches_share_one_state() -> None:
         assert inner is outer is current_latch()
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
-        assert outer.noted
+        assert outer.is_set
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    assert not current_latch().noted
+    assert not current_latch().is_set
 
 
 @pytest.mark.parametrize("answer", [signal.default_int_handler, signal.SIG_IGN])
@@ -73,15 +73,15 @@ def interrupt() -> None:
     os.kill(os.getpid(), signal.SIGINT)
 
 
-def ask_until_interrupted(solver: Term, clock: Deadline) -> None:
+def query_until_interrupted(solver: Term, clock: Deadline) -> None:
     sender = Timer(0.002, interrupt)
     sender.start()
     while sender.is_alive():
-        ask_once(solver, clock)
-    ask_once(solver, clock)
+        check_with_deadline(solver, clock)
+    check_with_deadline(solver, clock)
 
 
-def ask_and_interrupt(solver: Solver, after_s: float) -> None:
+def query_and_interrupt(solver: Solver, after_s: float) -> None:
     Timer(after_s, interrupt).start()
     solver.check()
 
@@ -94,14 +94,14 @@ def test_an_interrupt_that_arrives_with_the_answer_is_not_lost(*, finite: bool) 
     for _ in range(20):
         solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
         with latch_interrupts() as latch, pytest.raises(KeyboardInterrupt):
-            ask_until_interrupted(solver, Deadline(None, latch.are_noted))
+            query_until_interrupted(solver, Deadline(None, latch.was_interrupted))
 
 
 def test_z3_is_interrupted_during_a_long_query() -> None:
     solver = Solver(Deadline(None), finite=True)
-    solver.add(*pigeons(14))
+    solver.add(*pigeonhole_formula(14))
     with pytest.raises(KeyboardInterrupt):
-        ask_and_interrupt(solver, after_s=0.2)
+        query_and_interrupt(solver, after_s=0.2)
 
 
 def test_a_query_from_another_thread_is_answered() -> None:

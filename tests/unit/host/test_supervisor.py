@@ -71,7 +71,7 @@ def test_ctrl_c_is_forwarded_and_starts_no_further_child() -> None:
     with latch_interrupts() as latch:
 
         def interrupt() -> None:
-            with latch.held():
+            with latch.deferred():
                 signal.raise_signal(signal.SIGINT)
 
         assert list(stream_from_child(wait_for_interrupt, interrupt)) == ["partial"]

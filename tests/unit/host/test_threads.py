@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.host.daemon_thread import start_daemon_thread
-from modelcheck.host.watchdog import raise_in
+from modelcheck.host.watchdog import raise_in_thread
 
 WITHOUT_MEMORY = """
 import resource, sys, time
@@ -65,7 +65,7 @@ def test_a_thread_without_memory_reports_that_to_its_starter(work: str, says: st
     assert (process.stdout, process.stderr) == (says, "")
 
 
-class OverError(BaseException):
+class StopError(BaseException):
     """The exception raised in the starting thread."""
 
 
@@ -84,9 +84,9 @@ def test_a_started_thread_runs_even_if_an_exception_hits_its_starter() -> None:
         for number in range(20):
             try:
                 start_daemon_thread(work(number))
-                raise_in(threading.get_ident(), OverError)
+                raise_in_thread(threading.get_ident(), StopError)
                 len("")
-            except OverError:
+            except StopError:
                 pass
             assert done.acquire(timeout=20)
     finally:

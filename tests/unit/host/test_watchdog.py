@@ -16,28 +16,28 @@ from modelcheck.host import watchdog
 from modelcheck.host.watchdog import run_with_watchdog
 
 
-class OverError(BaseException):
+class AbortError(BaseException):
     """The exception that aborts the work."""
 
 
-def at_once() -> type[BaseException]:
-    return OverError
+def abort_immediately() -> type[BaseException]:
+    return AbortError
 
 
-def endless() -> None:
+def loop_forever() -> None:
     while True:
         pass
 
 
-def deaf() -> None:
+def swallow_first_abort() -> None:
     try:
-        endless()
+        loop_forever()
     except:  # noqa: E722  # as user code may do
         len("")
-    endless()
+    loop_forever()
 
 
-def waiting() -> None:
+def sleep_forever() -> None:
     time.sleep(3600)
 
 
@@ -45,22 +45,22 @@ def test_the_result_of_the_work_is_returned() -> None:
     assert run_with_watchdog(lambda: 3, lambda: None) == 3
 
 
-@pytest.mark.parametrize("work", [endless, deaf, waiting])
+@pytest.mark.parametrize("work", [loop_forever, swallow_first_abort, sleep_forever])
 def test_work_is_aborted_whether_it_loops_catches_or_sleeps(work: Callable[[], None]) -> None:
-    with pytest.raises(OverError):
-        run_with_watchdog(work, at_once)
+    with pytest.raises(AbortError):
+        run_with_watchdog(work, abort_immediately)
 
 
-@pytest.mark.parametrize("work", [endless, deaf])
+@pytest.mark.parametrize("work", [loop_forever, swallow_first_abort])
 def test_work_is_aborted_without_signals_and_in_any_thread(
     work: Callable[[], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(watchdog, "_interrupt", None)
+    monkeypatch.setattr(watchdog, "_pthread_kill", None)
     ended: list[bool] = []
 
     def try_it() -> None:
-        with pytest.raises(OverError):
-            run_with_watchdog(work, at_once)
+        with pytest.raises(AbortError):
+            run_with_watchdog(work, abort_immediately)
         ended.append(True)
 
     try_it()
@@ -73,7 +73,7 @@ def test_work_is_aborted_without_signals_and_in_any_thread(
 def test_work_that_cannot_be_aborted_triggers_the_give_up_callback(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(watchdog, "_interrupt", None)
+    monkeypatch.setattr(watchdog, "_pthread_kill", None)
     monkeypatch.setattr(watchdog, "POLL_INTERVAL_S", 0.001)
     given_up = threading.Event()
     names: list[str] = []
@@ -85,17 +85,17 @@ def test_work_that_cannot_be_aborted_triggers_the_give_up_callback(
     def blocked() -> None:
         given_up.wait()
 
-    with pytest.raises(OverError):
-        run_with_watchdog(blocked, at_once, give_up)
+    with pytest.raises(AbortError):
+        run_with_watchdog(blocked, abort_immediately, give_up)
     assert names == ["wait"]
 
 
 def test_watchdogs_can_be_nested() -> None:
     def within() -> None:
-        run_with_watchdog(waiting, lambda: None)
+        run_with_watchdog(sleep_forever, lambda: None)
 
-    with pytest.raises(OverError):
-        run_with_watchdog(within, at_once)
+    with pytest.raises(AbortError):
+        run_with_watchdog(within, abort_immediately)
 
 
 def test_nothing_is_raised_after_the_work_and_signal_handlers_are_restored(
@@ -105,8 +105,8 @@ def test_nothing_is_raised_after_the_work_and_signal_handlers_are_restored(
     before = signal.getsignal(signal.SIGALRM)
     for _ in range(200):
         try:
-            run_with_watchdog(lambda: sum(range(1000)), at_once)
-        except OverError:
+            run_with_watchdog(lambda: sum(range(1000)), abort_immediately)
+        except AbortError:
             continue
     assert signal.getsignal(signal.SIGALRM) is before
 

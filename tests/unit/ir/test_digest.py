@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.ir import expr
-from modelcheck.ir.digest import digest_of
+from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Field, Module, NamedConstant
 from modelcheck.ir.stmt import Function, Return
 from modelcheck.ir.types import BOOL, INT
@@ -54,7 +54,7 @@ EMPTY = Module(
 def digest_with_constant(value: object) -> str:
     constant = NamedConstant("X", 0, parameter=False)
     object.__setattr__(constant, "value", value)
-    return digest_of(replace(EMPTY, constants=(constant,)))
+    return module_digest(replace(EMPTY, constants=(constant,)))
 
 
 @pytest.mark.parametrize("kind", dict.fromkeys(KINDS), ids=lambda kind: kind.__name__)
@@ -115,7 +115,7 @@ def test_an_arbitrarily_large_integer_has_a_digest() -> None:
 def test_the_digest_ignores_docs_paths_and_object_sharing() -> None:
     same = Function("one", (), (Return(None),), None)
     other = Function("one", (), (Return(None),), None, doc="Documentation only.")
-    assert digest_of(replace(EMPTY, init=same, doc="An empty spec.")) == digest_of(
+    assert module_digest(replace(EMPTY, init=same, doc="An empty spec.")) == module_digest(
         replace(EMPTY, init=other, path="elsewhere.py")
     )
     assert digest_with_constant(((1, 2), (1, 2))) == digest_with_constant((pair := (1, 2), pair))
@@ -126,7 +126,7 @@ def test_a_helper_reached_through_many_call_paths_is_hashed_once() -> None:
     for depth in range(60):  # 2**60 call paths lead to the leaf
         call = expr.Call(helper, (), old=False, type=BOOL)
         helper = Function(f"at{depth}", (), (Return(expr.And((call, call))),), BOOL)
-    assert digest_of(replace(EMPTY, init=helper)) != digest_of(EMPTY)
+    assert module_digest(replace(EMPTY, init=helper)) != module_digest(EMPTY)
 
 
 SCRIPT = """
@@ -156,4 +156,6 @@ def test_the_digest_is_the_same_in_every_process() -> None:
 
 def test_the_bounds_of_a_field_affect_the_digest() -> None:
     one = replace(EMPTY, fields=(Field("n", INT),))
-    assert digest_of(one) != digest_of(replace(EMPTY, fields=(Field("n", replace(INT, high=3)),)))
+    assert module_digest(one) != module_digest(
+        replace(EMPTY, fields=(Field("n", replace(INT, high=3)),))
+    )

@@ -7,29 +7,29 @@ from dataclasses import replace
 import pytest
 from support.ir_builder import (
     P,
-    at,
+    assign_field,
+    assign_local,
+    bool_literal,
     call,
-    element,
-    every,
-    every_one,
-    flag,
+    for_clause,
+    forall,
     function,
+    generator_expr,
+    int_literal,
     less,
     local,
+    map_lookup,
+    membership,
     minus,
     module,
-    num,
-    over,
     parameter,
     plus,
-    read,
+    read_field,
+    set_difference,
     set_of,
-    stream,
-    to_field,
-    to_local,
+    sort_domain,
+    sort_literal,
     union,
-    within,
-    without,
 )
 
 from modelcheck.ir.expr import (
@@ -93,8 +93,14 @@ from modelcheck.ir.types import (
 from modelcheck.passes.normal_form import normalise
 from modelcheck.source.span import Span
 
-p, n, seen, count, log = local("p", P), read("n"), read("seen"), read("count"), read("log")
-done = read("done")
+p, n, seen, count, log = (
+    local("p", P),
+    read_field("n"),
+    read_field("seen"),
+    read_field("count"),
+    read_field("log"),
+)
+done = read_field("done")
 INTS = IterableType(INT, ordered=True)
 ENTRY = RecordType("Entry", (("number", INT), ("agreed", BOOL)))
 BAG = BagType(P, 3)
@@ -108,73 +114,79 @@ def times(left: Expr, right: Expr) -> Expr:
 @pytest.mark.parametrize(
     ("expr", "text"),
     [
-        (minus(minus(n, num(1)), num(2)), "n - 1 - 2"),
-        (minus(n, minus(num(1), num(2))), "n - (1 - 2)"),
-        (times(plus(n, num(1)), num(2)), "(n + 1) * 2"),
-        (plus(times(n, num(2)), num(1)), "n * 2 + 1"),
-        (Negate(plus(n, num(1))), "-(n + 1)"),
-        (minus(n, num(-1)), "n - -1"),
-        (Not(within(p, seen)), "p not in seen"),
+        (minus(minus(n, int_literal(1)), int_literal(2)), "n - 1 - 2"),
+        (minus(n, minus(int_literal(1), int_literal(2))), "n - (1 - 2)"),
+        (times(plus(n, int_literal(1)), int_literal(2)), "(n + 1) * 2"),
+        (plus(times(n, int_literal(2)), int_literal(1)), "n * 2 + 1"),
+        (Negate(plus(n, int_literal(1))), "-(n + 1)"),
+        (minus(n, int_literal(-1)), "n - -1"),
+        (Not(membership(p, seen)), "p not in seen"),
         (Not(And((done, done))), "not (done and done)"),
         (And((Or((done, done)), Not(done))), "(done or done) and not done"),
         (Or((And((done, done)), done)), "done and done or done"),
-        (less(Conditional(done, n, num(1), INT), n), "(n if done else 1) < n"),
+        (less(Conditional(done, n, int_literal(1), INT), n), "(n if done else 1) < n"),
         (
             Conditional(done, n, Conditional(done, n, n, INT), INT),
             "n if done else n if done else n",
         ),
-        (less(at(count, p), Size(seen)), "count[p] < len(seen)"),
-        (union(seen, without(seen, set_of(p))), "seen | seen - {p}"),
-        (without(seen, union(seen, seen)), "seen - (seen | seen)"),
+        (less(map_lookup(count, p), Size(seen)), "count[p] < len(seen)"),
+        (union(seen, set_difference(seen, set_of(p))), "seen | seen - {p}"),
+        (set_difference(seen, union(seen, seen)), "seen - (seen | seen)"),
         (set_of(), "set()"),
         (SetLiteral((), SetType(P, frozen=True)), "frozenset()"),
         (Literal(frozenset(), SetType(P)), "set()"),
-        (MapLiteral(((p, num(1)),), MapType(P, INT, frozen=True)), "Map({p: 1})"),
-        (MapComprehension(p, num(0), (over("p", every()),), MapType(P, INT)), "{p: 0 for p in P}"),
+        (MapLiteral(((p, int_literal(1)),), MapType(P, INT, frozen=True)), "Map({p: 1})"),
         (
-            SetComprehension(p, (over("p", log, done, done),), SetType(P)),
+            MapComprehension(p, int_literal(0), (for_clause("p", sort_domain()),), MapType(P, INT)),
+            "{p: 0 for p in P}",
+        ),
+        (
+            SetComprehension(p, (for_clause("p", log, done, done),), SetType(P)),
             "{p for p in log if done if done}",
         ),
-        (Sum(stream(at(count, p), over("p", every()))), "sum(count[p] for p in P)"),
-        (ListComprehension(p, (over("p", log),), ListType(P)), "[p for p in log]"),
-        (every_one(within(p, seen), over("p", log)), "all(p in seen for p in log)"),
         (
-            UniqueElement(stream(p, over("p", log)), element(0), P),
+            Sum(generator_expr(map_lookup(count, p), for_clause("p", sort_domain()))),
+            "sum(count[p] for p in P)",
+        ),
+        (ListComprehension(p, (for_clause("p", log),), ListType(P)), "[p for p in log]"),
+        (forall(membership(p, seen), for_clause("p", log)), "all(p in seen for p in log)"),
+        (
+            UniqueElement(generator_expr(p, for_clause("p", log)), sort_literal(0), P),
             "the((p for p in log), default=P1)",
         ),
         (MinMax(Extremum.MAX, MapValues(count, INTS), None, INT), "max(count.values())"),
         (Keys(count, IterableType(P, ordered=False)), "count"),
         (Items(count, IterableType(PAIR, ordered=False)), "count.items()"),
-        (GetOr(count, p, num(0), INT), "count.get(p, 0)"),
+        (GetOr(count, p, int_literal(0), INT), "count.get(p, 0)"),
         (CountOf(log, p), "log.count(p)"),
         (CountOf(local("bag", BAG), p), "bag[p]"),
         (Total(local("bag", BAG)), "bag.total()"),
         (Slice(log, None, n, ListType(P)), "log[: n]"),
-        (Slice(log, num(1), None, ListType(P)), "log[1:]"),
-        (Range(num(0), n, num(1), INTS), "range(n)"),
-        (Range(num(1), n, num(1), INTS), "range(1, n)"),
-        (Range(n, num(0), num(-1), INTS), "range(n, 0, -1)"),
+        (Slice(log, int_literal(1), None, ListType(P)), "log[1:]"),
+        (Range(int_literal(0), n, int_literal(1), INTS), "range(n)"),
+        (Range(int_literal(1), n, int_literal(1), INTS), "range(1, n)"),
+        (Range(n, int_literal(0), int_literal(-1), INTS), "range(n, 0, -1)"),
         (Sorted(log, descending=True, type=ListType(P)), "sorted(log, reverse=True)"),
         (Reversed(log, IterableType(P, ordered=True)), "reversed(log)"),
         (Convert(log, SetType(P)), "set(log)"),
         (
-            OneOf(Subsets(seen, num(1), None, ListType(SetType(P))), SetType(P)),
+            OneOf(Subsets(seen, int_literal(1), None, ListType(SetType(P))), SetType(P)),
             "oneof(subsets(seen, min=1))",
         ),
         (Subsets(seen, n, n, ListType(SetType(P))), "subsets(seen, size=n)"),
-        (Subsets(seen, num(1), n, ListType(SetType(P))), "subsets(seen, min=1, max=n)"),
+        (Subsets(seen, int_literal(1), n, ListType(SetType(P))), "subsets(seen, min=1, max=n)"),
         (Attribute(local("entry", ENTRY), "number", INT), "entry.number"),
         (Narrow(local("entry", ENTRY), ENTRY), "entry"),
         (IsInstance(local("entry", ENTRY), (ENTRY,)), "isinstance(entry, Entry)"),
-        (read("seen", old=True), "old(self).seen"),
+        (read_field("seen", old=True), "old(self).seen"),
         (
             call(function("lead", parameters=(parameter("p"),), result=INT), p, old=True),
             "old(self).lead(p)",
         ),
-        (Store(count, p, num(1), MapType(P, INT)), "{**count, p: 1}"),
-        (Store(log, num(0), p, ListType(P)), "updated(log, 0, p)"),
+        (Store(count, p, int_literal(1), MapType(P, INT)), "{**count, p: 1}"),
+        (Store(log, int_literal(0), p, ListType(P)), "updated(log, 0, p)"),
         (Removed(seen, p, SetType(P)), "removed(seen, p)"),
-        (Let("k", n, less(local("k"), num(1)), BOOL), "let k = n in k < 1"),
+        (Let("k", n, less(local("k"), int_literal(1)), BOOL), "let k = n in k < 1"),
         (MakeTuple((n, done), PAIR), "(n, done)"),
         (TupleItem(local("both", PAIR), 1, BOOL), "both[1]"),
         (ListLiteral((p, p), ListType(P)), "[p, p]"),
@@ -185,8 +197,8 @@ def test_an_expression_prints_as_python_with_minimal_parentheses(expr: Expr, tex
 
 
 def test_a_fold_prints_its_accumulators_by_name() -> None:
-    step = MakeTuple((plus(local("k"), num(1)), done), PAIR)
-    fold = Fold(("k", "end"), (num(0), done), ("p",), log, step, local("end", BOOL), PAIR)
+    step = MakeTuple((plus(local("k"), int_literal(1)), done), PAIR)
+    fold = Fold(("k", "end"), (int_literal(0), done), ("p",), log, step, local("end", BOOL), PAIR)
     text = "fold k = 0, end = done over p in log until end with k + 1, done"
     assert show_expr(fold) == text
     unpacking = replace(fold, unpack=True)
@@ -206,9 +218,9 @@ def test_a_typed_body_prints_like_its_source() -> None:
     )
     action = function(
         "act",
-        Require(within(p, seen)),
-        to_local("k", num(1)),
-        to_local("k", num(2)),
+        Require(membership(p, seen)),
+        assign_local("k", int_literal(1)),
+        assign_local("k", int_literal(2)),
         If(done, (Fail("twice"),), (CallStmt(call(helper, n), LocalPlace("k", INT)),)),
         For(("q",), unpack=False, iterable=log, body=(If(done, (Break(),), (Continue(),)),)),
         parameters=(parameter("p"),),
@@ -259,8 +271,8 @@ spec Sample
 
 
 def test_a_normalised_spec_prints_actions_then_claims() -> None:
-    action = function("act", Require(done), to_field("n", num(1)), doc="Do it.")
-    claim = function("safe", Return(within(p, seen)), parameters=(parameter("p"),), result=BOOL)
+    action = function("act", Require(done), assign_field("n", int_literal(1)), doc="Do it.")
+    claim = function("safe", Return(membership(p, seen)), parameters=(parameter("p"),), result=BOOL)
     assert (
         show_normal(normalise(module(action, claims=(claim,), doc="A sample.")))
         == HEADER
@@ -280,9 +292,9 @@ invariant safe(p: P)
 
 
 def test_long_lines_are_wrapped_with_leading_operators() -> None:
-    parts = tuple(every_one(within(p, seen), over("p", log)) for _ in range(4))
+    parts = tuple(forall(membership(p, seen), for_clause("p", log)) for _ in range(4))
     action = function(
-        "act", Require(And((*parts, flag(value=True)))), to_field("n", Size(And(parts)))
+        "act", Require(And((*parts, bool_literal(value=True)))), assign_field("n", Size(And(parts)))
     )
     text = show_typed(module(action))
     assert max(map(len, text.splitlines())) <= WIDTH

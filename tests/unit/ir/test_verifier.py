@@ -8,24 +8,24 @@ import pytest
 from support.ir_builder import (
     FIELDS,
     P,
-    at,
+    assign_field,
+    assign_item,
+    assign_local,
+    bool_literal,
     call,
-    every,
-    flag,
+    exists,
+    for_clause,
     function,
+    int_literal,
     less,
     local,
+    map_lookup,
+    membership,
     module,
-    num,
-    over,
     parameter,
-    read,
+    read_field,
     set_of,
-    some,
-    to_field,
-    to_key,
-    to_local,
-    within,
+    sort_domain,
 )
 
 from modelcheck.ir.expr import (
@@ -86,24 +86,24 @@ from modelcheck.ir.types import (
 from modelcheck.ir.verifier import verify_module
 from modelcheck.passes.normal_form import normalise
 
-n, done, seen, log = read("n"), read("done"), read("seen"), read("log")
+n, done, seen, log = read_field("n"), read_field("done"), read_field("seen"), read_field("log")
 p = local("p", P)
 ENTRY = RecordType("Entry", (("number", INT),))
 OTHER = SortType("Q", 2, symmetric=True)
 PAIR = TupleType((INT, INT))
-helper = function("lead", Return(num(1)), parameters=(parameter("p"),), result=INT)
+helper = function("lead", Return(int_literal(1)), parameters=(parameter("p"),), result=INT)
 
 
 def faults(module_: Typed | NormalModule) -> list[str]:
-    return [each.what for each in verify_module(module_)]
+    return [each.message for each in verify_module(module_)]
 
 
-def in_body(*body: Stmt) -> list[str]:
+def body_faults(*body: Stmt) -> list[str]:
     """Return the faults of a typed action `act(p)` with this body."""
     return faults(module(function("act", *body, parameters=(parameter("p"),))))
 
 
-def in_step(*clauses: Clause, updates: tuple[tuple[str, Expr], ...] = ()) -> list[str]:
+def command_faults(*clauses: Clause, updates: tuple[tuple[str, Expr], ...] = ()) -> list[str]:
     """Return the faults of an action `act(p)` in normal form."""
     normal = normalise(module(function("act", parameters=(parameter("p"),))))
     step = replace(normal.actions[0], clauses=clauses, updates=updates)
@@ -112,13 +112,13 @@ def in_step(*clauses: Clause, updates: tuple[tuple[str, Expr], ...] = ()) -> lis
 
 def test_a_well_formed_module_has_no_faults() -> None:
     body = (
-        Require(within(p, seen)),
-        to_local("k", at(read("count"), p)),
-        For(("q",), unpack=False, iterable=log, body=(to_field("n", local("k")), Break())),
+        Require(membership(p, seen)),
+        assign_local("k", map_lookup(read_field("count"), p)),
+        For(("q",), unpack=False, iterable=log, body=(assign_field("n", local("k")), Break())),
         CallStmt(call(helper, p), LocalPlace("k", INT)),
-        to_key("heard", p, set_of(p)),
+        assign_item("heard", p, set_of(p)),
     )
-    claim = function("safe", Return(read("done", old=True)), result=BOOL)
+    claim = function("safe", Return(read_field("done", old=True)), result=BOOL)
     spec = module(function("act", *body, parameters=(parameter("p"),)), claims=(claim,))
     assert faults(spec) == []
     assert faults(normalise(spec)) == []
@@ -136,7 +136,7 @@ def test_a_well_formed_module_has_no_faults() -> None:
         (n, "FieldRead is 0..4 where bool is wanted"),
         (Compare(Relation.EQ, n, p), "0..4 == P"),
         (less(local("p", OTHER), local("p", OTHER)), "Q has no order for <"),
-        (within(p, n), "Membership of 0..4"),
+        (membership(p, n), "Membership of 0..4"),
         (less(Arith(ArithOp.ADD, n, seen), n), "Arith of set[P]"),
         (less(Size(n), n), "Size of 0..4"),
         (
@@ -144,15 +144,15 @@ def test_a_well_formed_module_has_no_faults() -> None:
             "SetBinary of list[P, at most 3]",
         ),
         (less(Lookup(seen, p, INT), n), "Lookup of set[P]"),
-        (within(p, Keys(seen, IterableType(P, ordered=False))), "Keys of set[P]"),
+        (membership(p, Keys(seen, IterableType(P, ordered=False))), "Keys of set[P]"),
         (less(Attribute(MakeRecord((n,), ENTRY), "size", INT), n), "Entry has no field size"),
         (less(Attribute(MakeRecord((), ENTRY), "number", INT), n), "Entry of 0 values, not 1"),
         (less(Attribute(MakeRecord((p,), ENTRY), "number", INT), n), "Entry.number is int, not P"),
         (Conditional(n, done, done, BOOL), "Conditional of 0..4"),
         (Conditional(done, done, n, BOOL), "a branch is 0..4, not bool"),
-        (some(n, over("q", every())), "Quantified of 0..4"),
-        (some(done, over("q", every(), n)), "FieldRead is 0..4 where bool is wanted"),
-        (some(done, over("q", n)), "nothing iterates over 0..4"),
+        (exists(n, for_clause("q", sort_domain())), "Quantified of 0..4"),
+        (exists(done, for_clause("q", sort_domain(), n)), "FieldRead is 0..4 where bool is wanted"),
+        (exists(done, for_clause("q", n)), "nothing iterates over 0..4"),
         (
             Quantified(Quantifier.ANY, done, (Generator(("a", "b"), True, log, ()),)),
             "2 targets take 0 parts",
@@ -170,7 +170,7 @@ def test_a_well_formed_module_has_no_faults() -> None:
     ],
 )
 def test_a_malformed_expression_is_reported(test: Expr, fault: str) -> None:
-    assert fault in in_body(Require(test))
+    assert fault in body_faults(Require(test))
 
 
 @pytest.mark.parametrize(
@@ -179,7 +179,7 @@ def test_a_malformed_expression_is_reported(test: Expr, fault: str) -> None:
         (Break(), "Break outside of a loop"),
         (Continue(), "Continue outside of a loop"),
         (Return(n), "a return where nothing is wanted"),
-        (to_field("n", done), "FieldRead is bool where 0..4 is wanted"),
+        (assign_field("n", done), "FieldRead is bool where 0..4 is wanted"),
         (Assign(FieldPlace("lost", INT), n), "there is no field lost"),
         (
             Assign(KeyPlace(FieldPlace("seen", FIELDS["seen"]), p, BOOL), done),
@@ -196,7 +196,7 @@ def test_a_malformed_expression_is_reported(test: Expr, fault: str) -> None:
     ],
 )
 def test_a_malformed_statement_is_reported(statement: Stmt, fault: str) -> None:
-    assert fault in in_body(statement)
+    assert fault in body_faults(statement)
 
 
 @pytest.mark.parametrize(
@@ -216,24 +216,24 @@ def test_a_malformed_statement_is_reported(statement: Stmt, fault: str) -> None:
     ],
 )
 def test_a_malformed_clause_is_reported(clause: Clause, fault: str) -> None:
-    assert fault in in_step(clause)
+    assert fault in command_faults(clause)
 
 
 def test_a_choice_is_allowed_in_a_bind() -> None:
     chosen = Conditional(done, OneOf(log, P), Literal(None, NONE), P)
-    assert in_step(Bind("k", replace(chosen, otherwise=p))) == []
+    assert command_faults(Bind("k", replace(chosen, otherwise=p))) == []
 
 
 def test_a_name_is_bound_for_later_clauses_only() -> None:
     late = (Guard(less(local("k"), n)), Bind("k", n))
-    assert in_step(*late) == ["the local k is not bound"]
-    assert in_step(*reversed(late)) == []
+    assert command_faults(*late) == ["the local k is not bound"]
+    assert command_faults(*reversed(late)) == []
 
 
 def test_an_update_must_target_an_existing_field_once_and_match_its_type() -> None:
-    assert in_step(updates=(("lost", n),)) == ["there is no field lost"]
-    assert "n is updated twice" in in_step(updates=(("n", n), ("n", n)))
-    assert in_step(updates=(("n", done),)) == ["FieldRead is bool where 0..4 is wanted"]
+    assert command_faults(updates=(("lost", n),)) == ["there is no field lost"]
+    assert "n is updated twice" in command_faults(updates=(("n", n), ("n", n)))
+    assert command_faults(updates=(("n", done),)) == ["FieldRead is bool where 0..4 is wanted"]
 
 
 def test_a_parameter_domain_must_refer_to_an_existing_field() -> None:
@@ -244,5 +244,5 @@ def test_a_parameter_domain_must_refer_to_an_existing_field() -> None:
 def test_different_enums_cannot_be_compared() -> None:
     one, other = EnumType("A", ("X",)), EnumType("B", ("X",))
     test = Compare(Relation.EQ, Local("p", one), Local("p", other))
-    assert in_body(Require(test)) == ["A == B"]
-    assert in_body(Require(flag(value=True)), to_field("n", num(1))) == []
+    assert body_faults(Require(test)) == ["A == B"]
+    assert body_faults(Require(bool_literal(value=True)), assign_field("n", int_literal(1))) == []

@@ -13,10 +13,10 @@ KINDS = get_args(Node)
 NAMES = {name: each for part in (values, types, expr, stmt) for name, each in vars(part).items()}
 
 
-def kinds_in(type_: object) -> Iterator[object]:
+def nested_types(type_: object) -> Iterator[object]:
     yield type_
     for each in get_args(type_):
-        yield from kinds_in(each)
+        yield from nested_types(each)
 
 
 def test_traversal_covers_every_field_that_may_hold_a_node() -> None:
@@ -25,6 +25,6 @@ def test_traversal_covers_every_field_that_may_hold_a_node() -> None:
         holding = {
             name
             for name in (field.name for field in fields(kind))
-            if {*kinds_in(types[name])} & {*KINDS}
+            if {*nested_types(types[name])} & {*KINDS}
         }
         assert holding <= {*traversal._CHILD_FIELDS[kind]}  # noqa: SLF001

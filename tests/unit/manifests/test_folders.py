@@ -18,38 +18,38 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def write(**texts: str) -> None:
+def write_files(**texts: str) -> None:
     for name, text in texts.items():
         path = Path(name)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
 
 
-def specs(folder: DiscoveryResult) -> list[str]:
+def spec_paths(folder: DiscoveryResult) -> list[str]:
     return [each.as_posix() for each in folder.specs]
 
 
 def test_links_are_followed_and_each_folder_is_searched_once() -> None:
-    write(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "shared/deep/c.py": SPEC})
+    write_files(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "shared/deep/c.py": SPEC})
     Path("specs/0").symlink_to("../shared", target_is_directory=True)
     Path("specs/again").symlink_to("../shared", target_is_directory=True)
     Path("shared/deep/back").symlink_to("../..", target_is_directory=True)
     Path("specs/d.py").symlink_to("../shared/b.py")
     result = discover(Path("specs"))
-    assert specs(result) == ["specs/0/b.py", "specs/0/deep/c.py", "specs/a.py", "specs/d.py"]
+    assert spec_paths(result) == ["specs/0/b.py", "specs/0/deep/c.py", "specs/a.py", "specs/d.py"]
     assert result.notes == ()
 
 
 def test_a_link_that_git_wrote_as_text_is_followed() -> None:
-    write(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "specs/shared": "../shared"})
-    write(**{"specs/LICENSE": "Apache/MIT", "specs/README": "../shared\n"})
-    assert specs(discover(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
+    write_files(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "specs/shared": "../shared"})
+    write_files(**{"specs/LICENSE": "Apache/MIT", "specs/README": "../shared\n"})
+    assert spec_paths(discover(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
 
 
 def test_unreadable_entries_are_listed_so_that_checking_them_reports_the_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    write(**{"specs/a.py": SPEC, "specs/locked/b.py": SPEC, "specs/notes.txt": ""})
+    write_files(**{"specs/a.py": SPEC, "specs/locked/b.py": SPEC, "specs/notes.txt": ""})
     Path("specs/gone").symlink_to("../nowhere")
     Path("specs/lost.py").symlink_to("lost_too.py")
     Path("specs/data.csv").symlink_to("nowhere.csv")
@@ -65,17 +65,17 @@ def test_unreadable_entries_are_listed_so_that_checking_them_reports_the_error(
     monkeypatch.setattr(Path, "iterdir", refuse)
     result = discover(Path("specs"))
     wrong = ["specs/gone", "specs/locked", "specs/lost.py", "specs/wide.py"]
-    assert specs(result) == ["specs/a.py", *wrong]
+    assert spec_paths(result) == ["specs/a.py", *wrong]
 
 
 def test_skipped_files_are_noted_once_per_reason() -> None:
-    write(**{"specs/a.py": SPEC, "specs/old.py": "print 'old'", "specs/.b.py": SPEC})
-    write(**{f"specs/{name}/x.py": SPEC for name in (".git", "node_modules", "env")})
-    write(**{"specs/env/pyvenv.cfg": "", "specs/__pycache__/a.pyc": "", "specs/.cache/x": ""})
+    write_files(**{"specs/a.py": SPEC, "specs/old.py": "print 'old'", "specs/.b.py": SPEC})
+    write_files(**{f"specs/{name}/x.py": SPEC for name in (".git", "node_modules", "env")})
+    write_files(**{"specs/env/pyvenv.cfg": "", "specs/__pycache__/a.pyc": "", "specs/.cache/x": ""})
     frame = "import pandas_of_tomorrow as p\nclass F(p.Frame): ...\n"
-    write(**{f"specs/{name}.py": frame for name in "fghij"})
+    write_files(**{f"specs/{name}.py": frame for name in "fghij"})
     result = discover(Path("specs"))
-    assert specs(result) == ["specs/a.py"]
+    assert spec_paths(result) == ["specs/a.py"]
     why = "a base class comes from `pandas_of_tomorrow`, which is not found"
     assert result.notes == (
         "skipped `specs/.b.py`, `specs/.git`, `specs/env` and 1 more: hidden or tool-generated",
@@ -85,15 +85,17 @@ def test_skipped_files_are_noted_once_per_reason() -> None:
 
 
 def test_a_folder_manifest_excludes_the_paths_it_lists() -> None:
-    write(
+    write_files(
         **{f"specs/{name}": SPEC for name in ("a.py", "test_a.py", "drafts/b.py", "in/test_c.py")}
     )
-    write(**{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'})
+    write_files(
+        **{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'}
+    )
     result = discover(Path())
-    assert specs(result) == ["specs/a.py", "specs/in/test_c.py"]
+    assert spec_paths(result) == ["specs/a.py", "specs/in/test_c.py"]
     note = "skipped `specs/drafts`, `specs/test_a.py`: excluded by specs/modelcheck.toml"
     assert result.notes == (note,)
-    assert specs(discover(Path("specs/drafts"))) == ["specs/drafts/b.py"]
+    assert spec_paths(discover(Path("specs/drafts"))) == ["specs/drafts/b.py"]
 
 
 @pytest.mark.parametrize(
@@ -114,7 +116,7 @@ def test_a_folder_manifest_excludes_the_paths_it_lists() -> None:
 def test_an_invalid_folder_manifest_is_rejected(
     text: str, code: str, place: int, sentence: str
 ) -> None:
-    write(**{"specs/a.py": SPEC, "specs/modelcheck.toml": text})
+    write_files(**{"specs/a.py": SPEC, "specs/modelcheck.toml": text})
     with pytest.raises(ConfigError) as caught:
         discover(Path("specs"))
     (diagnostic,) = [each for each in caught.value.diagnostics if each.code == code]

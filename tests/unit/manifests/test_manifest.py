@@ -5,30 +5,30 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.sample_specs import MANIFEST, changed, write_room
+from support.sample_specs import MANIFEST, replace_once, write_room_spec
 
 from modelcheck.manifests.manifest import Mode, ResultKind, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.source.diagnostic import ConfigError
 
 
-def faults(folder: Path, manifest: str | None) -> list[tuple[str, int, int]]:
+def manifest_errors(folder: Path, manifest: str | None) -> list[tuple[str, int, int]]:
     """Return the code, line and column of each diagnostic."""
     with pytest.raises(ConfigError) as raised:
-        read_manifest(write_room(folder, manifest=manifest))
+        read_manifest(write_room_spec(folder, manifest=manifest))
     diagnostics = raised.value.diagnostics
     return [(each.code, each.span.line, each.span.column) for each in diagnostics]
 
 
 def test_a_manifest_is_read_into_models_and_variants(tmp_path: Path) -> None:
-    default, large = read_manifest(write_room(tmp_path)).models
+    default, large = read_manifest(write_room_spec(tmp_path)).models
     assert (default.name, default.time, default.mode) == (
         "default",
         TimeClass.FAST,
         Mode.EXHAUSTIVE,
     )
     assert (default.parameters, large.parameters) == ((), (("Lamp", "3"),))
-    ((name, variant),) = default.twins
+    ((name, variant),) = default.variants
     assert (name, variant.result, variant.violated) == (
         "Bright",
         ResultKind.SAFETY,
@@ -40,27 +40,27 @@ def test_a_manifest_is_read_into_models_and_variants(tmp_path: Path) -> None:
 
 def test_parameters_are_converted_to_their_command_line_form(tmp_path: Path) -> None:
     written = 'parameters = { A = 3, B = true, C = [1, 2], D = "A", E = [1] }'
-    text = changed(MANIFEST, "parameters = { Lamp = 3 }", written)
-    _, large = read_manifest(write_room(tmp_path, manifest=text)).models
+    text = replace_once(MANIFEST, "parameters = { Lamp = 3 }", written)
+    _, large = read_manifest(write_room_spec(tmp_path, manifest=text)).models
     expected = (("A", "3"), ("B", "true"), ("C", "1,2"), ("D", "A"), ("E", "1,"))
     assert large.parameters == expected
 
 
 def test_a_claim_may_be_violated_by_a_loop(tmp_path: Path) -> None:
-    text = changed(MANIFEST, "one_lamp = 2", 'one_lamp = "loop"')
-    text = changed(text, '"safety failure"', '"liveness failure"')
-    default, _ = read_manifest(write_room(tmp_path, manifest=text)).models
-    ((_, variant),) = default.twins
+    text = replace_once(MANIFEST, "one_lamp = 2", 'one_lamp = "loop"')
+    text = replace_once(text, '"safety failure"', '"liveness failure"')
+    default, _ = read_manifest(write_room_spec(tmp_path, manifest=text)).models
+    ((_, variant),) = default.variants
     assert (variant.result, variant.violated) == (ResultKind.LIVENESS, (("one_lamp", "loop"),))
 
 
 def test_an_expectation_records_its_source_location(tmp_path: Path) -> None:
-    default, _ = read_manifest(write_room(tmp_path)).models
-    variant = default.twins[0][1]
+    default, _ = read_manifest(write_room_spec(tmp_path)).models
+    variant = default.variants[0][1]
     spans = [
-        variant.place("violated", "one_lamp"),
-        variant.place("stateDepth"),
-        variant.place("dead"),
+        variant.key_span("violated", "one_lamp"),
+        variant.key_span("stateDepth"),
+        variant.key_span("dead"),
     ]
     assert [(each.line, each.column) for each in spans] == [(17, 14), (15, 1), (11, 2)]
 
@@ -96,24 +96,24 @@ def test_an_expectation_records_its_source_location(tmp_path: Path) -> None:
 def test_an_error_has_a_code_and_a_location(
     before: str, after: str, expected: list[tuple[str, int, int]], tmp_path: Path
 ) -> None:
-    assert set(expected) <= set(faults(tmp_path, changed(MANIFEST, before, after)))
+    assert set(expected) <= set(manifest_errors(tmp_path, replace_once(MANIFEST, before, after)))
 
 
 def test_models_are_tables(tmp_path: Path) -> None:
-    assert faults(tmp_path, "models = 3") == [("MC316", 1, 1)]
-    assert faults(tmp_path, "models.default = 3") == [("MC316", 1, 1)]
-    assert faults(tmp_path, "") == [("MC317", 0, 0)]
+    assert manifest_errors(tmp_path, "models = 3") == [("MC316", 1, 1)]
+    assert manifest_errors(tmp_path, "models.default = 3") == [("MC316", 1, 1)]
+    assert manifest_errors(tmp_path, "") == [("MC317", 0, 0)]
 
 
 def test_all_errors_are_reported_together(tmp_path: Path) -> None:
-    text = changed(MANIFEST, "stateDepth = 1", "depth = 1")
-    text = changed(text, "stateDepth = 2", "stateDepth = '2'")
-    assert faults(tmp_path, text) == [("MC315", 6, 1), ("MC317", 1, 2), ("MC316", 15, 1)]
+    text = replace_once(MANIFEST, "stateDepth = 1", "depth = 1")
+    text = replace_once(text, "stateDepth = 2", "stateDepth = '2'")
+    assert manifest_errors(tmp_path, text) == [("MC315", 6, 1), ("MC317", 1, 2), ("MC316", 15, 1)]
 
 
 def test_a_missing_or_unreadable_manifest_is_an_error(tmp_path: Path) -> None:
-    assert faults(tmp_path, None) == [("MC313", 0, 0)]
-    path = write_room(tmp_path)
+    assert manifest_errors(tmp_path, None) == [("MC313", 0, 0)]
+    path = write_room_spec(tmp_path)
     path.with_suffix(".toml").write_bytes(b"\xff")
     with pytest.raises(ConfigError) as raised:
         read_manifest(path)

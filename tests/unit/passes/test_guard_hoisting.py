@@ -48,7 +48,7 @@ class Numbers(Spec):
         self.b = 0
 '''
 
-MOVED: Final = {
+HOISTED: Final = {
     "to just after the last choice it reads": (
         """
         self.a = oneof(range(4))
@@ -117,7 +117,7 @@ MOVED: Final = {
     ),
 }
 
-LEFT: Final = {
+NOT_HOISTED: Final = {
     "a guard that may raise": """
         self.a = oneof(range(4))
         self.b = oneof(range(4))
@@ -144,32 +144,32 @@ LEFT: Final = {
 }
 
 
-def numbers(folder: Path, body: str) -> Typed:
+def lower_with_init_body(folder: Path, body: str) -> Typed:
     path = folder / "numbers.py"
     path.write_text(SPEC + body, encoding="utf-8")
     return lower(load_spec_file(path, {}), "Numbers").module
 
 
-def _shown(module: Typed) -> list[str]:
+def _init_lines(module: Typed) -> list[str]:
     """Return the printed lines of `@init` that follow the prefix common to all these specs."""
     lines = [each.removeprefix("  ") for each in function_lines("start", module.init)[1:]]
     return lines[next(n for n, each in enumerate(lines) if each.startswith("b = 0")) + 1 :]
 
 
-def _agree(module: Typed) -> Typed:
+def _hoist_and_check(module: Typed) -> Typed:
     """Hoist the guards of `@init`, assert that the initial states are unchanged, and return it."""
     hoisted = Typed(replace(module, init=hoist_guards(module.init)))
     assert list(initial_states(hoisted)) == list(initial_states(module))
     return hoisted
 
 
-@pytest.mark.parametrize(("body", "expected"), MOVED.values(), ids=MOVED)
+@pytest.mark.parametrize(("body", "expected"), HOISTED.values(), ids=HOISTED)
 def test_a_guard_is_hoisted(body: str, expected: str, tmp_path: Path) -> None:
-    lines = _shown(_agree(numbers(tmp_path, body)))
+    lines = _init_lines(_hoist_and_check(lower_with_init_body(tmp_path, body)))
     assert lines == [each.removeprefix(" " * 8) for each in expected.splitlines()[1:-1]]
 
 
-@pytest.mark.parametrize("body", LEFT.values(), ids=LEFT)
+@pytest.mark.parametrize("body", NOT_HOISTED.values(), ids=NOT_HOISTED)
 def test_a_guard_is_not_hoisted_where_that_is_unsafe(body: str, tmp_path: Path) -> None:
-    module = numbers(tmp_path, body)
-    assert _shown(_agree(module)) == _shown(module)
+    module = lower_with_init_body(tmp_path, body)
+    assert _init_lines(_hoist_and_check(module)) == _init_lines(module)

@@ -14,13 +14,13 @@ from modelcheck.report.traces.elision import (
 )
 
 
-def rows(*texts: str) -> list[TraceRow]:
+def elided_rows(*texts: str) -> list[TraceRow]:
     return elide_steps(["", *texts], 1, len(texts))
 
 
 def test_repetitions_of_a_step_are_elided_except_the_last() -> None:
-    assert rows(*"abbbbbb") == [1, 2, ElidedSteps(3, 6, 1), 7]
-    assert rows("x: 1", "x: 2", "x: 3", "x: 4", "x: 5", "x: 6") == [
+    assert elided_rows(*"abbbbbb") == [1, 2, ElidedSteps(3, 6, 1), 7]
+    assert elided_rows("x: 1", "x: 2", "x: 3", "x: 4", "x: 5", "x: 6") == [
         1,
         ElidedSteps(2, 5, 1, False),
         6,
@@ -28,28 +28,28 @@ def test_repetitions_of_a_step_are_elided_except_the_last() -> None:
 
 
 def test_a_repeated_group_of_steps_is_elided() -> None:
-    assert rows(*"abcbcbcbcd") == [1, 2, 3, ElidedSteps(4, 9, 2), 10]
-    assert rows(*"aaaabaaaabaaaabaaaabc") == [1, 2, 3, 4, 5, ElidedSteps(6, 20, 5), 21]
+    assert elided_rows(*"abcbcbcbcd") == [1, 2, 3, ElidedSteps(4, 9, 2), 10]
+    assert elided_rows(*"aaaabaaaabaaaabaaaabc") == [1, 2, 3, 4, 5, ElidedSteps(6, 20, 5), 21]
 
 
 def test_names_that_differ_in_a_digit_are_not_repetitions() -> None:
     texts = [f"P{number}: x" for number in range(8)]
-    assert rows(*texts) == list(range(1, 9))
+    assert elided_rows(*texts) == list(range(1, 9))
 
 
 def test_a_few_repeated_steps_are_shown() -> None:
-    assert rows(*"abbbbc") == list(range(1, 7))
+    assert elided_rows(*"abbbbc") == list(range(1, 7))
 
 
 def test_the_middle_of_a_long_trace_without_repetition_is_elided() -> None:
     names = [chr(0x4E00 + number) for number in range(40)]
-    assert rows(*names) == [*range(1, 9), ElidedSteps(9, 28), *range(29, 41)]
-    assert rows(*names[:MAX_UNELIDED_STEPS]) == list(range(1, MAX_UNELIDED_STEPS + 1))
+    assert elided_rows(*names) == [*range(1, 9), ElidedSteps(9, 28), *range(29, 41)]
+    assert elided_rows(*names[:MAX_UNELIDED_STEPS]) == list(range(1, MAX_UNELIDED_STEPS + 1))
 
 
 def test_an_elision_is_absorbed_if_the_steps_it_repeats_are_elided() -> None:
     names = [chr(0x4E00 + number) for number in range(28)]
-    assert rows(*names, *"abababab", *names[:11]) == [
+    assert elided_rows(*names, *"abababab", *names[:11]) == [
         *range(1, 9),
         ElidedSteps(9, 36),
         *range(37, 48),
@@ -58,7 +58,7 @@ def test_an_elision_is_absorbed_if_the_steps_it_repeats_are_elided() -> None:
 
 @given(st.lists(st.sampled_from(["a", "b", "x: 1", "x: 2"]), min_size=1, max_size=80))
 def test_every_step_is_shown_or_elided_and_repeated_steps_are_shown_once(texts: list[str]) -> None:
-    table = rows(*texts)
+    table = elided_rows(*texts)
     steps = [each for each in table if isinstance(each, int)]
     elisions = [each for each in table if isinstance(each, ElidedSteps)]
     elided = [step for each in elisions for step in range(each.first, each.last + 1)]

@@ -13,7 +13,13 @@ from modelcheck.report.html.lane_filter import drop_idle_lanes
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.truncation import truncate_label
-from modelcheck.report.html.view_model import ClaimTimeline, Finding, Run, SpecView, StepView
+from modelcheck.report.html.view_model import (
+    ClaimTimeline,
+    SpecView,
+    StepView,
+    TraceResultView,
+    TraceView,
+)
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.results.outcome import Outcome
@@ -302,17 +308,17 @@ class ViewBuilder:
         assert isinstance(outcome, Outcome)
         return build_spec_view(outcome, "the text")
 
-    def finding(self, spec: str, *properties: str) -> Finding:
+    def finding(self, spec: str, *properties: str) -> TraceResultView:
         (finding,) = self.spec_view(spec, *properties).findings
         return finding
 
-    def run(self, spec: str, *properties: str) -> Run:
+    def run(self, spec: str, *properties: str) -> TraceView:
         view = self.finding(spec, *properties).trace
         assert view is not None
         return view
 
 
-def ran(run: Run, step: int) -> list[str]:
+def executed_lines(run: TraceView, step: int) -> list[str]:
     """Return the source lines that were executed in a step."""
     extracts = ((run.snippets[number], lines) for number, lines in run.steps[step].executed)
     return [dict(extract.lines)[line].strip() for extract, lines in extracts for line in lines]
@@ -416,13 +422,13 @@ def test_an_unnamed_receiver_gets_its_own_lane(views: ViewBuilder) -> None:
 
 def test_the_executed_lines_of_a_step_include_its_helpers(views: ViewBuilder) -> None:
     run = views.run(CRASH)
-    assert ran(run, 1)[:2] == [
+    assert executed_lines(run, 1)[:2] == [
         "require(not any(self.heard[n] for n in Node))",
         "self.links.send_to_all(FIRST, Word.NEWS)",
     ]
-    assert "self.heard[node] = True" in ran(run, 2)
-    assert "self.stop(process)" in ran(run, 3)
-    assert "self.heard[node] = True" not in ran(run, 3)
+    assert "self.heard[node] = True" in executed_lines(run, 2)
+    assert "self.stop(process)" in executed_lines(run, 3)
+    assert "self.heard[node] = True" not in executed_lines(run, 3)
 
 
 def test_a_claim_is_true_until_the_step_that_violates_it(views: ViewBuilder) -> None:
@@ -481,7 +487,7 @@ def test_a_finished_trace_shows_the_guard_that_a_process_waits_on() -> None:
 def test_the_point_of_no_return_is_marked() -> None:
     spec = Path(__file__).parents[3] / "specs" / "isis.py"
     for has_pictures, lost in ((True, 6), (False, None)):
-        (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_pictures=has_pictures))
+        (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_diagrams=has_pictures))
         assert isinstance(outcome, Outcome)
         (finding,) = build_spec_view(outcome, "the text").findings
         assert finding.trace is not None
@@ -502,7 +508,7 @@ def test_with_many_processes_only_the_active_ones_have_a_lane() -> None:
     lanes = tuple(Lane(f"Node{number}", "Node", "", ()) for number in range(12))
     moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 3, 9))
     message = Message("NEWS", source=3, target=9, sent=1, taken=2)
-    view = drop_idle_lanes(Run(lanes, moments, (message,), (), (), (), ()))
+    view = drop_idle_lanes(TraceView(lanes, moments, (message,), (), (), (), ()))
     assert [each.name for each in view.lanes] == ["Node3", "Node9"]
     assert len(view.idle) == 10
     assert [each.lane for each in view.steps] == [None, 0, 1]
@@ -526,7 +532,7 @@ def test_a_chip_is_placed_where_it_hides_no_message() -> None:
     )
     message = Message("NEWS", source=0, target=1, sent=1, taken=2)
     below, above = (
-        layout_diagram(Run(lanes, moments, sent, (), (), (), ())).step_labels[1]
+        layout_diagram(TraceView(lanes, moments, sent, (), (), (), ())).step_labels[1]
         for sent in ((), (message,))
     )
     assert below.y > 0 > above.y + 17
@@ -536,7 +542,7 @@ def test_an_arrow_bends_around_the_steps_of_other_lanes() -> None:
     lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2", "Node3"))
     moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 0, 1, 2))
     message = Message("NEWS", source=0, target=2, sent=1, taken=3)
-    (arrow,) = layout_diagram(Run(lanes, moments, (message,), (), (), (), ())).arrows
+    (arrow,) = layout_diagram(TraceView(lanes, moments, (message,), (), (), (), ())).arrows
     first, aside, last = arrow.points
     assert (first[1], last[1]) == (step_y(1), step_y(3))
     assert aside[0] == 50

@@ -41,7 +41,7 @@ def _optional(type_: Type) -> Type:
     return UnionType((NONE, type_))
 
 
-def wider(inner: st.SearchStrategy[Type]) -> st.SearchStrategy[Type]:
+def compound_types(inner: st.SearchStrategy[Type]) -> st.SearchStrategy[Type]:
     return st.one_of(
         st.builds(SetType, inner),
         st.builds(ListType, inner),
@@ -53,11 +53,11 @@ def wider(inner: st.SearchStrategy[Type]) -> st.SearchStrategy[Type]:
 
 
 types = st.recursive(
-    st.sampled_from([*ATOMIC, ASK, UnionType((NONE, ASK, P))]), wider, max_leaves=4
+    st.sampled_from([*ATOMIC, ASK, UnionType((NONE, ASK, P))]), compound_types, max_leaves=4
 )
 
 
-def values(type_: Type) -> st.SearchStrategy[Value]:
+def values_of_type(type_: Type) -> st.SearchStrategy[Value]:
     match type_:
         case SortType(name, size):
             return st.sampled_from([Atom(name, f"{name}{n + 1}", n) for n in range(size)])
@@ -65,18 +65,20 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
             return st.sampled_from([Atom(name, each, n) for n, each in enumerate(members)])
         case RecordType(name, fields):
             names = tuple(each for each, _ in fields)
-            parts = st.tuples(*(values(kind) for _, kind in fields))
+            parts = st.tuples(*(values_of_type(kind) for _, kind in fields))
             return parts.map(lambda items: Record(name, names, items))
         case UnionType(options):
-            return st.one_of(*map(values, options))
+            return st.one_of(*map(values_of_type, options))
         case SetType(element):
-            return st.frozensets(values(element), max_size=3)
+            return st.frozensets(values_of_type(element), max_size=3)
         case ListType(element):
-            return st.lists(values(element), max_size=3).map(tuple)
+            return st.lists(values_of_type(element), max_size=3).map(tuple)
         case MapType(key, item):
-            return st.lists(st.tuples(values(key), values(item)), max_size=3).map(MapValue)
+            return st.lists(st.tuples(values_of_type(key), values_of_type(item)), max_size=3).map(
+                MapValue
+            )
         case BagType(element):
-            counted = st.tuples(values(element), st.integers(1, 3))
+            counted = st.tuples(values_of_type(element), st.integers(1, 3))
             return st.lists(counted, max_size=3).map(BagValue)
         case _:
             simple: dict[Type, st.SearchStrategy[Value]] = {
@@ -90,7 +92,7 @@ def values(type_: Type) -> st.SearchStrategy[Value]:
 @given(st.data())
 def test_decoding_what_was_encoded_gives_the_same_value(data: st.DataObject) -> None:
     type_ = data.draw(types)
-    value = data.draw(values(type_))
+    value = data.draw(values_of_type(type_))
     text = json.dumps(encode(value))
     assert decode(json.loads(text), type_) == value
 

@@ -25,7 +25,7 @@ class Terminal(io.StringIO):
 
 
 def draw(line: ProgressLine, seconds: float) -> None:
-    line.draw(distinct=1200, generated=4000, frontier=30, depth=5, seconds=seconds)
+    line.show_statistics(distinct=1200, generated=4000, frontier=30, depth=5, seconds=seconds)
 
 
 def test_the_progress_line_appears_after_one_second_and_can_be_cleared() -> None:
@@ -86,7 +86,7 @@ def test_ctrl_c_between_specs_keeps_the_earlier_reports(
 
     path = tmp_path / "report.json"
     writer = make_report_writer("json", path, as_json=False, quiet=False, color="never")
-    assert Reporter(writer, brief=True).show_all(interrupted()) == 20
+    assert Reporter(writer, brief=True).report_results(interrupted()) == 20
     reports = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
     assert [(each["verdict"], each["reason"]) for each in reports] == [
         ("holds", None),

@@ -64,7 +64,7 @@ def report(**changed: object) -> dict[str, Any]:  # Any: JSON that the tests ind
     }
 
 
-def finding(text: str, name: str | None = None) -> Diagnostic:
+def read_error(text: str, name: str | None = None) -> Diagnostic:
     with pytest.raises(ConfigError) as raised:
         decode_trace(read_saved_trace(text, "run.json", "Election", name), module())
     (diagnostic,) = raised.value.diagnostics
@@ -101,43 +101,43 @@ def test_a_report_on_several_lines_is_read() -> None:
 
 
 def test_a_truncated_file_is_invalid_json() -> None:
-    assert isinstance(finding(json.dumps(report())[:200]), InvalidJson)
+    assert isinstance(read_error(json.dumps(report())[:200]), InvalidJson)
 
 
 def test_an_empty_file_is_invalid_json() -> None:
-    assert isinstance(finding(""), InvalidJson)
+    assert isinstance(read_error(""), InvalidJson)
 
 
 @pytest.mark.parametrize(
     "text", ["[]", "1", "{}", '{"schema": 1}', '{"schema": "modelcheck/1"}', "9" * 9999]
 )
 def test_json_that_is_not_a_report_is_rejected(text: str) -> None:
-    assert isinstance(finding(text), NotAReport)
+    assert isinstance(read_error(text), NotAReport)
 
 
 def test_a_step_that_is_not_an_object_is_rejected() -> None:
     text = json.dumps(report(properties=[{"name": "x", "trace": [1]}]))
-    assert finding(text) == NotAReport("run.json", "a step is not an object")
+    assert read_error(text) == NotAReport("run.json", "a step is not an object")
 
 
 def test_another_schema_version_is_rejected() -> None:
     text = json.dumps(report(schema="modelcheck/2"))
-    assert finding(text) == SchemaMismatch("run.json", "modelcheck/2", "modelcheck/1")
+    assert read_error(text) == SchemaMismatch("run.json", "modelcheck/2", "modelcheck/1")
 
 
 def test_a_report_of_another_spec_is_rejected() -> None:
     text = json.dumps(report(spec="specs/isis.py::Isis"))
-    assert finding(text) == ReportSpecMismatch("run.json", "Isis", "Election")
+    assert read_error(text) == ReportSpecMismatch("run.json", "Isis", "Election")
 
 
 def test_a_report_without_a_trace_is_rejected() -> None:
     text = json.dumps(report(properties=[], covers=[]))
-    assert finding(text) == NoTrace("run.json", "Election")
+    assert read_error(text) == NoTrace("run.json", "Election")
 
 
 def test_a_property_without_a_trace_is_rejected() -> None:
     text = json.dumps(report())
-    assert finding(text, "held") == NoSuchTrace("run.json", "held", "`one_leader`, `elected`")
+    assert read_error(text, "held") == NoSuchTrace("run.json", "held", "`one_leader`, `elected`")
 
 
 @pytest.mark.parametrize(
@@ -162,7 +162,7 @@ def test_a_step_that_does_not_match_the_spec_is_rejected(
     step: dict[str, object], problem: str
 ) -> None:
     text = json.dumps(report(properties=[{"name": "x", "trace": [step]}]))
-    assert finding(text) == InvalidTraceValue("run.json", 0, problem)
+    assert read_error(text) == InvalidTraceValue("run.json", 0, problem)
 
 
 def test_an_out_of_bounds_state_is_read() -> None:

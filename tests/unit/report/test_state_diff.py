@@ -82,11 +82,14 @@ def test_applying_a_list_diff_yields_the_new_list(old: list[int], new: list[int]
     changes = diff_lists(tuple(old), tuple(new))
     patched = list[Value](old)
     for each in reversed(changes):
-        assert patched[each.at : each.at + len(each.cut)] == list(each.cut)
-        patched[each.at : each.at + len(each.cut)] = each.put
+        assert patched[each.old_index : each.old_index + len(each.removed)] == list(each.removed)
+        patched[each.old_index : each.old_index + len(each.removed)] = each.inserted
     assert patched == new
-    assert sum(len(each.put) for each in changes) <= len(new)
-    assert all(new[each.to : each.to + len(each.put)] == list(each.put) for each in changes)
+    assert sum(len(each.inserted) for each in changes) <= len(new)
+    assert all(
+        new[each.new_index : each.new_index + len(each.inserted)] == list(each.inserted)
+        for each in changes
+    )
 
 
 def test_changes_are_in_field_order() -> None:

@@ -88,41 +88,44 @@ def one_of(*values: int) -> OneOf:
     return OneOf(SetLiteral(tuple(map(number, values)), SetType(INT)), INT)
 
 
-def chosen(*body: Stmt, choices: tuple[Value, ...]) -> list[str]:
+def choice_labels(*body: Stmt, choices: tuple[Value, ...]) -> list[str]:
     """Return the lines that label the choices of a step."""
-    labelled = ChoiceLabeler(module(*FIXED, act=body)).choices(
+    labelled = ChoiceLabeler(module(*FIXED, act=body)).label_choices(
         (1, 0), Step("act", (), choices, None)
     )
     return list(choice_lines(labelled))
 
 
 def test_a_choice_is_labelled_with_the_name_it_is_assigned_to() -> None:
-    assert chosen(Assign(X, one_of(1, 2)), choices=(2,)) == ["x=2"]
+    assert choice_labels(Assign(X, one_of(1, 2)), choices=(2,)) == ["x=2"]
     both = (Assign(X, one_of(1, 2)), Assign(TURN, one_of(1, 2)))
-    assert chosen(*both, choices=(2, 1)) == ["x=2, turn=1"]
+    assert choice_labels(*both, choices=(2, 1)) == ["x=2, turn=1"]
     test = Compare(Relation.LT, one_of(1, 2), number(2))
-    assert chosen(If(test, (Assign(X, one_of(3)),), ()), choices=(1, 3)) == ["oneof: 1", "x=3"]
+    assert choice_labels(If(test, (Assign(X, one_of(3)),), ()), choices=(1, 3)) == [
+        "oneof: 1",
+        "x=3",
+    ]
 
 
 def test_a_choice_is_labelled_by_the_branch_that_was_taken() -> None:
     for size, name in ((1, "x"), (3, "log")):
         test = Compare(Relation.LT, number(size), number(2))
         branches = If(test, (Assign(X, one_of(5, 6)),), (Assign(LOG, one_of(5, 6)),))
-        assert chosen(branches, choices=(6,)) == [f"{name}=6"]
+        assert choice_labels(branches, choices=(6,)) == [f"{name}=6"]
 
 
 def test_the_choices_within_one_value_are_listed_together() -> None:
     parts = ListLiteral((one_of(1, 2), one_of(1, 2)), ListType(INT, None))
-    assert chosen(Assign(X, parts), choices=(1, 2)) == ["oneof for x: 1, 2"]
+    assert choice_labels(Assign(X, parts), choices=(1, 2)) == ["oneof for x: 1, 2"]
 
 
 def test_a_choice_returned_by_a_helper_is_labelled_with_the_assigned_name() -> None:
     helper = Function("pick", (Parameter("limit", INT),), (Return(one_of(1, 2)),), INT)
     call = Call(helper, (one_of(7),), False, INT)
-    assert chosen(Assign(X, call), choices=(7, 2)) == ["limit=7, x=2"]
+    assert choice_labels(Assign(X, call), choices=(7, 2)) == ["limit=7, x=2"]
     twice = Function("pick", (), (Return(one_of(1, 2)),), INT)
     calls = [Assign(place, Call(twice, (), False, INT)) for place in (X, TURN)]
-    assert chosen(*calls, choices=(1, 2)) == ["oneof: 1, 2"]
+    assert choice_labels(*calls, choices=(1, 2)) == ["oneof: 1, 2"]
 
 
 def job(first: Atom) -> Value:
@@ -142,7 +145,7 @@ def test_the_changes_keep_forty_columns_beside_long_names_and_calls() -> None:
     assert 78 - lines[0].index("what changes") >= 40
 
 
-def counted(steps: int, *, loop: int | None = None, is_full: bool = False) -> list[str]:
+def counting_table(steps: int, *, loop: int | None = None, is_full: bool = False) -> list[str]:
     """Return the table of a trace that counts up."""
     counting = (Step("act", (), (), (number, 0)) for number in range(1, steps + 1))
     trace = Trace((Step(None, (), (), (0, 0)), *counting))
@@ -150,9 +153,9 @@ def counted(steps: int, *, loop: int | None = None, is_full: bool = False) -> li
 
 
 def test_a_long_trace_is_elided_unless_the_full_table_is_requested() -> None:
-    assert len(counted(30)) == 32
-    assert len(counted(31, is_full=True)) == 33
-    assert counted(31)[2:] == [
+    assert len(counting_table(30)) == 32
+    assert len(counting_table(31, is_full=True)) == 33
+    assert counting_table(31)[2:] == [
         "   1  act     turn: 0 -> 1",
         (
             " ...          steps 2 to 30 repeat step 1 with different numbers, 29 times "
@@ -163,7 +166,7 @@ def test_a_long_trace_is_elided_unless_the_full_table_is_requested() -> None:
 
 
 def test_the_loop_of_a_lasso_is_elided_separately() -> None:
-    assert [line[:6] for line in counted(60, loop=20)] == [
+    assert [line[:6] for line in counting_table(60, loop=20)] == [
         *(" step ", "    0 ", "    1 ", "  ... ", "   20 "),
         *("|  21 ", "| ... ", "|  60 ", "      "),
     ]

@@ -63,12 +63,14 @@ class Lamp(Spec):
 def check_lamp(tmp_path_factory: pytest.TempPathFactory) -> Outcome:
     path = tmp_path_factory.mktemp("lamp") / "lamp.py"
     path.write_text(SPEC, encoding="utf-8")
-    (outcome,) = check(CheckRequest(str(path), keep_going=True, means=EngineOptions(Engine.PYTHON)))
+    (outcome,) = check(
+        CheckRequest(str(path), keep_going=True, engine_options=EngineOptions(Engine.PYTHON))
+    )
     assert isinstance(outcome, Outcome)
     return outcome
 
 
-def lines(lamp: Outcome, options: RenderOptions, label: str) -> list[str]:
+def labelled_lines(lamp: Outcome, options: RenderOptions, label: str) -> list[str]:
     """Return each line that starts with `label`, joined with the line after it."""
     report_lines = text_report(lamp, options).split("\n")
     return [
@@ -79,25 +81,25 @@ def lines(lamp: Outcome, options: RenderOptions, label: str) -> list[str]:
 
 
 def test_a_claim_is_followed_by_the_first_paragraph_of_its_docstring(lamp: Outcome) -> None:
-    dark, quiet, still = lines(lamp, RenderOptions(400), "violated")
+    dark, quiet, still = labelled_lines(lamp, RenderOptions(400), "violated")
     assert dark.endswith(" / It is dark here.")
     assert "because" in quiet
     assert still.endswith(f" / {VISIBLE}")
 
 
 def test_a_trace_that_violates_several_claims_is_shown_once(lamp: Outcome) -> None:
-    runs = [line.partition(" / ")[0] for line in lines(lamp, RenderOptions(), "run")]
+    runs = [line.partition(" / ")[0] for line in labelled_lines(lamp, RenderOptions(), "run")]
     same = "run        1 step (shortest trace); same trace as dark"
     assert runs == ["run        1 step (shortest trace)", same, same]
-    assert len(lines(lamp, RenderOptions(), "step  ")) == 1
+    assert len(labelled_lines(lamp, RenderOptions(), "step  ")) == 1
 
 
 def test_a_cover_witness_is_shown_only_if_the_cover_is_selected(lamp: Outcome) -> None:
-    (reached,) = lines(lamp, RenderOptions(), "reached")
+    (reached,) = labelled_lines(lamp, RenderOptions(), "reached")
     assert "after 1 step / states" in reached
     assert f"mc check {lamp.spec} --property bright" in text_report(lamp, RenderOptions())
-    selected = RenderOptions(asked=frozenset({"bright"}))
-    (reached,) = lines(lamp, selected, "reached")
+    selected = RenderOptions(selected=frozenset({"bright"}))
+    (reached,) = labelled_lines(lamp, selected, "reached")
     assert reached.endswith(" / Somebody sees.")
-    assert len(lines(lamp, selected, "run")) == 4
+    assert len(labelled_lines(lamp, selected, "run")) == 4
     assert f"mc debug {lamp.spec} --property bright --step 1" in text_report(lamp, selected)

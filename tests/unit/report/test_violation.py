@@ -65,26 +65,26 @@ def module(condition: Expr, kind: ClaimKind = ClaimKind.INVARIANT) -> Typed:
     )
 
 
-def told(condition: Expr, binding: Binding = ()) -> list[str]:
+def explanation_lines(condition: Expr, binding: Binding = ()) -> list[str]:
     trace = Trace((Step(None, (), (), (3, frozenset({P1}))),))
     result = PropertyResult("claim", ClaimKind.INVARIANT, Violated(trace, binding))
     return explain_violation(module(condition), {}, result, 80)
 
 
 def test_a_comparison_shows_both_sides() -> None:
-    assert told(SMALL) == ["this is false:", "  n < 2    3 < 2"]
+    assert explanation_lines(SMALL) == ["this is false:", "  n < 2    3 < 2"]
 
 
 def test_the_binding_comes_first() -> None:
-    assert told(SMALL, (("a", P1),))[0] == "with a = P1, this is false:"
+    assert explanation_lines(SMALL, (("a", P1),))[0] == "with a = P1, this is false:"
 
 
 def test_a_conjunction_shows_only_its_false_conjunct() -> None:
-    assert told(And((LARGE, Not(SMALL)))) == ["this is false:", "  n > 5    3 > 5"]
+    assert explanation_lines(And((LARGE, Not(SMALL)))) == ["this is false:", "  n > 5    3 > 5"]
 
 
 def test_a_disjunction_shows_every_disjunct() -> None:
-    assert told(Or((SMALL, LARGE))) == [
+    assert explanation_lines(Or((SMALL, LARGE))) == [
         "both are false:",
         "  n < 2    3 < 2",
         "  n > 5    3 > 5",
@@ -93,8 +93,8 @@ def test_a_disjunction_shows_every_disjunct() -> None:
 
 def test_a_negation_shows_its_true_operand() -> None:
     small = Compare(Relation.LT, N, Literal(9, INT))
-    assert told(Not(small)) == ["this is true:", "  n < 9    3 < 9"]
-    assert told(Or((SMALL, Not(small)))) == [
+    assert explanation_lines(Not(small)) == ["this is true:", "  n < 9    3 < 9"]
+    assert explanation_lines(Or((SMALL, Not(small)))) == [
         "both are false:",
         "  n < 2        3 < 2",
         "  not n < 9    3 < 9",
@@ -114,12 +114,12 @@ def test_a_negated_boolean_local_is_shown_without_a_value() -> None:
 
 def test_membership_shows_the_element_and_the_set() -> None:
     every = Quantified(Quantifier.ALL, IN_DONE, EACH)
-    assert told(every) == ["for p = P2, this is false:", "  p in done    P2 in {P1}"]
+    assert explanation_lines(every) == ["for p = P2, this is false:", "  p in done    P2 in {P1}"]
 
 
 def test_a_false_any_is_explained_for_every_element() -> None:
     some = Quantified(Quantifier.ANY, SMALL, EACH)
-    assert told(some) == [
+    assert explanation_lines(some) == [
         "this is false, element by element:",
         "  any(n < 2 for p in P)",
         "  p = P1: n < 2    3 < 2",
@@ -128,7 +128,7 @@ def test_a_false_any_is_explained_for_every_element() -> None:
 
 
 def test_a_conditional_shows_the_branch_and_why_it_was_taken() -> None:
-    assert told(Conditional(LARGE, LARGE, SMALL, BOOL)) == [
+    assert explanation_lines(Conditional(LARGE, LARGE, SMALL, BOOL)) == [
         "since this is false:",
         "  n > 5    3 > 5",
         "and this is false:",
@@ -139,7 +139,7 @@ def test_a_conditional_shows_the_branch_and_why_it_was_taken() -> None:
 def test_a_helper_is_shown_by_name() -> None:
     helper = Function("settled", (Parameter("p", P),), (Return(IN_DONE),), BOOL)
     call = Call(helper, (Local("a", P),), old=False, type=BOOL)
-    assert told(call, (("a", P2),)) == [
+    assert explanation_lines(call, (("a", P2),)) == [
         "with a = P2, in settled(P2), this is false:",
         "  p in done    P2 in {P1}",
     ]
@@ -150,7 +150,10 @@ def test_long_arguments_of_a_helper_are_abbreviated() -> None:
     parameters = (Parameter("p", P), Parameter("many", ListType(INT)))
     helper = Function("settled", parameters, (Return(IN_DONE),), BOOL)
     call = Call(helper, (Local("a", P), many), old=False, type=BOOL)
-    assert told(call, (("a", P2),))[0] == "with a = P2, in settled(P2, ...), this is false:"
+    assert (
+        explanation_lines(call, (("a", P2),))[0]
+        == "with a = P2, in settled(P2, ...), this is false:"
+    )
 
 
 def test_a_clause_is_shown_as_it_is_written() -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from support.state_counts import outcomes
+from support.state_counts import check_outcomes
 
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import BOOL, INT, ListType, MapType, SetType, SortType, Type
@@ -21,7 +21,7 @@ NODE = SortType("Node", 3, symmetric=True)
 ONE, TWO, THREE = (Atom("Node", f"Node{number}", number - 1) for number in (1, 2, 3))
 
 
-def kept(*values: Value) -> MapValue:
+def per_node(*values: Value) -> MapValue:
     return MapValue(tuple(zip((ONE, TWO), values, strict=True)))
 
 
@@ -67,7 +67,9 @@ def test_two_processes_are_contrasted_by_their_entries_in_a_dict(
     inner: Type, first: Value, second: Value, expected: str
 ) -> None:
     field = Field("f", MapType(NODE, inner))
-    assert join_phrases([*difference_phrases(field, kept(first, second), (ONE, TWO))]) == expected
+    assert (
+        join_phrases([*difference_phrases(field, per_node(first, second), (ONE, TWO))]) == expected
+    )
 
 
 def test_two_processes_are_contrasted_by_membership_in_a_set() -> None:
@@ -89,12 +91,12 @@ def test_a_single_process_is_described_by_its_values() -> None:
 
 
 def test_two_identical_processes_are_not_described() -> None:
-    assert not [*value_phrases(Field("f", MapType(NODE, BOOL)), kept(True, True), (ONE, TWO))]
+    assert not [*value_phrases(Field("f", MapType(NODE, BOOL)), per_node(True, True), (ONE, TWO))]
 
 
 def test_a_step_is_described_by_what_it_changed() -> None:
     field = Field("f", MapType(NODE, SetType(NODE)))
-    before, after = kept(frozenset({THREE}), frozenset()), kept(frozenset(), frozenset())
+    before, after = per_node(frozenset({THREE}), frozenset()), per_node(frozenset(), frozenset())
     assert join_phrases([*change_phrases(field, before, after, (ONE, TWO))]) == (
         "Node1 goes from Node3 to nothing in `f`"
     )
@@ -102,9 +104,9 @@ def test_a_step_is_described_by_what_it_changed() -> None:
 
 def test_a_liveness_violation_is_described_by_what_never_happens() -> None:
     spec = "specs/fifo_broadcast.py::WithoutRescan"
-    (outcome,) = outcomes(spec, asked=("delivery",))
+    (outcome,) = check_outcomes(spec, selected=("delivery",))
     (actual,) = outcome.result.properties
     assert isinstance(actual.verdict, Violated)
     summary = violation_headline(outcome.module, actual, actual.verdict)
-    assert summary.said == "Process1 never has Message(Process1, 2) in `log`."
+    assert summary.text == "Process1 never has Message(Process1, 2) in `log`."
     assert summary.fields == {"log"}

@@ -79,7 +79,7 @@ def record(*values: Value) -> Record:
     return Record("Pair", ("a", "b"), values)
 
 
-def generated(element: Expr, *values: int) -> ListComprehension:
+def generator_expr(element: Expr, *values: int) -> ListComprehension:
     """Return `(element for x in [values])`."""
     source = Literal(values, LIST)
     return ListComprehension(
@@ -91,7 +91,7 @@ X = Local("x", INT)
 DIVIDED = Arith(ArithOp.FLOORDIV, num(6), X, span=HERE)
 PROPOSED = FieldRead("proposed", old=False, type=LEVELS)
 LOG = FieldRead("log", old=False, type=LIST)
-BROKEN = Compare(Relation.EQ, DIVIDED, num(1))
+MAY_DIVIDE_BY_ZERO = Compare(Relation.EQ, DIVIDED, num(1))
 
 
 @pytest.mark.parametrize(
@@ -139,21 +139,21 @@ def test_an_error_has_the_span_of_the_innermost_expression() -> None:
 
 def test_and_and_or_short_circuit() -> None:
     zero = Env({}, {"x": 0})
-    assert evaluate(And((Literal(value=False, type=BOOL), BROKEN)), zero) is False
-    assert evaluate(Or((Literal(value=True, type=BOOL), BROKEN)), zero) is True
+    assert evaluate(And((Literal(value=False, type=BOOL), MAY_DIVIDE_BY_ZERO)), zero) is False
+    assert evaluate(Or((Literal(value=True, type=BOOL), MAY_DIVIDE_BY_ZERO)), zero) is True
 
 
 def test_membership_in_a_generator_stops_at_the_first_match() -> None:
-    assert evaluate(Membership(num(3), generated(DIVIDED, 2, 0)), EMPTY) is True
+    assert evaluate(Membership(num(3), generator_expr(DIVIDED, 2, 0)), EMPTY) is True
     with pytest.raises(EvaluationError):
-        evaluate(Membership(num(6), generated(DIVIDED, 2, 0)), EMPTY)
+        evaluate(Membership(num(6), generator_expr(DIVIDED, 2, 0)), EMPTY)
 
 
 def test_a_default_is_evaluated_before_a_generator_is_consumed() -> None:
     element = OneOf(Literal((7, 8), LIST), INT)
     default = OneOf(Literal((1, 2), LIST), INT)
     choices = ChoiceSequence()
-    lazily = MinMax(Extremum.MAX, generated(element, 0), default, INT)
+    lazily = MinMax(Extremum.MAX, generator_expr(element, 0), default, INT)
     assert evaluate(lazily, Env({}, {}, choices=choices)) == 7
     assert choices.taken == (1, 7)
 

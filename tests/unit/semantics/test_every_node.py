@@ -151,29 +151,29 @@ def plus(left: Expr, right: Expr) -> Arith:
     return Arith(ArithOp.ADD, left, right)
 
 
-def below(left: Expr, right: Expr) -> Compare:
+def less_than(left: Expr, right: Expr) -> Compare:
     return Compare(Relation.LT, left, right)
 
 
-def each(name: str, iterable: Expr, *conditions: Expr) -> tuple[Generator, ...]:
+def for_each(name: str, iterable: Expr, *conditions: Expr) -> tuple[Generator, ...]:
     return (Generator((name,), unpack=False, iterable=iterable, conditions=conditions),)
 
 
 X, Y, N = Local("x", INT), Local("y", INT), Local("n", INT)
 TRUE, FALSE = Literal(value=True, type=BOOL), Literal(value=False, type=BOOL)
-NOW = FieldRead("total", old=False, type=INT)
+READ_TOTAL = FieldRead("total", old=False, type=INT)
 BY_P1 = MakeRecord((num(3), Literal(P1, PROCESS)), VOTE)
 VOTED = Record("Vote", ("round", "by"), (3, P1))
-PAIRS = ListComprehension(MakeTuple((X, Negate(X)), TWO), each("x", items(2, 1)), ENTRIES)
+PAIRS = ListComprehension(MakeTuple((X, Negate(X)), TWO), for_each("x", items(2, 1)), ENTRIES)
 DOUBLE = Function("double", (Parameter("n", INT),), (Return(plus(N, N)),), INT)
 BUMP = Function(
     "bump",
     (Parameter("n", INT),),
-    (Assign(FieldPlace("total", INT), plus(NOW, N)), Return(Negate(N))),
+    (Assign(FieldPlace("total", INT), plus(READ_TOTAL, N)), Return(Negate(N))),
     INT,
 )
 ONE_OR_TWO = Parameter("n", IntType(1, 2))
-ADD = Function("add", (ONE_OR_TWO,), (Assign(FieldPlace("total", INT), plus(NOW, N)),), None)
+ADD = Function("add", (ONE_OR_TWO,), (Assign(FieldPlace("total", INT), plus(READ_TOTAL, N)),), None)
 COUNTER = Module(
     "Counter",
     path="",
@@ -201,7 +201,7 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (And((TRUE, FALSE)), False),
     (Or((FALSE, TRUE)), True),
     (Conditional(FALSE, num(1), num(2), INT), 2),
-    (below(num(1), num(2)), True),
+    (less_than(num(1), num(2)), True),
     (Membership(num(1), members(1, 2)), True),
     (Membership(num(3), Keys(mapping({1: 3}), UNORDERED)), False),
     (IsInstance(BY_P1, (NONE, VOTE)), True),
@@ -231,13 +231,13 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
     (SetLiteral((num(1), num(1)), SET), frozenset({1})),
     (ListLiteral((num(1), num(1)), LIST), (1, 1)),
     (MapLiteral(((num(1), num(2)), (num(1), num(3))), MAP), MapValue([(1, 3)])),
-    (SetComprehension(plus(Y, X), each("y", items(1, 1, 2)), SET), frozenset({8, 9})),
-    (ListComprehension(Y, each("y", items(1, 9, 2), below(Y, X)), LIST), (1, 2)),
-    (ListComprehension(Negate(Y), each("y", members(1, 2)), UNORDERED), (-2, -1)),
-    (MapComprehension(num(0), Y, each("y", items(1, 2)), MAP), MapValue([(0, 2)])),
-    (Quantified(Quantifier.ALL, below(Y, X), each("y", items(1, 2))), True),
-    (Quantified(Quantifier.ANY, below(X, Y), each("y", items(1, 2))), False),
-    (Sum(ListComprehension(num(1), each("y", members(1, 2)), UNORDERED)), 2),
+    (SetComprehension(plus(Y, X), for_each("y", items(1, 1, 2)), SET), frozenset({8, 9})),
+    (ListComprehension(Y, for_each("y", items(1, 9, 2), less_than(Y, X)), LIST), (1, 2)),
+    (ListComprehension(Negate(Y), for_each("y", members(1, 2)), UNORDERED), (-2, -1)),
+    (MapComprehension(num(0), Y, for_each("y", items(1, 2)), MAP), MapValue([(0, 2)])),
+    (Quantified(Quantifier.ALL, less_than(Y, X), for_each("y", items(1, 2))), True),
+    (Quantified(Quantifier.ANY, less_than(X, Y), for_each("y", items(1, 2))), False),
+    (Sum(ListComprehension(num(1), for_each("y", members(1, 2)), UNORDERED)), 2),
     (MinMax(Extremum.MAX, members(3, 5), None, INT), 5),
     (MinMax(Extremum.MIN, members(), num(8), INT), 8),
     (UniqueElement(items(4, 4), None, INT), 4),
@@ -270,7 +270,7 @@ EXPRESSIONS: list[tuple[Expr, Value]] = [
             ("y",),
             items(3, 4, 5),
             MakeTuple((plus(N, Y),), TWO),
-            below(num(6), N),
+            less_than(num(6), N),
             TWO,
         ),
         (7,),
@@ -301,9 +301,9 @@ LOOP = For(
     unpack=False,
     iterable=Range(num(0), num(9), num(1), STREAM),
     body=(
-        If(below(Y, num(2)), (Continue(),), ()),
-        If(below(num(3), Y), (Break(),), ()),
-        Assign(TOTAL, plus(NOW, Y)),
+        If(less_than(Y, num(2)), (Continue(),), ()),
+        If(less_than(num(3), Y), (Break(),), ()),
+        Assign(TOTAL, plus(READ_TOTAL, Y)),
     ),
 )
 NESTED = KeyPlace(KeyPlace(LocalPlace("grid", MAP), num(1), LIST), num(0), INT)
@@ -331,7 +331,7 @@ STATEMENTS: list[tuple[Stmt, dict[str, Value], dict[str, Value]]] = [
         {"y": -2},
     ),
 ]
-ENDINGS: list[tuple[Stmt, Jump | Returned]] = [
+JUMPS: list[tuple[Stmt, Jump | Returned]] = [
     (Break(), Jump.BREAK),
     (Continue(), Jump.CONTINUE),
     (Return(X), Returned(7)),
@@ -354,7 +354,7 @@ def test_a_statement_has_the_expected_effect(
     assert ending is Jump.NONE
 
 
-@pytest.mark.parametrize(("statement", "ending"), ENDINGS)
+@pytest.mark.parametrize(("statement", "ending"), JUMPS)
 def test_a_jump_ends_the_body(statement: Stmt, ending: Jump | Returned) -> None:
     after, actual = execute((statement, Fail("not reached")), START)
     assert (after, actual) == (START, ending)
@@ -367,5 +367,5 @@ def test_a_false_guard_and_fail_abort_the_step(statement: Stmt, error: type[Exce
 
 
 def test_every_kind_of_statement_has_an_example() -> None:
-    rows = [row[0] for row in (*STATEMENTS, *ENDINGS, *ERRORS)]
+    rows = [row[0] for row in (*STATEMENTS, *JUMPS, *ERRORS)]
     assert {type(row) for row in rows} == set(get_args(Stmt))

@@ -106,12 +106,12 @@ def plus(left: Expr, right: Expr) -> Expr:
     return Arith(ArithOp.ADD, left, right)
 
 
-def either(*values: int) -> Expr:
+def oneof_ints(*values: int) -> Expr:
     return OneOf(SetLiteral(tuple(map(num, values)), SetType(INT)), INT)
 
 
-def action(name: str, *body: Stmt, given: tuple[Parameter, ...] = ()) -> Action:
-    return Action(Function(name, given, body, None), fair=None, by=None)
+def action(name: str, *body: Stmt, parameters: tuple[Parameter, ...] = ()) -> Action:
+    return Action(Function(name, parameters, body, None), fair=None, by=None)
 
 
 def module(
@@ -122,7 +122,7 @@ def module(
 
 
 def test_init_yields_one_outcome_per_choice_sequence_including_duplicates() -> None:
-    body = (Assign(SET_X, plus(either(1, 0), either(0, 1))),)
+    body = (Assign(SET_X, plus(oneof_ints(1, 0), oneof_ints(0, 1))),)
     steps = list(initial_states(module(init=body)))
     assert [(step.choices, step.state) for step in steps] == [
         ((0, 0), (0,)),
@@ -144,8 +144,8 @@ def test_init_that_never_completes_is_an_error() -> None:
 def test_steps_are_ordered_by_action_then_binding_then_choice() -> None:
     first = action(
         "first",
-        Assign(SET_X, plus(Local("a", SMALL), either(0, 1))),
-        given=(Parameter("a", IntType(0, 1)), Parameter("b", BOOL)),
+        Assign(SET_X, plus(Local("a", SMALL), oneof_ints(0, 1))),
+        parameters=(Parameter("a", IntType(0, 1)), Parameter("b", BOOL)),
     )
     second = action("second", Assign(SET_X, num(3)))
     steps = [
@@ -168,7 +168,9 @@ def test_a_false_guard_after_an_assignment_disables_the_step() -> None:
 
 
 def test_a_choice_rejected_by_a_guard_does_not_skip_the_next_choice() -> None:
-    step = action("pick", Assign(SET_X, either(1, 2, 3)), Require(Compare(Relation.NE, X, num(2))))
+    step = action(
+        "pick", Assign(SET_X, oneof_ints(1, 2, 3)), Require(Compare(Relation.NE, X, num(2)))
+    )
     assert [each.state for each in successors(module(step), (0,))] == [(1,), (3,)]
 
 
@@ -185,7 +187,7 @@ def test_a_value_may_be_out_of_bounds_in_the_middle_of_a_step() -> None:
 
 
 def test_fail_is_an_error_without_a_state() -> None:
-    step = action("break", Assign(SET_X, either(1, 2)), Fail("never"))
+    step = action("break", Assign(SET_X, oneof_ints(1, 2)), Fail("never"))
     assert list(successors(module(step), (0,))) == [
         Step("break", (), (1,), None, "never"),
         Step("break", (), (2,), None, "never"),
@@ -198,7 +200,7 @@ def test_a_record_parameter_ranges_over_the_members_of_its_type() -> None:
     step = action(
         "receive",
         Assign(SET_X, Attribute(Local("m", ACK), "round", SMALL)),
-        given=(Parameter("m", ACK, sent),),
+        parameters=(Parameter("m", ACK, sent),),
     )
     messages = frozenset({ack(2), ack(1), nack(0)})
     fields = (Field("x", SMALL), network)
@@ -213,7 +215,7 @@ def test_a_domain_may_depend_on_an_earlier_parameter_and_may_raise() -> None:
     boxes = MapType(SMALL, SetType(ACK))
     field_read = FieldRead("boxes", old=False, type=boxes)
     domain = Lookup(field_read, Local("n", SMALL), SetType(ACK))
-    step = action("open", given=(Parameter("n", IntType(0, 1)), Parameter("m", ACK, domain)))
+    step = action("open", parameters=(Parameter("n", IntType(0, 1)), Parameter("m", ACK, domain)))
     fields = (Field("boxes", boxes),)
     state = (MapValue([(1, frozenset({ack(3)}))]),)
     assert list(successors(module(step, fields=fields), state)) == [
@@ -240,8 +242,8 @@ def test_a_nested_assignment_under_a_missing_key_is_an_error() -> None:
 
 
 def test_the_assigned_value_is_evaluated_before_the_target_key() -> None:
-    place = KeyPlace(FieldPlace("m", MAP), either(0, 1), SMALL)
-    put = action("put", Assign(place, either(2, 3)))
+    place = KeyPlace(FieldPlace("m", MAP), oneof_ints(0, 1), SMALL)
+    put = action("put", Assign(place, oneof_ints(2, 3)))
     steps = successors(module(put, fields=(Field("m", MAP),)), (MapValue([]),))
     assert [step.choices for step in steps] == [(2, 0), (2, 1), (3, 0), (3, 1)]
 
@@ -287,7 +289,7 @@ def test_normal_form_updates_read_only_the_pre_state() -> None:
         "swap",
         (),
         (
-            Bind("n", either(0, 1)),
+            Bind("n", oneof_ints(0, 1)),
             Guard(Compare(Relation.NE, X, N)),
             FailIf(Compare(Relation.EQ, y, N), "y is n"),
         ),
@@ -359,7 +361,7 @@ def test_an_unbounded_type_cannot_be_enumerated() -> None:
 def test_keys_range_over_a_map_domain() -> None:
     field_read = FieldRead("m", old=False, type=MAP)
     domain = Keys(field_read, IterableType(SMALL, ordered=False))
-    step = action("take", given=(Parameter("n", SMALL, domain),))
+    step = action("take", parameters=(Parameter("n", SMALL, domain),))
     fields = (Field("m", MAP),)
     state = (MapValue([(2, 0), (1, 0)]),)
     steps = successors(module(step, fields=fields), state)

@@ -29,7 +29,7 @@ from modelcheck.semantics.ltl.lasso import (
 p, q, r = Proposition(0), Proposition(1), Proposition(2)
 
 
-def run(text: str) -> Lasso:
+def parse_lasso(text: str) -> Lasso:
     stem, loop = text.rstrip(")").split("(")
     return Lasso(tuple(Position(int(digit, 16)) for digit in stem + loop), len(stem))
 
@@ -59,17 +59,17 @@ def leads_to(first: Formula, then: Formula) -> Formula:
 def test_each_operator_accepts_and_rejects_the_expected_lassos(
     formula: Formula, true: str, false: str
 ) -> None:
-    assert satisfies(formula, run(true))
-    assert not satisfies(formula, run(false))
+    assert satisfies(formula, parse_lasso(true))
+    assert not satisfies(formula, parse_lasso(false))
 
 
 def test_an_empty_conjunction_is_true_and_an_empty_disjunction_is_false() -> None:
-    assert satisfies(Conjunction(()), run("(0)"))
-    assert not satisfies(Disjunction(()), run("(0)"))
+    assert satisfies(Conjunction(()), parse_lasso("(0)"))
+    assert not satisfies(Disjunction(()), parse_lasso("(0)"))
 
 
 def test_every_loop_position_is_in_the_future_of_every_other() -> None:
-    lasso = run("4(12)")
+    lasso = parse_lasso("4(12)")
     assert [satisfies(Eventually(p), lasso, at) for at in range(3)] == [True, True, True]
     assert [satisfies(Eventually(r), lasso, at) for at in range(3)] == [True, False, False]
 
@@ -100,11 +100,11 @@ DECIDED = Implies(Conjunction((p, Always(q), Eventually(Always(r)))), Eventually
 def test_formulas_from_real_specs_accept_and_reject_the_expected_lassos(
     formula: Formula, true: str, false: str
 ) -> None:
-    assert satisfies(formula, run(true))
-    assert not satisfies(formula, run(false))
+    assert satisfies(formula, parse_lasso(true))
+    assert not satisfies(formula, parse_lasso(false))
 
 
-def fairness_of(*loop: tuple[int, int]) -> Lasso:
+def fairness_lasso(*loop: tuple[int, int]) -> Lasso:
     """Return a lasso with a one-position stem and these (taken, enabled) bitmasks in its loop."""
     return Lasso((Position(0, 0, 3), *(Position(0, *each) for each in loop)), 1)
 
@@ -122,8 +122,8 @@ def fairness_of(*loop: tuple[int, int]) -> Lasso:
 def test_only_weak_fairness_allows_starving_an_action_that_is_disabled_infinitely_often(
     loop: list[tuple[int, int]], *, weak: bool, strong: bool
 ) -> None:
-    assert is_fair(("weak",), fairness_of(*loop)) == weak
-    assert is_fair(("strong",), fairness_of(*loop)) == strong
+    assert is_fair(("weak",), fairness_lasso(*loop)) == weak
+    assert is_fair(("strong",), fairness_lasso(*loop)) == strong
 
 
 def test_a_step_in_the_stem_does_not_make_a_lasso_fair() -> None:
@@ -132,6 +132,6 @@ def test_a_step_in_the_stem_does_not_make_a_lasso_fair() -> None:
 
 def test_the_violated_fairness_constraints_are_returned() -> None:
     kinds: Fairness = ("weak", "strong", "strong")
-    assert violated_fairness(kinds, fairness_of((0, 3), (4, 5))) == (0, 1)
-    assert violated_fairness(kinds, fairness_of((1, 1), (0, 4))) == (2,)
-    assert violated_fairness((), fairness_of((0, 1))) == ()
+    assert violated_fairness(kinds, fairness_lasso((0, 3), (4, 5))) == (0, 1)
+    assert violated_fairness(kinds, fairness_lasso((1, 1), (0, 4))) == (2,)
+    assert violated_fairness((), fairness_lasso((0, 1))) == ()

@@ -39,7 +39,7 @@ from modelcheck.semantics.explanation import (
     AllOperands,
     Branch,
     CallExplanation,
-    Element,
+    ElementExplanation,
     Elements,
     Explanation,
     Fact,
@@ -81,7 +81,7 @@ def claim(*body: Stmt) -> Claim:
     return Claim(ClaimKind.INVARIANT, Function("claim", parameters, body, BOOL), over_steps=False)
 
 
-def of_claim(*body: Stmt) -> Explanation:
+def explain_body(*body: Stmt) -> Explanation:
     start = Function("start", (), (), None)
     fields = (Field("n", INT),)
     module = Module("M", "m.py", "", (), (), (), fields, start, (), ())
@@ -96,7 +96,7 @@ def test_membership_is_explained_by_the_element_and_the_container() -> None:
     numbers = Literal(frozenset({2, 3}), SetType(INT))
     explanation = explain_expr(Membership(X, numbers), ENV)
     assert explanation == Fact(
-        Membership(X, numbers), held=False, values=((X, 1), (numbers, frozenset({2, 3})))
+        Membership(X, numbers), truth=False, values=((X, 1), (numbers, frozenset({2, 3})))
     )
 
 
@@ -113,7 +113,7 @@ def test_the_first_operand_may_be_the_one_that_decides() -> None:
 def test_a_false_or_is_explained_by_every_disjunct() -> None:
     expr = Or((less(Y, X), less(X, X)))
     assert explain_expr(expr, ENV) == AllOperands(
-        expr, held=False, parts=(fact(less(Y, X), 2, 1), fact(less(X, X), 1, 1))
+        expr, truth=False, parts=(fact(less(Y, X), 2, 1), fact(less(X, X), 1, 1))
     )
 
 
@@ -121,7 +121,7 @@ def test_a_false_negation_is_explained_by_its_true_operand() -> None:
     inner = And((less(X, Y), less(X, num(5))))
     assert explain_expr(Not(inner), ENV) == AllOperands(
         inner,
-        held=True,
+        truth=True,
         parts=(fact(less(X, Y), 1, 2, held=True), fact(less(X, num(5)), 1, 5, held=True)),
     )
     assert explain_expr(Not(Or((less(Y, X), less(X, Y)))), ENV) == fact(less(X, Y), 1, 2, held=True)
@@ -130,31 +130,31 @@ def test_a_false_negation_is_explained_by_its_true_operand() -> None:
 def test_a_false_all_is_explained_by_the_first_witness() -> None:
     expr = quantified(Quantifier.ALL, less(Q, Y), 1, 5, 6)
     assert explain_expr(expr, ENV) == Witness(
-        expr, held=False, names=(("q", 5),), body=fact(less(Q, Y), 5, 2)
+        expr, truth=False, names=(("q", 5),), body=fact(less(Q, Y), 5, 2)
     )
 
 
 def test_a_false_any_shows_a_few_of_its_elements() -> None:
     expr = quantified(Quantifier.ANY, less(Q, X), 5, 6, 7, 8, 9)
-    shown = tuple(Element((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6, 7))
-    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=shown, more=2)
+    shown = tuple(ElementExplanation((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6, 7))
+    assert explain_expr(expr, ENV) == Elements(expr, truth=False, shown=shown, more=2)
 
 
 def test_a_false_any_whose_filter_rejects_everything_shows_the_filter() -> None:
     expr = quantified(Quantifier.ANY, TRUE, 5, 6, where=less(Q, X))
-    shown = tuple(Element((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6))
-    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=shown, more=0)
+    shown = tuple(ElementExplanation((("q", q),), fact(less(Q, X), q, 1)) for q in (5, 6))
+    assert explain_expr(expr, ENV) == Elements(expr, truth=False, shown=shown, more=0)
 
 
 def test_a_false_any_over_an_empty_collection_shows_no_elements() -> None:
     expr = quantified(Quantifier.ANY, TRUE)
-    assert explain_expr(expr, ENV) == Elements(expr, held=False, shown=(), more=0)
+    assert explain_expr(expr, ENV) == Elements(expr, truth=False, shown=(), more=0)
 
 
 def test_a_negated_true_any_is_explained_by_its_witness() -> None:
     expr = quantified(Quantifier.ANY, less(X, Q), 0, 5)
     assert explain_expr(Not(expr), ENV) == Witness(
-        expr, held=True, names=(("q", 5),), body=fact(less(X, Q), 1, 5, held=True)
+        expr, truth=True, names=(("q", 5),), body=fact(less(X, Q), 1, 5, held=True)
     )
 
 
@@ -162,27 +162,27 @@ def test_a_conditional_is_explained_by_its_test_and_the_branch_taken() -> None:
     expr = Conditional(less(X, Y), less(Y, X), TRUE, BOOL)
     test = fact(less(X, Y), 1, 2, held=True)
     assert explain_expr(expr, ENV) == Branch(
-        less(Y, X), held=False, tests=(test,), taken=fact(less(Y, X), 2, 1)
+        less(Y, X), truth=False, tests=(test,), taken=fact(less(Y, X), 2, 1)
     )
 
 
 def test_a_literal_branch_needs_no_explanation() -> None:
     expr = Conditional(less(X, Y), FALSE, TRUE, BOOL)
     test = fact(less(X, Y), 1, 2, held=True)
-    assert explain_expr(expr, ENV) == Branch(FALSE, held=False, tests=(test,), taken=None)
+    assert explain_expr(expr, ENV) == Branch(FALSE, truth=False, tests=(test,), taken=None)
 
 
 def test_a_helper_call_is_explained_by_its_arguments_and_body() -> None:
     body = (Return(less(Q, num(1))),)
     call = Call(Function("small", (Parameter("q", INT),), body, BOOL), (Y,), old=False, type=BOOL)
     assert explain_expr(call, ENV) == CallExplanation(
-        call, held=False, arguments=(("q", 2),), body=fact(less(Q, num(1)), 2, 1)
+        call, truth=False, arguments=(("q", 2),), body=fact(less(Q, num(1)), 2, 1)
     )
 
 
 def test_a_boolean_local_is_explained_by_its_value() -> None:
     ok = Local("ok", BOOL)
-    assert explain_expr(ok, Env({}, {"ok": False})) == Fact(ok, held=False, values=((ok, False),))
+    assert explain_expr(ok, Env({}, {"ok": False})) == Fact(ok, truth=False, values=((ok, False),))
 
 
 def test_a_let_is_explained_by_its_body() -> None:
@@ -193,21 +193,21 @@ def test_locals_of_a_claim_show_their_assigned_values() -> None:
     assignment = Assign(
         LocalPlace("q", INT), Arith(ArithOp.ADD, X, FieldRead("n", old=False, type=INT))
     )
-    assert of_claim(assignment, Return(less(Q, Y))) == fact(less(Q, Y), 4, 2)
+    assert explain_body(assignment, Return(less(Q, Y))) == fact(less(Q, Y), 4, 2)
 
 
 def test_a_return_inside_an_if_is_explained_by_the_test() -> None:
     inner = If(less(X, Y), (Return(FALSE),), ())
-    assert of_claim(inner, Return(TRUE)) == Branch(
-        FALSE, held=False, tests=(fact(less(X, Y), 1, 2, held=True),), taken=None
+    assert explain_body(inner, Return(TRUE)) == Branch(
+        FALSE, truth=False, tests=(fact(less(X, Y), 1, 2, held=True),), taken=None
     )
 
 
 def test_a_skipped_early_return_is_part_of_the_explanation() -> None:
     early = If(less(Y, X), (Return(TRUE),), ())
-    assert of_claim(early, Return(less(Y, num(0)))) == Branch(
+    assert explain_body(early, Return(less(Y, num(0)))) == Branch(
         less(Y, num(0)),
-        held=False,
+        truth=False,
         tests=(fact(less(Y, X), 2, 1),),
         taken=fact(less(Y, num(0)), 2, 0),
     )
@@ -215,16 +215,16 @@ def test_a_skipped_early_return_is_part_of_the_explanation() -> None:
 
 def test_a_skipped_early_return_of_the_same_value_is_omitted() -> None:
     early = If(less(Y, X), (Return(FALSE),), ())
-    assert of_claim(early, Return(less(Y, num(0)))) == fact(less(Y, num(0)), 2, 0)
+    assert explain_body(early, Return(less(Y, num(0)))) == fact(less(Y, num(0)), 2, 0)
 
 
 def test_a_return_inside_a_loop_names_the_element() -> None:
     body = (If(less(X, Q), (Return(FALSE),), ()),)
     loop = For(("q",), unpack=False, iterable=Literal((0, 5, 9), LIST), body=body)
     test = fact(less(X, Q), 1, 5, held=True)
-    assert of_claim(loop, Return(TRUE)) == Branch(
+    assert explain_body(loop, Return(TRUE)) == Branch(
         FALSE,
-        held=False,
-        tests=(Witness(test.expr, held=True, names=(("q", 5),), body=test),),
+        truth=False,
+        tests=(Witness(test.expr, truth=True, names=(("q", 5),), body=test),),
         taken=None,
     )

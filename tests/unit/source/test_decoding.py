@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.sample_specs import MANIFEST, write_room
+from support.sample_specs import MANIFEST, write_room_spec
 
 from modelcheck.cli.main import run
 from modelcheck.source.decoding import decode_text
@@ -53,13 +53,13 @@ def resave(path: Path, encoding: str) -> None:
 
 
 def test_a_manifest_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
-    manifest = write_room(tmp_path, manifest=MANIFEST).with_suffix(".toml")
+    manifest = write_room_spec(tmp_path, manifest=MANIFEST).with_suffix(".toml")
     resave(manifest, encoding)
     assert run(["gate", str(tmp_path), "--workers", "1", "--quiet"]) == 0
 
 
 def test_a_stray_manifest_is_detected_in_any_encoding(tmp_path: Path) -> None:
-    manifest = write_room(tmp_path).with_suffix(".toml")
+    manifest = write_room_spec(tmp_path).with_suffix(".toml")
     resave(manifest, "utf-16")
     manifest.rename(tmp_path / "house.toml")
     (tmp_path / "room.toml").write_text(MANIFEST, encoding="utf-8")
@@ -67,14 +67,14 @@ def test_a_stray_manifest_is_detected_in_any_encoding(tmp_path: Path) -> None:
 
 
 def test_a_saved_trace_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
-    spec, saved = f"{write_room(tmp_path)}::Bright", tmp_path / "run.json"
+    spec, saved = f"{write_room_spec(tmp_path)}::Bright", tmp_path / "run.json"
     assert run(["check", spec, "--report", "json", "-o", str(saved)]) == 12
     resave(saved, encoding)
     assert run(["replay", spec, str(saved)]) == 0
 
 
 def test_a_certificate_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
-    spec, proof = str(write_room(tmp_path)), tmp_path / "proof.json"
+    spec, proof = str(write_room_spec(tmp_path)), tmp_path / "proof.json"
     assert run(["prove", spec, "--certificate", str(proof)]) == 0
     resave(proof, encoding)
     assert run(["prove", "--recheck", str(proof), spec]) == 0
@@ -82,7 +82,7 @@ def test_a_certificate_is_read_in_any_encoding(tmp_path: Path, encoding: str) ->
 
 def test_a_json_lines_report_may_contain_unicode_line_separators(tmp_path: Path) -> None:
     # Unicode has more line terminators than JSON Lines does.
-    spec, saved = f"{write_room(tmp_path)}::Bright", tmp_path / "run.json"
+    spec, saved = f"{write_room_spec(tmp_path)}::Bright", tmp_path / "run.json"
     assert run(["check", spec, "--report", "json", "-o", str(saved)]) == 12
     report = json.loads(saved.read_text(encoding="utf-8")) | {"reason": "a\u2028b\x85c"}
     line = json.dumps(report, ensure_ascii=False)

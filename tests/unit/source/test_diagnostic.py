@@ -21,8 +21,8 @@ class Odd(Diagnostic):
     """A number is odd."""
 
     code: ClassVar[str] = "MC000"
-    says: ClassVar[str] = "{number} is odd"
-    advises: ClassVar[str] = "write {instead}"
+    message_template: ClassVar[str] = "{number} is odd"
+    help_template: ClassVar[str] = "write {instead}"
 
     number: int
     instead: int = 2

@@ -7,7 +7,12 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.bmc import run_bmc
-from modelcheck.commands.common.loader import PreparedSpec, load_target, one_target, prepare_spec
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    load_target,
+    prepare_spec,
+    resolve_single_target,
+)
 from modelcheck.explicit.engines.reference import Options
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Violated
 
@@ -44,7 +49,7 @@ class Counter(Spec):
 def counter(tmp_path: Path) -> PreparedSpec:
     path = tmp_path / "counter.py"
     path.write_text(SPEC, encoding="utf-8")
-    target = one_target(str(path))
+    target = resolve_single_target(str(path))
     file, (spec_class,) = load_target(target, ())
     return prepare_spec(target, (), file, spec_class)
 
@@ -73,5 +78,7 @@ def test_a_ctrl_c_swallowed_by_z3_still_stops_the_search(
     def always_interrupted(_: object) -> bool:
         return True
 
-    monkeypatch.setattr("modelcheck.host.interrupts.InterruptLatch.are_noted", always_interrupted)
+    monkeypatch.setattr(
+        "modelcheck.host.interrupts.InterruptLatch.was_interrupted", always_interrupted
+    )
     assert run_bmc(counter, Options(Limits(depth=10))).stopped is Reason.INTERRUPTED

@@ -6,16 +6,16 @@ from typing import Final
 
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
-from support.oracles.first_order_comparison import grounded
+from support.oracles.first_order_comparison import expand_quantifiers
 
 from modelcheck.symbolic.first_order.cardinality_axioms import CountedSet, violated_axioms
-from modelcheck.symbolic.first_order.signature import size_of
+from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.smt.terms import Term, as_term, z3
 
 SORT: Final[Term] = z3.DeclareSort("Thing")
 NAMED: Final[tuple[Term, ...]] = tuple(z3.Const(f"named {index}", SORT) for index in range(3))
 SETS: Final = tuple(CountedSet(z3.Int(f"how many {n}"), SORT, n, (), True) for n in "ABC")
-MOST: Final = 4
+MAX_SIZE: Final = 4
 
 models = st.tuples(
     st.integers(1, 3),
@@ -34,23 +34,25 @@ def test_axioms_violated_by_a_model_hold_for_all_small_finite_sets(
     term_count, size, sets, first = model
     terms = NAMED[:term_count]
     solver = z3.SimpleSolver()
-    solver.add(z3.Distinct(*terms) if term_count > 1 else True, size_of("Thing") == size)
+    solver.add(z3.Distinct(*terms) if term_count > 1 else True, sort_size_constant("Thing") == size)
     for each, (count, members) in zip(SETS, sets, strict=True):
         solver.add(each.size == count)
-        solver.add(*(each.has(e) == bool(members >> index & 1) for index, e in enumerate(terms)))
+        solver.add(
+            *(each.contains(e) == bool(members >> index & 1) for index, e in enumerate(terms))
+        )
     assert solver.check() == z3.sat
     for axiom in violated_axioms(SETS, {"Thing": terms}, solver.model(), first):
-        for universe_size in range(2, MOST + 1):
-            assert not can_be_false(as_term(axiom.formula), universe_size, terms)
+        for universe_size in range(2, MAX_SIZE + 1):
+            assert not has_countermodel(as_term(axiom.formula), universe_size, terms)
 
 
-def can_be_false(axiom: Term, size: int, terms: tuple[Term, ...]) -> bool:
+def has_countermodel(axiom: Term, size: int, terms: tuple[Term, ...]) -> bool:
     """Return whether `axiom` has a countermodel with `size` elements."""
     universe = [z3.Const(f"element {index}", SORT) for index in range(size)]
     solver = z3.SimpleSolver()
-    solver.add(z3.Distinct(*universe) if size > 1 else True, size_of("Thing") == size)
+    solver.add(z3.Distinct(*universe) if size > 1 else True, sort_size_constant("Thing") == size)
     solver.add(*(z3.Or([term == e for e in universe]) for term in terms))
     for each in SETS:
-        solver.add(each.size == z3.Sum([z3.If(each.has(e), 1, 0) for e in universe]))
-    solver.add(z3.Not(grounded(axiom, {"Thing": universe})))
+        solver.add(each.size == z3.Sum([z3.If(each.contains(e), 1, 0) for e in universe]))
+    solver.add(z3.Not(expand_quantifiers(axiom, {"Thing": universe})))
     return bool(solver.check() == z3.sat)

@@ -31,8 +31,14 @@ from modelcheck.semantics.results.proof import ClaimProof
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Verdict, Violated
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.symbolic.chc import invariant_inference, spacer
-from modelcheck.symbolic.chc.spacer import Query, Safe
-from modelcheck.symbolic.induction.k_induction import Proved, goals, houdini, lemmas, prove
+from modelcheck.symbolic.chc.spacer import ChcQuery, Safe
+from modelcheck.symbolic.induction.k_induction import (
+    Proved,
+    candidate_lemmas,
+    claim_goals,
+    houdini,
+    prove_by_induction,
+)
 from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.smt.terms import z3
 
@@ -43,44 +49,48 @@ NTF = ("N", "T", "F")
 GENEROUS_S = 300.0
 
 
-def outcome(request: ProveRequest) -> Outcome:
+def prove_single(request: ProveRequest) -> Outcome:
     (answer,) = prove_all(request)
     assert not isinstance(answer, RejectedSpec), answer.error
     return answer
 
 
-def found_for(spec: str, *claims: str) -> tuple[dict[str, Verdict], dict[str, ClaimProof]]:
+def prove_with_inference(
+    spec: str, *claims: str
+) -> tuple[dict[str, Verdict], dict[str, ClaimProof]]:
     """Run `prove --find` on a spec in `all_n`, for all N, T and F."""
     path = str(ALL_N / spec)
     request = ProveRequest(path, properties=claims, for_all=NTF, find=True, seconds=GENEROUS_S)
-    result = outcome(request).result
+    result = prove_single(request).result
     return {each.name: each.verdict for each in result.properties}, {
         each.name: each for each in result.proofs
     }
 
 
-def spec_of(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
+def load_and_prepare(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
     target = Target(path, name)
     file, (cls,) = load_target(target, ())
     return prepare_spec(target, (), file, cls), file
 
 
 @cache
-def lines_for(spec: str, name: str, claim: str) -> tuple[str, ...]:
+def inferred_conjuncts(spec: str, name: str, claim: str) -> tuple[str, ...]:
     """Return the conjuncts of the invariant inferred for `claim`."""
-    answer = infer_invariants(*spec_of(ALL_N / spec, name), NTF, (claim,), Deadline.of(GENEROUS_S))
+    answer = infer_invariants(
+        *load_and_prepare(ALL_N / spec, name), NTF, (claim,), Deadline.after(GENEROUS_S)
+    )
     return tuple(each.name for each in answer.invariants[claim].conjuncts)
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:
     """Return whether 1-induction with the spec's lemmas proves `claim`."""
-    theory = encode_spec(*spec_of(path, name), NTF, Deadline.of(None))
-    inductive, _ = houdini(theory, lemmas(theory.system))
-    (goal,) = goals(theory.system, [claim])
-    return isinstance(prove(replace(theory, known=inductive), goal, 1), Proved)
+    theory = encode_spec(*load_and_prepare(path, name), NTF, Deadline.after(None))
+    inductive, _ = houdini(theory, candidate_lemmas(theory.system))
+    (goal,) = claim_goals(theory.system, [claim])
+    return isinstance(prove_by_induction(replace(theory, invariants=inductive), goal, 1), Proved)
 
 
-def without_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
+def replace_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
     """Return the spec's source with its lemmas replaced by the conjunction of `lines`."""
     tree = ast.parse((ALL_N / spec).read_text(encoding="utf-8"))
     (cls,) = [each for each in tree.body if isinstance(each, ast.ClassDef) and each.name == name]
@@ -111,16 +121,16 @@ def without_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
 def test_an_inferred_invariant_pasted_into_the_spec_proves_the_claim(
     spec: str, name: str, claim: str, tmp_path: Path
 ) -> None:
-    lines = lines_for(spec, name, claim)
+    lines = inferred_conjuncts(spec, name, claim)
     path = tmp_path / "spec.py"
-    path.write_text(without_lemmas(spec, name, ()), encoding="utf-8")
+    path.write_text(replace_lemmas(spec, name, ()), encoding="utf-8")
     assert not is_proved(path, name, claim), "nothing had to be found"
-    path.write_text(without_lemmas(spec, name, lines), encoding="utf-8")
+    path.write_text(replace_lemmas(spec, name, lines), encoding="utf-8")
     assert is_proved(path, name, claim)
 
 
 def test_the_lemmas_of_bracha_are_rediscovered() -> None:
-    assert lines_for("bracha.py", "BrachaCounters", "agreement") == (
+    assert inferred_conjuncts("bracha.py", "BrachaCounters", "agreement") == (
         "sum(self.echoed.values()) + F <= N",
         "self.ready[Value.ZERO] == 0 or 2 * (self.echoed[Value.ZERO] + F) > N + T",
         "self.ready[Value.ONE] == 0 or 2 * (self.echoed[Value.ONE] + F) > N + T",
@@ -130,16 +140,18 @@ def test_the_lemmas_of_bracha_are_rediscovered() -> None:
 
 
 def test_the_place_invariant_of_the_processes_is_inferred() -> None:
-    lines = lines_for("srikanth_toueg.py", "SrikanthTouegCounters", "relay_when_quiet")
+    lines = inferred_conjuncts("srikanth_toueg.py", "SrikanthTouegCounters", "relay_when_quiet")
     assert "sum(self.processes.values()) + F == N" in lines
 
 
 def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> None:
-    verdicts, proofs = found_for("srikanth_toueg.py", "relay_when_quiet")
+    verdicts, proofs = prove_with_inference("srikanth_toueg.py", "relay_when_quiet")
     assert isinstance(verdicts["relay_when_quiet"], Holds)
-    needed = [each.text for each in proofs["relay_when_quiet"].needs if each.is_needed]
+    needed = [
+        each.text for each in proofs["relay_when_quiet"].assumption_necessity if each.is_needed
+    ]
     assert "N > 3 * T" in needed
-    assert proofs["relay_when_quiet"].found
+    assert proofs["relay_when_quiet"].inferred_invariant
 
 
 @pytest.mark.parametrize(
@@ -154,7 +166,7 @@ def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> No
 def test_a_variant_yields_a_counterexample_that_replays(
     variant: str, claims: tuple[str, ...]
 ) -> None:
-    verdicts, _ = found_for(variant, *claims)
+    verdicts, _ = prove_with_inference(variant, *claims)
     assert [type(each) for each in verdicts.values()] == [Violated] * len(claims)
 
 
@@ -170,20 +182,20 @@ def test_a_variant_yields_a_counterexample_that_replays(
 def test_a_wrong_invariant_from_the_chc_solver_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def fake_search(_query: Query, _clock: Deadline) -> Safe:
+    def fake_search(_query: ChcQuery, _clock: Deadline) -> Safe:
         return Safe(wrong, "fake")
 
-    monkeypatch.setattr(invariant_inference, "search", fake_search)
-    verdicts, proofs = found_for("srikanth_toueg.py", "unforgeability")
+    monkeypatch.setattr(invariant_inference, "solve_chc", fake_search)
+    verdicts, proofs = prove_with_inference("srikanth_toueg.py", "unforgeability")
     assert isinstance(verdicts["unforgeability"], Inconclusive)
-    assert proofs["unforgeability"].found == ()
-    assert proofs["unforgeability"].says
+    assert proofs["unforgeability"].inferred_invariant == ()
+    assert proofs["unforgeability"].solver_message
 
 
 def test_a_zero_time_limit_is_inconclusive() -> None:
     path = str(ALL_N / "bracha.py")
     request = ProveRequest(path, for_all=NTF, find=True, seconds=0.0)
-    result = outcome(request).result
+    result = prove_single(request).result
     assert {type(each.verdict) for each in result.properties} == {Inconclusive}
 
 
@@ -224,7 +236,7 @@ def test_a_counterexample_is_found_for_a_bounded_spec(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
     path.write_text(COUNTS.format(never=6), encoding="utf-8")
     request = ProveRequest(str(path), properties=("not_three",), find=True)
-    (answer,) = outcome(request).result.properties
+    (answer,) = prove_single(request).result.properties
     assert isinstance(answer.verdict, Violated)
     assert answer.verdict.trace.depth == 3
 
@@ -256,7 +268,7 @@ def test_no_certificate_is_written_for_lemmas_that_are_not_in_the_spec(
     assert not path.exists()
 
 
-STUCK = """\
+NO_INITIAL_STATE = """\
 from typing import Annotated
 
 from annotated_types import Interval
@@ -284,13 +296,13 @@ class Nowhere(Spec):
 
 def test_nothing_holds_for_a_spec_without_initial_states(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
-    path.write_text(STUCK, encoding="utf-8")
-    result = outcome(ProveRequest(str(path), find=True)).result
+    path.write_text(NO_INITIAL_STATE, encoding="utf-8")
+    result = prove_single(ProveRequest(str(path), find=True)).result
     assert not any(isinstance(each.verdict, Holds) for each in result.properties)
 
 
 def test_an_invariant_is_inferred_for_a_lemma_selected_by_name() -> None:
-    verdicts, _ = found_for("srikanth_toueg.py", "every_process_is_somewhere")
+    verdicts, _ = prove_with_inference("srikanth_toueg.py", "every_process_is_somewhere")
     assert [type(each) for each in verdicts.values()] == [Holds]
 
 
@@ -305,5 +317,5 @@ def test_stopping_other_searches_ignores_their_errors() -> None:
             raise z3.Z3Exception(message)
 
     search = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
-    spacer.stop({running: search})  # type: ignore[dict-item]
+    spacer.interrupt_workers({running: search})  # type: ignore[dict-item]
     assert running.done()

@@ -19,24 +19,24 @@ from modelcheck.symbolic.smt.solver import Deadline
 SPECS = Path(__file__).parents[3] / "specs"
 
 
-def looks(deadline: float) -> int:
+def count_clock_reads(deadline: float) -> int:
     """Encode a spec under a clock that advances on each read; return the number of reads."""
     ticks = count()
     normal = normalise(prepare_single_spec(str(SPECS / "two_phase_commit.py"), ()).loaded.module)
     clock = Deadline(deadline, now=lambda: float(next(ticks)))
     with suppress(CancelledError):
-        encode_system(normal, BitVectorEncoding(), tick=clock.tick)
+        encode_system(normal, BitVectorEncoding(), check_cancelled=clock.check_cancelled)
     return next(ticks)
 
 
 def test_encoding_polls_the_deadline() -> None:
-    assert looks(1e9) > 500
-    assert looks(100.0) == 101
+    assert count_clock_reads(1e9) > 500
+    assert count_clock_reads(100.0) == 101
 
 
 def test_interrupt_and_memory_limit_are_distinguished_from_a_timeout() -> None:
     with pytest.raises(KeyboardInterrupt):
-        Deadline(0.0, is_interrupted=lambda: True).tick()
+        Deadline(0.0, is_interrupted=lambda: True).check_cancelled()
     with pytest.raises(CancelledError) as stopped:
-        Deadline(None, is_full=lambda: True).tick()
+        Deadline(None, is_out_of_memory=lambda: True).check_cancelled()
     assert stopped.value.reason is Reason.MEMORY

@@ -7,11 +7,11 @@ from typing import Final
 
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
-from support.oracles.first_order_comparison import grounded
+from support.oracles.first_order_comparison import expand_quantifiers
 
 from modelcheck.symbolic.first_order.model_finding import make_model_finder
 from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter
-from modelcheck.symbolic.first_order.signature import exists, size_of
+from modelcheck.symbolic.first_order.signature import exists, sort_size_constant
 from modelcheck.symbolic.smt.solver import Deadline, Unsat
 from modelcheck.symbolic.smt.terms import Term, as_term, z3
 
@@ -22,11 +22,11 @@ A: Final[Term] = z3.Const("a", SORT)
 P: Final[Term] = z3.Function("p", SORT, z3.BoolSort())
 R: Final[Term] = z3.Function("r", SORT, SORT, z3.BoolSort())
 F: Final[Term] = z3.Function("f", SORT, SORT)
-FEW: Final = 10
+MIN_ANSWERS: Final = 10
 """The minimum number of times that each answer must occur."""
 
 
-def made(kind: int, one: Term, other: Term) -> Term:
+def combine_formulas(kind: int, one: Term, other: Term) -> Term:
     """Combine two formulas with the connective or quantifier numbered `kind`."""
     builders = (
         lambda: z3.And(one, z3.Not(other)),
@@ -45,16 +45,16 @@ ATOMS: Final[tuple[Term, ...]] = (
     *(P(one) for one in ELEMENTS),
     *(R(one, other) for one in ELEMENTS for other in ELEMENTS),
     *(one == other for one in ELEMENTS for other in ELEMENTS),
-    size_of("Thing") <= 2,
+    sort_size_constant("Thing") <= 2,
 )
 
 
-def deeper(inner: st.SearchStrategy[Term]) -> st.SearchStrategy[Term]:
-    return st.builds(made, st.integers(0, 6), inner, inner)
+def compound_formulas(inner: st.SearchStrategy[Term]) -> st.SearchStrategy[Term]:
+    return st.builds(combine_formulas, st.integers(0, 6), inner, inner)
 
 
 atoms: st.SearchStrategy[Term] = st.sampled_from(ATOMS)
-formulas: st.SearchStrategy[Term] = st.recursive(atoms, deeper, max_leaves=6)
+formulas: st.SearchStrategy[Term] = st.recursive(atoms, compound_formulas, max_leaves=6)
 
 
 def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
@@ -65,17 +65,17 @@ def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
     @given(st.lists(formulas, min_size=2, max_size=4), formulas)
     def check_sound(assertions: list[Term], lemma: Term) -> None:
         reader = NnfConverter()
-        constraints = [size_of("Thing") >= 1, *assertions]
-        clock = Deadline.of(None)
+        constraints = [sort_size_constant("Thing") >= 1, *assertions]
+        clock = Deadline.after(None)
         answer = make_model_finder(
-            constraints, {"known": reader.read(lemma)}, {}, reader, clock, 0
-        ).answer(6)
+            constraints, {"known": reader.convert(lemma)}, {}, reader, clock, 0
+        ).solve(6)
         answers[type(answer).__name__] += 1
         if isinstance(answer, Unsat):
-            assert not any(has_world([*constraints, lemma], size) for size in (1, 2, 3))
+            assert not any(has_model([*constraints, lemma], size) for size in (1, 2, 3))
 
     check_sound()
-    assert min(answers["Unsat"], answers["Sat"]) > FEW
+    assert min(answers["Unsat"], answers["Sat"]) > MIN_ANSWERS
 
 
 @seed(1)
@@ -85,14 +85,14 @@ def test_eliminating_existentials_by_equalities_preserves_equivalence(
     one: Term, other: Term
 ) -> None:
     short = as_term(exists([X, Y], one, other))
-    assert not has_world([short != z3.Exists([X, Y], z3.And(one, other))], 2)
+    assert not has_model([short != z3.Exists([X, Y], z3.And(one, other))], 2)
 
 
-def has_world(assertions: list[Term], size: int) -> bool:
+def has_model(assertions: list[Term], size: int) -> bool:
     """Return whether `assertions` have a model with `size` elements."""
     universe = [z3.Const(f"element {index}", SORT) for index in range(size)]
     solver = z3.SimpleSolver()
-    solver.add(z3.Distinct(*universe) if size > 1 else True, size_of("Thing") == size)
-    solver.add(*(grounded(each, {"Thing": universe}) for each in assertions))
+    solver.add(z3.Distinct(*universe) if size > 1 else True, sort_size_constant("Thing") == size)
+    solver.add(*(expand_quantifiers(each, {"Thing": universe}) for each in assertions))
     solver.add(*(z3.Or([term == e for e in universe]) for term in (X, Y, A, *map(F, universe))))
     return bool(solver.check() == z3.sat)

@@ -10,17 +10,17 @@ from modelcheck.symbolic.encoding.operators import narrow
 from modelcheck.symbolic.smt.integers import BitVectorEncoding
 from modelcheck.symbolic.values.algebra import Algebra, EncodingError
 from modelcheck.symbolic.values.collections import unpack
-from modelcheck.symbolic.values.types import Nothing
+from modelcheck.symbolic.values.types import SymbolicNone
 
 
 def test_none_narrowed_to_a_tuple_can_be_unpacked() -> None:
     # Unpacking a loop result known to be `None` must terminate.
-    scope = SymbolicEnv(Algebra.over(BitVectorEncoding(), ()), {}, {}, SideConditions(""))
-    value = narrow(Nothing(), TupleType((BoolType(), IntType(0, 3))), scope)
+    scope = SymbolicEnv(Algebra.for_types(BitVectorEncoding(), ()), {}, {}, SideConditions(""))
+    value = narrow(SymbolicNone(), TupleType((BoolType(), IntType(0, 3))), scope)
     assert len(unpack(value, scope.algebra)) == 2
 
 
 def test_none_cannot_be_unpacked_without_narrowing() -> None:
-    algebra = Algebra.over(BitVectorEncoding(), ())
+    algebra = Algebra.for_types(BitVectorEncoding(), ())
     with pytest.raises(EncodingError):
-        unpack(Nothing(), algebra)
+        unpack(SymbolicNone(), algebra)

@@ -64,7 +64,7 @@ class Paint(Spec):
 '''
 
 
-def system(
+def encode_paint_spec(
     folder: Path, *, more: str = "", before: str = "", field: str = "", first: str = ""
 ) -> TransitionSystem:
     path = folder / "spec.py"
@@ -107,11 +107,11 @@ HUE, OTHER = z3.Ints("hue other")
     ],
 )
 def test_a_formula_prints_as_python(formula: Formula, text: str, tmp_path: Path) -> None:
-    assert to_python(formula, source_names(system(tmp_path))).text == text
+    assert to_python(formula, source_names(encode_paint_spec(tmp_path))).text == text
 
 
 def test_an_equality_of_enum_fields_is_expanded_by_member(tmp_path: Path) -> None:
-    text = to_python(HUE == OTHER, source_names(system(tmp_path))).text
+    text = to_python(HUE == OTHER, source_names(encode_paint_spec(tmp_path))).text
     assert text == (
         "(self.hue is Hue.RED and self.other is Hue.RED) or "
         "(self.hue is Hue.BLUE and self.other is Hue.BLUE) or "
@@ -120,7 +120,7 @@ def test_an_equality_of_enum_fields_is_expanded_by_member(tmp_path: Path) -> Non
 
 
 def test_the_printed_formula_requires_the_keys_that_python_looks_up(tmp_path: Path) -> None:
-    printed = to_python(z3.Or(RED <= 0, GREEN <= 0), source_names(system(tmp_path)))
+    printed = to_python(z3.Or(RED <= 0, GREEN <= 0), source_names(encode_paint_spec(tmp_path)))
     present = z3.Bool("RED in pots"), z3.Bool("GREEN in pots")
     solver = z3.Solver()
     expected = z3.And(present[0], z3.Or(RED <= 0, z3.And(present[1], GREEN <= 0)))
@@ -131,13 +131,13 @@ def test_the_printed_formula_requires_the_keys_that_python_looks_up(tmp_path: Pa
 
 
 def test_a_quantified_formula_cannot_be_printed(tmp_path: Path) -> None:
-    names, x = source_names(system(tmp_path)), z3.Int("x")
+    names, x = source_names(encode_paint_spec(tmp_path)), z3.Int("x")
     with pytest.raises(EncodingError):
         to_python(z3.Exists([x], 2 * x == RED), names)
 
 
 def test_an_optional_field_is_rejected_with_its_name_and_the_reason(tmp_path: Path) -> None:
-    encoded = system(
+    encoded = encode_paint_spec(
         tmp_path,
         field="    last: Hue | None\n",
         first="        self.last = None\n",
@@ -147,7 +147,7 @@ def test_an_optional_field_is_rejected_with_its_name_and_the_reason(tmp_path: Pa
 
 
 def test_a_field_over_a_sort_is_rejected_with_its_name_and_the_reason(tmp_path: Path) -> None:
-    encoded = system(
+    encoded = encode_paint_spec(
         tmp_path,
         more=", Symmetric",
         before='class Node(Symmetric, size=2):\n    """Nodes."""\n\n',

@@ -10,38 +10,38 @@ a, b, c = z3.Bools("a b c")
 x = z3.Int("x")
 
 
-def given(*formulas: Formula) -> Solver:
-    solver = Solver(Deadline.of(None), finite=False)
+def solver_with(*formulas: Formula) -> Solver:
+    solver = Solver(Deadline.after(None), finite=False)
     solver.add(*formulas)
     return solver
 
 
-def texts(formula: Formula, *, of_and: bool) -> set[str]:
-    return {str(each) for each in junction_operands(formula, of_and=of_and)}
+def operand_texts(formula: Formula, *, of_and: bool) -> set[str]:
+    return {str(each) for each in junction_operands(formula, conjunction=of_and)}
 
 
 def test_the_negation_of_an_earlier_disjunct_is_dropped() -> None:
-    result = simplify_in_context(z3.Or(a, z3.And(z3.Not(a), b)), given())
-    assert texts(result, of_and=False) == {"a", "b"}
+    result = simplify_in_context(z3.Or(a, z3.And(z3.Not(a), b)), solver_with())
+    assert operand_texts(result, of_and=False) == {"a", "b"}
 
 
 def test_a_subsumed_disjunct_is_dropped() -> None:
-    result = simplify_in_context(z3.Or(x > 5, z3.And(z3.Not(x > 5), x > 3)), given())
+    result = simplify_in_context(z3.Or(x > 5, z3.And(z3.Not(x > 5), x > 3)), solver_with())
     assert str(result) == "x > 3"
 
 
 def test_a_conjunct_implied_by_the_context_is_dropped() -> None:
-    assert str(simplify_in_context(z3.And(a, x > 3), given(x > 4))) == "a"
+    assert str(simplify_in_context(z3.And(a, x > 3), solver_with(x > 4))) == "a"
 
 
 def test_the_context_may_decide_the_whole_formula() -> None:
-    assert simplify_in_context(z3.Or(x > 3, z3.And(a, b)), given(x > 4)) is True
-    assert simplify_in_context(z3.And(x < 3, a), given(x > 4)) is False
+    assert simplify_in_context(z3.Or(x > 3, z3.And(a, b)), solver_with(x > 4)) is True
+    assert simplify_in_context(z3.And(x < 3, a), solver_with(x > 4)) is False
 
 
 def test_an_irredundant_formula_is_unchanged() -> None:
     formula = z3.Or(z3.And(a, b), c)
-    assert str(simplify_in_context(formula, given())) == str(formula)
+    assert str(simplify_in_context(formula, solver_with())) == str(formula)
 
 
 def test_nnf_negates_only_atoms() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
-from support.oracles.cvc5_solver import answer_of_cvc5
+from support.oracles.cvc5_solver import solve_with_cvc5
 
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context, to_smtlib
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
@@ -43,7 +43,7 @@ def test_a_script_has_declarations_assertions_and_check_sat() -> None:
 def test_the_weakest_sufficient_logic_is_declared(formulas: list[Formula], logic: str) -> None:
     text = to_smtlib(formulas, "")
     assert f"(set-logic {logic})" in text
-    assert answer_of_cvc5(text) == "sat"
+    assert solve_with_cvc5(text) == "sat"
 
 
 def _constants(*names: str) -> list[Formula]:
@@ -55,7 +55,7 @@ def _constants(*names: str) -> list[Formula]:
 )
 def test_reserved_and_illegal_names_are_escaped(name: str) -> None:
     text = to_smtlib(_constants(name, "Größe@0", "Message(a=1, b=[2])@0"), "")
-    assert answer_of_cvc5(text) == "sat"
+    assert solve_with_cvc5(text) == "sat"
     assert isinstance(check_script(text, NEVER, fresh_context()), Sat)
 
 
@@ -71,9 +71,9 @@ def test_division_rounds_down_as_in_python(number: int, divisor: int) -> None:
     nested = (n / divisor) / 2
     right = [n == number, n / divisor == number // divisor, nested == number // divisor // 2]
     assert "div" not in to_smtlib(right, "")
-    assert answer_of_cvc5(to_smtlib(right, "")) == "sat"
+    assert solve_with_cvc5(to_smtlib(right, "")) == "sat"
     wrong = [n == number, z3.Or(n / divisor != number // divisor, nested != number // divisor // 2)]
-    assert answer_of_cvc5(to_smtlib(wrong, "")) == "unsat"
+    assert solve_with_cvc5(to_smtlib(wrong, "")) == "unsat"
 
 
 def test_the_text_does_not_depend_on_previously_created_terms() -> None:

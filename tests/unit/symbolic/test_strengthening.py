@@ -40,7 +40,7 @@ from modelcheck.symbolic.smt.terms import z3
 from modelcheck.symbolic.strengthening.bit_slicing import make_evaluator
 from modelcheck.symbolic.strengthening.hitting_sets import minimal_hitting_sets
 from modelcheck.symbolic.values.algebra import Algebra
-from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, flatten, leaves
+from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, flatten, type_leaves
 from modelcheck.symbolic.values.types import lift
 
 P = SortType("P", 3, symmetric=False)
@@ -72,20 +72,20 @@ def without_lemmas(path: Path) -> str:
     return ast.unparse(tree)
 
 
-def proved(spec: str, *, find: bool = True) -> Result:
+def prove_spec(spec: str, *, find: bool = True) -> Result:
     (result,) = prove_all(ProveRequest(spec, k=1, find=find))
     assert not isinstance(result, RejectedSpec), result.error
     return result.result
 
 
-def found_for_two_phase(folder: Path) -> Result:
+def prove_two_phase_without_lemmas(folder: Path) -> Result:
     path = folder / "spec.py"
     path.write_text(without_lemmas(TWO_PHASE), encoding="utf-8")
-    return proved(str(path))
+    return prove_spec(str(path))
 
 
 def test_inferred_lemmas_pasted_into_the_spec_prove_the_claim(tmp_path: Path) -> None:
-    result = found_for_two_phase(tmp_path)
+    result = prove_two_phase_without_lemmas(tmp_path)
     assert {each.name for each in result.properties if isinstance(each.verdict, Holds)} == {
         "tc_consistent",
         "evaluation",
@@ -98,16 +98,16 @@ def test_inferred_lemmas_pasted_into_the_spec_prove_the_claim(tmp_path: Path) ->
     pasted.write_text(f"{text[:offset]}{indented}\n\n{text[offset:]}", encoding="utf-8")
     assert not all(
         isinstance(each.verdict, Holds)
-        for each in proved(str(tmp_path / "spec.py"), find=False).properties
+        for each in prove_spec(str(tmp_path / "spec.py"), find=False).properties
     ), "nothing had to be found"
     assert all(
-        isinstance(each.verdict, Holds) for each in proved(str(pasted), find=False).properties
+        isinstance(each.verdict, Holds) for each in prove_spec(str(pasted), find=False).properties
     )
 
 
-def some_value(type_: Type, random: Random) -> Value:
+def random_value(type_: Type, random: Random) -> Value:
     if isinstance(type_, ListType | BagType):
-        items = [some_value(type_.element, random) for _ in range(random.randrange(3))]
+        items = [random_value(type_.element, random) for _ in range(random.randrange(3))]
         return tuple(items) if isinstance(type_, ListType) else BagValue(Counter(items).items())
     return unrank(random.randrange(cardinality(type_)), type_)
 
@@ -115,35 +115,37 @@ def some_value(type_: Type, random: Random) -> Value:
 def test_columnar_evaluation_agrees_with_the_packed_states() -> None:
     random = Random(0)  # noqa: S311  # a fixed seed
     layout = layout_fields(tuple(Field(name, type_) for name, type_ in FIELDS.items()))
-    states = [tuple(some_value(each, random) for each in FIELDS.values()) for _ in range(100)]
+    states = [tuple(random_value(each, random) for each in FIELDS.values()) for _ in range(100)]
     size = layout.words * 8
     packed = b"".join(pack_state(each, layout).to_bytes(size, "little") for each in states)
     population = PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=True)
 
-    algebra = Algebra.over(BitVectorEncoding(), [P, COLOUR], never_cancel)
-    all_leaves = [leaf for name, type_ in FIELDS.items() for leaf in leaves(type_, name)]
+    algebra = Algebra.for_types(BitVectorEncoding(), [P, COLOUR], never_cancel)
+    all_leaves = [leaf for name, type_ in FIELDS.items() for leaf in type_leaves(type_, name)]
     terms = [
         z3.Bool(each.name)
         if isinstance(each, BoolLeaf)
-        else algebra.numbers.variable(each.name, each.low, each.high)[0]
+        else algebra.numbers.declare_variable(each.name, each.low, each.high)[0]
         for each in all_leaves
     ]
     columns = make_evaluator(terms, population)
     for index, state in enumerate(states):
         pairs = zip(FIELDS.values(), state, strict=True)
         written = [
-            piece for type_, value in pairs for piece in flatten(type_, lift(value), algebra).pieces
+            piece
+            for type_, value in pairs
+            for piece in flatten(type_, lift(value), algebra).leaf_values
         ]
         for leaf, term, piece in zip(all_leaves, terms, written, strict=True):
             if isinstance(leaf, IntLeaf):
-                matches = term == algebra.numbers.constant(piece, leaf.low, leaf.high)
+                matches = term == algebra.numbers.to_variable_sort(piece, leaf.low, leaf.high)
             else:
                 matches = term if piece is True else z3.Not(term)
             assert columns.evaluate(matches) >> index & 1, (state, leaf)
 
 
 def test_a_false_claim_is_violated_and_no_lemmas_are_inferred() -> None:
-    result = proved(f"{TWO_PHASE}::LateAbort")
+    result = prove_spec(f"{TWO_PHASE}::LateAbort")
     assert isinstance(result.properties[0].verdict, Violated)
     assert not result.lemmas
 
@@ -181,13 +183,13 @@ def test_without_a_suitable_template_the_counterexample_to_induction_is_shown(
 ) -> None:
     path = tmp_path / "ring.py"
     path.write_text(RING, encoding="utf-8")
-    result = proved(str(path))
+    result = prove_spec(str(path))
     assert result.lemmas
     (claim,) = [each for each in result.properties if each.name == "apart"]
     assert claim.verdict == Inconclusive(Reason.INDUCTION)
     (proof,) = [each for each in result.proofs if each.name == "apart"]
-    assert proof.obstacle is not None
-    assert proof.obstacle.lemma in {each.name for each in result.lemmas}
+    assert proof.counterexample_to_induction is not None
+    assert proof.counterexample_to_induction.lemma in {each.name for each in result.lemmas}
 
 
 def test_no_lemma_is_inferred_if_a_constraint_excludes_every_state(tmp_path: Path) -> None:
@@ -196,7 +198,7 @@ def test_no_lemma_is_inferred_if_a_constraint_excludes_every_state(tmp_path: Pat
     excluded = "    @constraint\n    def nothing(self) -> bool:\n        return not self.beads\n"
     text = RING.replace("action,", "action, constraint,")
     path.write_text(f"{text}\n{excluded}", encoding="utf-8")
-    result = proved(str(path))
+    result = prove_spec(str(path))
     assert not result.lemmas
     assert not any(isinstance(each.verdict, Holds) for each in result.properties[:1])
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.frontend.loader.discovery import Answer, Undetermined, defines_spec
+from modelcheck.frontend.loader.discovery import DiscoveryAnswer, Undetermined, defines_spec
 from modelcheck.frontend.syntax.base_classes import BaseClassResolver
 
-BESIDE = {
+SIBLING_MODULES = {
     "words.py": "from modelcheck.lang import Spec, init\nBase = Spec\n",
     "again.py": "from words import *\nimport words as w\n",
     "kit/__init__.py": "from .inner import Spec as Protocol\nfrom . import inner\n",
@@ -21,8 +21,8 @@ BESIDE = {
 }
 
 
-def answer(text: str, folder: Path) -> Answer:
-    for name, beside in BESIDE.items():
+def detect_spec(text: str, folder: Path) -> DiscoveryAnswer:
+    for name, beside in SIBLING_MODULES.items():
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_text(beside, encoding="utf-8")
     (folder / "s.py").write_text(text, encoding="utf-8")
@@ -68,7 +68,7 @@ def answer(text: str, folder: Path) -> Answer:
     ],
 )
 def test_a_subclass_of_spec_is_detected(text: str, tmp_path: Path) -> None:
-    assert answer(text, tmp_path) is True
+    assert detect_spec(text, tmp_path) is True
 
 
 @pytest.mark.parametrize(
@@ -92,23 +92,23 @@ def test_a_subclass_of_spec_is_detected(text: str, tmp_path: Path) -> None:
     ],
 )
 def test_other_classes_are_not_specs(text: str, tmp_path: Path) -> None:
-    assert answer(text, tmp_path) is False
+    assert detect_spec(text, tmp_path) is False
 
 
 def test_a_file_is_run_only_if_it_imports_the_language(tmp_path: Path) -> None:
     ran = tmp_path / "ran"
     trace = f"open({str(ran)!r}, 'w').close()\nclass S(pick()): ...\n"
-    assert answer(f"from other import pick\n{trace}", tmp_path) is False
+    assert detect_spec(f"from other import pick\n{trace}", tmp_path) is False
     assert not ran.exists()
-    assert answer(f"from table import pick\n{trace}", tmp_path) is True
+    assert detect_spec(f"from table import pick\n{trace}", tmp_path) is True
     assert ran.exists()
 
 
 def test_an_undetermined_answer_has_a_reason(tmp_path: Path) -> None:
     why = "a base class comes from `no_such_package`, which is not found"
     text = "import no_such_package as n\nclass S(n.Model): ..."
-    assert answer(text, tmp_path) == Undetermined(why)
-    assert isinstance(answer("print 'an old script'", tmp_path), Undetermined)
+    assert detect_spec(text, tmp_path) == Undetermined(why)
+    assert isinstance(detect_spec("print 'an old script'", tmp_path), Undetermined)
 
 
 def test_a_test_may_import_from_the_root_folder(tmp_path: Path) -> None:

@@ -38,44 +38,44 @@ class IRBuilder:
         self.block = block
         self.function = block.function
 
-    def _add(self, instruction: str) -> None:
+    def _append(self, instruction: str) -> None:
         self.block.instructions.append(instruction)
 
-    def _give(self, type_: Type, instruction: str) -> Value:
+    def _append_value(self, type_: Type, instruction: str) -> Value:
         """Append an instruction and return its SSA result."""
         function = self.function
-        function.values += 1
-        text = f"%.{function.values}"
+        function.value_count += 1
+        text = f"%.{function.value_count}"
         self.block.instructions.append(f"{text} = {instruction}")
         return Value(type_, text)
 
-    def _binary(self, name: str, left: Operand, right: Operand) -> Value:
+    def _emit_binary_op(self, name: str, left: Operand, right: Operand) -> Value:
         ir_type = _common_type(left, right)
-        return self._give(ir_type, f"{name} {ir_type.text} {left.text}, {right.text}")
+        return self._append_value(ir_type, f"{name} {ir_type.text} {left.text}, {right.text}")
 
     # Blocks
 
-    def go_to(self, block: BasicBlock) -> None:
+    def position_at_end(self, block: BasicBlock) -> None:
         self.block = block
 
-    def _end(self, instruction: str) -> None:
-        self._add(instruction)
+    def _terminate_block(self, instruction: str) -> None:
+        self._append(instruction)
         self.block.is_terminated = True
 
     def branch(self, target: BasicBlock) -> None:
-        self._end(f"br label {target.text}")
+        self._terminate_block(f"br label {target.text}")
 
     def cbranch(self, condition: Operand, then: BasicBlock, otherwise: BasicBlock) -> None:
-        self._end(f"br i1 {condition.text}, label {then.text}, label {otherwise.text}")
+        self._terminate_block(f"br i1 {condition.text}, label {then.text}, label {otherwise.text}")
 
     def ret(self, value: Operand) -> None:
-        self._end(f"ret {value.type.text} {value.text}")
+        self._terminate_block(f"ret {value.type.text} {value.text}")
 
     def ret_void(self) -> None:
-        self._end("ret void")
+        self._terminate_block("ret void")
 
     def unreachable(self) -> None:
-        self._end("unreachable")
+        self._terminate_block("unreachable")
 
     # Arithmetic
 
@@ -87,7 +87,7 @@ class IRBuilder:
                 return Constant(_common_type(left, right), left.constant + right.constant)
         elif isinstance(left, Constant) and not left.constant:
             return right
-        return self._binary("add", left, right)
+        return self._emit_binary_op("add", left, right)
 
     def sub(self, left: Operand, right: Operand) -> Operand:
         if isinstance(right, Constant):
@@ -95,7 +95,7 @@ class IRBuilder:
                 return left
             if isinstance(left, Constant):
                 return Constant(_common_type(left, right), left.constant - right.constant)
-        return self._binary("sub", left, right)
+        return self._emit_binary_op("sub", left, right)
 
     def mul(self, left: Operand, right: Operand) -> Operand:
         if isinstance(right, Constant):
@@ -103,29 +103,31 @@ class IRBuilder:
                 return Constant(_common_type(left, right), left.constant * right.constant)
             if right.constant == 1:
                 return left
-        return self._binary("mul", left, right)
+        return self._emit_binary_op("mul", left, right)
 
     def udiv(self, left: Operand, right: Operand) -> Value:
-        return self._binary("udiv", left, right)
+        return self._emit_binary_op("udiv", left, right)
 
     def urem(self, left: Operand, right: Operand) -> Value:
-        return self._binary("urem", left, right)
+        return self._emit_binary_op("urem", left, right)
 
     def sdiv(self, left: Operand, right: Operand) -> Value:
-        return self._binary("sdiv", left, right)
+        return self._emit_binary_op("sdiv", left, right)
 
     def srem(self, left: Operand, right: Operand) -> Value:
-        return self._binary("srem", left, right)
+        return self._emit_binary_op("srem", left, right)
 
-    def overflowing(self, name: str, left: Operand, right: Operand) -> Value:
+    def op_with_overflow(self, name: str, left: Operand, right: Operand) -> Value:
         """Emit `sadd`, `ssub` or `smul` with overflow; return the pair (result, overflowed)."""
         ir_type = _common_type(left, right)
         pair = Type(f"{{ {ir_type.text}, i1 }}")
         intrinsic_name = f"llvm.{name}.with.overflow.{ir_type.text}"
-        return self.call(self._intrinsic(intrinsic_name, pair, ir_type, ir_type), [left, right])
+        return self.call(
+            self._declare_intrinsic(intrinsic_name, pair, ir_type, ir_type), [left, right]
+        )
 
-    def part(self, pair: Value, index: int, type_: Type) -> Value:
-        return self._give(type_, f"extractvalue {pair.type.text} {pair.text}, {index}")
+    def extract_value(self, pair: Value, index: int, type_: Type) -> Value:
+        return self._append_value(type_, f"extractvalue {pair.type.text} {pair.text}, {index}")
 
     # Bits
 
@@ -139,7 +141,7 @@ class IRBuilder:
                 return right
             if right.constant == (1 << right.type.width) - 1:
                 return left
-        return self._binary("and", left, right)
+        return self._emit_binary_op("and", left, right)
 
     def or_(self, left: Operand, right: Operand) -> Operand:
         if isinstance(left, Constant):
@@ -151,7 +153,7 @@ class IRBuilder:
                 return left
             if right.constant == (1 << right.type.width) - 1:
                 return right
-        return self._binary("or", left, right)
+        return self._emit_binary_op("or", left, right)
 
     def xor(self, left: Operand, right: Operand) -> Operand:
         if isinstance(right, Constant):
@@ -159,7 +161,7 @@ class IRBuilder:
                 return Constant(_common_type(left, right), left.constant ^ right.constant)
             if not right.constant:
                 return left
-        return self._binary("xor", left, right)
+        return self._emit_binary_op("xor", left, right)
 
     def not_(self, value: Operand) -> Operand:
         return self.xor(value, Constant(value.type, -1))
@@ -171,7 +173,7 @@ class IRBuilder:
                 return value
             if isinstance(value, Constant) and amount.constant < value.type.width:
                 return Constant(_common_type(value, amount), value.constant << amount.constant)
-        return self._binary("shl", value, amount)
+        return self._emit_binary_op("shl", value, amount)
 
     def lshr(self, value: Operand, amount: Operand) -> Operand:
         """Shift right, logically. The result is poison if `amount` is at least the bit width."""
@@ -180,31 +182,33 @@ class IRBuilder:
                 return value
             if isinstance(value, Constant) and amount.constant < value.type.width:
                 return Constant(_common_type(value, amount), value.constant >> amount.constant)
-        return self._binary("lshr", value, amount)
+        return self._emit_binary_op("lshr", value, amount)
 
     def trunc(self, value: Operand, type_: Type) -> Operand:
         if value.type.width == type_.width:
             return value
         if isinstance(value, Constant):
             return Constant(type_, value.constant)
-        return self._give(type_, f"trunc {value.type.text} {value.text} to {type_.text}")
+        return self._append_value(type_, f"trunc {value.type.text} {value.text} to {type_.text}")
 
     def zext(self, value: Operand, type_: Type) -> Operand:
         if value.type.width == type_.width:
             return value
         if isinstance(value, Constant):
             return Constant(type_, value.constant)
-        return self._give(type_, f"zext {value.type.text} {value.text} to {type_.text}")
+        return self._append_value(type_, f"zext {value.type.text} {value.text} to {type_.text}")
 
     def ctpop(self, value: Operand) -> Value:
         """Count the set bits."""
         ir_type = value.type
-        return self.call(self._intrinsic(f"llvm.ctpop.{ir_type.text}", ir_type, ir_type), [value])
+        return self.call(
+            self._declare_intrinsic(f"llvm.ctpop.{ir_type.text}", ir_type, ir_type), [value]
+        )
 
     def cttz(self, value: Operand, is_never_zero: Operand) -> Value:
         """Count the trailing zero bits."""
         ir_type = value.type
-        intrinsic = self._intrinsic(f"llvm.cttz.{ir_type.text}", ir_type, ir_type, _BIT)
+        intrinsic = self._declare_intrinsic(f"llvm.cttz.{ir_type.text}", ir_type, ir_type, _BIT)
         return self.call(intrinsic, [value, is_never_zero])
 
     # Comparisons
@@ -215,7 +219,9 @@ class IRBuilder:
         if isinstance(left, Constant) and isinstance(right, Constant):
             return Constant(_BIT, holds(left.constant, right.constant))
         prefix = "" if relation in {"==", "!="} else "u"
-        return self._give(_BIT, f"icmp {prefix}{name} {ir_type.text} {left.text}, {right.text}")
+        return self._append_value(
+            _BIT, f"icmp {prefix}{name} {ir_type.text} {left.text}, {right.text}"
+        )
 
     def icmp_signed(self, relation: str, left: Operand, right: Operand) -> Operand:
         name, holds = _ICMP_PREDICATES[relation]
@@ -223,7 +229,9 @@ class IRBuilder:
         if isinstance(left, Constant) and isinstance(right, Constant):
             return Constant(_BIT, holds(left.signed, right.signed))
         prefix = "" if relation in {"==", "!="} else "s"
-        return self._give(_BIT, f"icmp {prefix}{name} {ir_type.text} {left.text}, {right.text}")
+        return self._append_value(
+            _BIT, f"icmp {prefix}{name} {ir_type.text} {left.text}, {right.text}"
+        )
 
     def select(self, condition: Operand, then: Operand, otherwise: Operand) -> Operand:
         ir_type = _common_type(then, otherwise)
@@ -232,58 +240,64 @@ class IRBuilder:
         if then is otherwise:
             return then
         choice = f"{ir_type.text} {then.text}, {ir_type.text} {otherwise.text}"
-        return self._give(ir_type, f"select i1 {condition.text}, {choice}")
+        return self._append_value(ir_type, f"select i1 {condition.text}, {choice}")
 
     # Memory
 
     def alloca(self, type_: Type, count: int = 1, name: str = "") -> Value:
         function = self.function
-        text = function.named(name)
+        text = function.unique_name(name)
         count_suffix = "" if count == 1 else f", i32 {count}"
-        function.variables.append(f"{text} = alloca {type_.text}{count_suffix}")
+        function.allocas.append(f"{text} = alloca {type_.text}{count_suffix}")
         return Value(type_.as_pointer(), text)
 
     def gep(self, address: Value, indices: Sequence[Operand]) -> Value:
         """Emit `getelementptr`."""
-        pointee = address.type.inner
+        pointee = address.type.element_type
         element_type = pointee
         for _ in indices[1:]:
-            element_type = element_type.inner
+            element_type = element_type.element_type
         if all(isinstance(each, Constant) and not each.constant for each in indices):
             return Value(element_type.as_pointer(), address.text)
         operands = ", ".join(f"{each.type.text} {each.text}" for each in indices)
         instruction = f"getelementptr {pointee.text}, ptr {address.text}, {operands}"
-        return self._give(element_type.as_pointer(), instruction)
+        return self._append_value(element_type.as_pointer(), instruction)
 
     def load(self, address: Value, align: int = 0) -> Value:
-        ir_type = address.type.inner
+        ir_type = address.type.element_type
         suffix = f", align {align}" if align else ""
-        return self._give(ir_type, f"load {ir_type.text}, ptr {address.text}{suffix}")
+        return self._append_value(ir_type, f"load {ir_type.text}, ptr {address.text}{suffix}")
 
     def store(self, value: Operand, address: Value) -> None:
         ir_type = value.type.text
-        if ir_type != address.type.inner.text:
-            message = f"cannot store {ir_type} through a pointer to {address.type.inner.text}"
+        if ir_type != address.type.element_type.text:
+            message = (
+                f"cannot store {ir_type} through a pointer to {address.type.element_type.text}"
+            )
             raise TypeError(message)
-        self._add(f"store {ir_type} {value.text}, ptr {address.text}")
+        self._append(f"store {ir_type} {value.text}, ptr {address.text}")
 
     def load_atomic(self, address: Value, order: str, align: int) -> Value:
-        ir_type = address.type.inner
+        ir_type = address.type.element_type
         suffix = f"{order}, align {align}"
-        return self._give(ir_type, f"load atomic {ir_type.text}, ptr {address.text} {suffix}")
+        return self._append_value(
+            ir_type, f"load atomic {ir_type.text}, ptr {address.text} {suffix}"
+        )
 
     def store_atomic(self, value: Operand, address: Value, order: str, align: int) -> None:
         ir_type = value.type.text
-        self._add(f"store atomic {ir_type} {value.text}, ptr {address.text} {order}, align {align}")
+        self._append(
+            f"store atomic {ir_type} {value.text}, ptr {address.text} {order}, align {align}"
+        )
 
     def atomic_rmw(self, name: str, address: Value, value: Operand, order: str) -> Value:
         """Emit an atomic read-modify-write, and return the old value."""
         ir_type = value.type
         change = f"ptr {address.text}, {ir_type.text} {value.text} {order}"
-        return self._give(ir_type, f"atomicrmw {name} {change}")
+        return self._append_value(ir_type, f"atomicrmw {name} {change}")
 
     def inttoptr(self, value: Operand, type_: Type) -> Value:
-        return self._give(type_, f"inttoptr {value.type.text} {value.text} to ptr")
+        return self._append_value(type_, f"inttoptr {value.type.text} {value.text} to ptr")
 
     # Calls and vectors
 
@@ -296,27 +310,27 @@ class IRBuilder:
         operands = ", ".join(f"{each.type.text} {each.text}" for each in arguments)
         text = f"call {signature.result.text} {function.text}({operands})"
         if signature.result is VOID:
-            self._add(text)
+            self._append(text)
             return Value(VOID, "")
-        return self._give(signature.result, text)
+        return self._append_value(signature.result, text)
 
-    def _intrinsic(self, name: str, result: Type, *arguments: Type) -> Function:
-        return self.function.module.declared(name, FunctionType(result, arguments))
+    def _declare_intrinsic(self, name: str, result: Type, *arguments: Type) -> Function:
+        return self.function.module.get_or_declare(name, FunctionType(result, arguments))
 
     def splat(self, value: Operand, vector_type: Type, count: int) -> Value:
         """Return a vector with `value` in every lane."""
         operands = f"{vector_type.text} undef, {value.type.text} {value.text}, i32 0"
-        first = self._give(vector_type, f"insertelement {operands}")
+        first = self._append_value(vector_type, f"insertelement {operands}")
         zero_mask = f"<{count} x i32> zeroinitializer"
         shuffled = f"{vector_type.text} {first.text}, {vector_type.text} undef, {zero_mask}"
-        return self._give(vector_type, f"shufflevector {shuffled}")
+        return self._append_value(vector_type, f"shufflevector {shuffled}")
 
-    def mask(self, left: Value, right: Value, type_: Type) -> Value:
+    def equal_lanes_mask(self, left: Value, right: Value, type_: Type) -> Value:
         """Compare two vectors, and return an integer with one bit per equal lane."""
         lanes = f"<{type_.width} x i1>"
         ir_type = _common_type(left, right)
-        equal = self._give(ir_type, f"icmp eq {ir_type.text} {left.text}, {right.text}")
-        return self._give(type_, f"bitcast {lanes} {equal.text} to {type_.text}")
+        equal = self._append_value(ir_type, f"icmp eq {ir_type.text} {left.text}, {right.text}")
+        return self._append_value(type_, f"bitcast {lanes} {equal.text} to {type_.text}")
 
 
 def _common_type(left: Operand, right: Operand) -> Type:

@@ -37,7 +37,7 @@ class Bool:
     def __or__(self, other: Bool) -> Bool:
         return Bool(self.code, self.code.builder.or_(self.value, other.value))
 
-    def number(self) -> U64:
+    def as_u64(self) -> U64:
         return U64(self.code, self.code.builder.zext(self.value, _INT))
 
 
@@ -48,83 +48,83 @@ class U64:
     code: FunctionBuilder
     value: LLVMObject
 
-    def _with(self, operation: str, other: int | U64) -> U64:
-        right = self.code.number(other)
+    def _binary_op(self, operation: str, other: int | U64) -> U64:
+        right = self.code.u64(other)
         return U64(self.code, getattr(self.code.builder, operation)(self.value, right.value))
 
     def __add__(self, other: int | U64) -> U64:
-        return self._with("add", other)
+        return self._binary_op("add", other)
 
     def __sub__(self, other: int | U64) -> U64:
-        return self._with("sub", other)
+        return self._binary_op("sub", other)
 
     def __mul__(self, other: int | U64) -> U64:
-        return self._with("mul", other)
+        return self._binary_op("mul", other)
 
     def __and__(self, other: int | U64) -> U64:
-        return self._with("and_", other)
+        return self._binary_op("and_", other)
 
     def __or__(self, other: int | U64) -> U64:
-        return self._with("or_", other)
+        return self._binary_op("or_", other)
 
     def __xor__(self, other: int | U64) -> U64:
-        return self._with("xor", other)
+        return self._binary_op("xor", other)
 
     def __lshift__(self, other: int | U64) -> U64:
-        return self._with("shl", other)
+        return self._binary_op("shl", other)
 
     def __rshift__(self, other: int | U64) -> U64:
-        return self._with("lshr", other)
+        return self._binary_op("lshr", other)
 
     def inverted(self) -> U64:
         """Return the bitwise complement."""
         return self ^ -1
 
-    def _product(self, factor: int | U64) -> LLVMObject:
+    def _wide_product(self, factor: int | U64) -> LLVMObject:
         builder, wide = self.code.builder, llvm.integer(128)
-        right = self.code.number(factor)
+        right = self.code.u64(factor)
         return builder.mul(builder.zext(self.value, wide), builder.zext(right.value, wide))
 
-    def _higher(self, product: LLVMObject) -> LLVMObject:
+    def _high_half(self, product: LLVMObject) -> LLVMObject:
         half = self.code.builder.lshr(product, llvm.Constant(product.type, 64))
         return self.code.builder.trunc(half, _INT)
 
     def high_product(self, factor: int | U64) -> U64:
         """Return the high half of the 128-bit product."""
-        return U64(self.code, self._higher(self._product(factor)))
+        return U64(self.code, self._high_half(self._wide_product(factor)))
 
     def product_folded(self, factor: int) -> U64:
         """Return the XOR of the two halves of the 128-bit product."""
-        product = self._product(factor)
+        product = self._wide_product(factor)
         lower = self.code.builder.trunc(product, _INT)
-        return U64(self.code, self.code.builder.xor(lower, self._higher(product)))
+        return U64(self.code, self.code.builder.xor(lower, self._high_half(product)))
 
-    def lowest(self) -> U64:
+    def trailing_zeros(self) -> U64:
         """Count the trailing zero bits. The value must not be zero."""
         is_never_zero = llvm.Constant(_BIT, 1)
         return U64(self.code, self.code.builder.cttz(self.value, is_never_zero))
 
-    def _compared(self, relation: str, other: int | U64) -> Bool:
-        right = self.code.number(other)
+    def _compare(self, relation: str, other: int | U64) -> Bool:
+        right = self.code.u64(other)
         return Bool(self.code, self.code.builder.icmp_unsigned(relation, self.value, right.value))
 
     def __lt__(self, other: int | U64) -> Bool:
-        return self._compared("<", other)
+        return self._compare("<", other)
 
     def __le__(self, other: int | U64) -> Bool:
-        return self._compared("<=", other)
+        return self._compare("<=", other)
 
     def __gt__(self, other: int | U64) -> Bool:
-        return self._compared(">", other)
+        return self._compare(">", other)
 
     def __ge__(self, other: int | U64) -> Bool:
-        return self._compared(">=", other)
+        return self._compare(">=", other)
 
     def equals(self, other: int | U64) -> Bool:
-        return self._compared("==", other)
+        return self._compare("==", other)
 
     def differs(self, other: int | U64) -> Bool:
-        return self._compared("!=", other)
+        return self._compare("!=", other)
 
 
 @dataclass(frozen=True, eq=False)
@@ -138,7 +138,7 @@ class Variable:
         return U64(self.code, self.code.builder.load(self.address))
 
     def set(self, value: int | U64) -> None:
-        self.code.builder.store(self.code.number(value).value, self.address)
+        self.code.builder.store(self.code.u64(value).value, self.address)
 
 
 @dataclass(frozen=True, eq=False)
@@ -149,62 +149,66 @@ class Array:
     address: LLVMObject
     width: int = 64
 
-    def _at(self, index: int | U64) -> LLVMObject:
-        return self.code.builder.gep(self.address, [self.code.number(index).value])
+    def _element_address(self, index: int | U64) -> LLVMObject:
+        return self.code.builder.gep(self.address, [self.code.u64(index).value])
 
-    def from_(self, index: int | U64) -> Array:
+    def offset(self, index: int | U64) -> Array:
         """Return the subarray that starts at `index`."""
-        return Array(self.code, self._at(index), self.width)
+        return Array(self.code, self._element_address(index), self.width)
 
-    def as_(self, width: int) -> Array:
+    def with_width(self, width: int) -> Array:
         """Reinterpret the memory as integers of another width."""
         ir_type = llvm.integer(width).as_pointer()
         return Array(self.code, llvm.Value(ir_type, self.address.text), width)
 
     def __getitem__(self, index: int | U64) -> U64:
-        loaded = self.code.builder.load(self._at(index))
-        return self._widened(loaded)
+        loaded = self.code.builder.load(self._element_address(index))
+        return self._zero_extend(loaded)
 
     def __setitem__(self, index: int | U64, value: int | U64) -> None:
-        self.code.builder.store(self._narrowed(value), self._at(index))
+        self.code.builder.store(self._truncate(value), self._element_address(index))
 
-    def _widened(self, loaded: LLVMObject) -> U64:
+    def _zero_extend(self, loaded: LLVMObject) -> U64:
         wide = loaded if self.width == _INT.width else self.code.builder.zext(loaded, _INT)
         return U64(self.code, wide)
 
-    def _narrowed(self, value: int | U64) -> LLVMObject:
-        number = self.code.number(value).value
+    def _truncate(self, value: int | U64) -> LLVMObject:
+        number = self.code.u64(value).value
         if self.width == _INT.width:
             return number
         return self.code.builder.trunc(number, llvm.integer(self.width))
 
-    def array(self, index: int | U64, width: int = 64) -> Array:
+    def load_array(self, index: int | U64, width: int = 64) -> Array:
         """Load the pointer stored at `index`, as an array."""
         ir_type = llvm.integer(width).as_pointer()
         return Array(self.code, self.code.builder.inttoptr(self[index].value, ir_type), width)
 
-    def acquire(self, index: int | U64) -> U64:
-        loaded = self.code.builder.load_atomic(self._at(index), "acquire", self.width // 8)
-        return self._widened(loaded)
+    def load_acquire(self, index: int | U64) -> U64:
+        loaded = self.code.builder.load_atomic(
+            self._element_address(index), "acquire", self.width // 8
+        )
+        return self._zero_extend(loaded)
 
-    def release(self, index: int | U64, value: int | U64) -> None:
+    def store_release(self, index: int | U64, value: int | U64) -> None:
         self.code.builder.store_atomic(
-            self._narrowed(value), self._at(index), "release", self.width // 8
+            self._truncate(value), self._element_address(index), "release", self.width // 8
         )
 
-    def draw(self, index: int | U64) -> U64:
+    def fetch_and_increment(self, index: int | U64) -> U64:
         """Atomically increment an element, and return its old value."""
         one = llvm.Constant(llvm.integer(self.width), 1)
-        return self._widened(self.code.builder.atomic_rmw("add", self._at(index), one, "acq_rel"))
+        return self._zero_extend(
+            self.code.builder.atomic_rmw("add", self._element_address(index), one, "acq_rel")
+        )
 
-    def keep(self, index: int | U64, bits: U64) -> None:
-        self.code.builder.atomic_rmw("and", self._at(index), bits.value, "monotonic")
+    def atomic_and(self, index: int | U64, bits: U64) -> None:
+        self.code.builder.atomic_rmw("and", self._element_address(index), bits.value, "monotonic")
 
-    def fetch(self) -> None:
+    def prefetch(self) -> None:
         """Prefetch the cache line of the first element."""
-        self.code.fetch(self)
+        self.code.prefetch(self)
 
-    def which_equal(self, value: U64) -> U64:
+    def match_bytes(self, value: U64) -> U64:
         """Return a mask of those of the first 16 bytes that equal `value`.
 
         Requires: the address is 16-byte aligned.
@@ -213,7 +217,7 @@ class Array:
         lanes = llvm.vector(byte, 16)
         loaded = builder.load(llvm.Value(lanes.as_pointer(), self.address.text), align=16)
         wanted = builder.splat(builder.trunc(value.value, byte), lanes, 16)
-        equal = builder.mask(loaded, wanted, llvm.integer(16))
+        equal = builder.equal_lanes_mask(loaded, wanted, llvm.integer(16))
         return U64(self.code, builder.zext(equal, _INT))
 
 
@@ -224,10 +228,10 @@ class Loop:
     code: FunctionBuilder
     after: LLVMObject
 
-    def leave_if(self, condition: Bool) -> None:
-        next_block = self.code.builder.function.block("go_on")
+    def break_if(self, condition: Bool) -> None:
+        next_block = self.code.builder.function.append_block("go_on")
         self.code.builder.cbranch(condition.value, self.after, next_block)
-        self.code.builder.go_to(next_block)
+        self.code.builder.position_at_end(next_block)
 
 
 class FunctionBuilder:
@@ -235,9 +239,9 @@ class FunctionBuilder:
 
     def __init__(self, module: LLVMObject, function: LLVMObject) -> None:
         self.module = module
-        self.builder = llvm.IRBuilder(function.block("entry"))
+        self.builder = llvm.IRBuilder(function.append_block("entry"))
 
-    def number(self, value: int | U64) -> U64:
+    def u64(self, value: int | U64) -> U64:
         """Wrap a Python integer as a constant; return a `U64` unchanged."""
         if isinstance(value, U64):
             return value
@@ -249,12 +253,12 @@ class FunctionBuilder:
         variable.set(value)
         return variable
 
-    def scratch(self, count: int) -> Array:
+    def alloca_array(self, count: int) -> Array:
         """Allocate `count` words on the stack."""
         return Array(self, self.builder.alloca(_INT, count))
 
-    def either(self, condition: Bool, then: int | U64, otherwise: int | U64) -> U64:
-        a, b = self.number(then).value, self.number(otherwise).value
+    def select(self, condition: Bool, then: int | U64, otherwise: int | U64) -> U64:
+        a, b = self.u64(then).value, self.u64(otherwise).value
         return U64(self, self.builder.select(condition.value, a, b))
 
     # Blocks
@@ -262,41 +266,41 @@ class FunctionBuilder:
     @contextmanager
     def when(self, condition: Bool) -> Generator[None]:
         """Emit an `if` statement around the body of the `with` block."""
-        then = self.builder.function.block("then")
-        after = self.builder.function.block("after")
+        then = self.builder.function.append_block("then")
+        after = self.builder.function.append_block("after")
         self.builder.cbranch(condition.value, then, after)
-        self.builder.go_to(then)
+        self.builder.position_at_end(then)
         yield
-        self._go_to(after)
-        self.builder.go_to(after)
+        self._branch_unless_terminated(after)
+        self.builder.position_at_end(after)
 
     @contextmanager
     def loop(self) -> Generator[Loop]:
         """Emit an infinite loop; exit it with `Loop.break_if`."""
-        inside = self.builder.function.block("loop")
-        after = self.builder.function.block("after")
+        inside = self.builder.function.append_block("loop")
+        after = self.builder.function.append_block("after")
         self.builder.branch(inside)
-        self.builder.go_to(inside)
+        self.builder.position_at_end(inside)
         yield Loop(self, after)
-        self._go_to(inside)
-        self.builder.go_to(after)
+        self._branch_unless_terminated(inside)
+        self.builder.position_at_end(after)
 
     @contextmanager
-    def span(self, start: int | U64, stop: int | U64) -> Generator[U64]:
+    def for_range(self, start: int | U64, stop: int | U64) -> Generator[U64]:
         """Emit a loop over `range(start, stop)`."""
-        counter, end = self.variable(start), self.number(stop)
+        counter, end = self.variable(start), self.u64(stop)
         with self.loop() as loop:
             index = counter.get()
-            loop.leave_if(index >= end)
+            loop.break_if(index >= end)
             yield index
             counter.set(index + 1)
 
-    def _go_to(self, block: LLVMObject) -> None:
+    def _branch_unless_terminated(self, block: LLVMObject) -> None:
         if not self.builder.block.is_terminated:
             self.builder.branch(block)
 
-    def give(self, value: int | U64) -> None:
-        self.builder.ret(self.number(value).value)
+    def ret(self, value: int | U64) -> None:
+        self.builder.ret(self.u64(value).value)
 
     # Calls
 
@@ -306,20 +310,20 @@ class FunctionBuilder:
         values = [each.address if isinstance(each, Array) else each.value for each in arguments]
         return U64(self, self.builder.call(function, values))
 
-    def fetch(self, array: Array) -> None:
+    def prefetch(self, array: Array) -> None:
         """Prefetch the cache line of the array's first element."""
         int32 = llvm.integer(32)
         ir_type = llvm.FunctionType(llvm.VOID, (array.address.type, int32, int32, int32))
-        prefetch = self.module.declared("llvm.prefetch.p0", ir_type)
+        prefetch = self.module.get_or_declare("llvm.prefetch.p0", ir_type)
         reading, locality, data = (llvm.Constant(int32, each) for each in (0, 3, 1))
         self.builder.call(prefetch, [array.address, reading, locality, data])
 
-    def let_others_run(self) -> None:
+    def yield_thread(self) -> None:
         ir_type = llvm.FunctionType(llvm.integer(32), ())
-        self.builder.call(self.module.declared(YIELD_SYMBOL, ir_type), [])
+        self.builder.call(self.module.get_or_declare(YIELD_SYMBOL, ir_type), [])
 
 
-def define(
+def define_function(
     module: LLVMObject,
     name: str,
     arguments: tuple[int, ...],
@@ -336,7 +340,7 @@ def define(
     inlined = "alwaysinline" if is_inlined else "noinline"
     attributes = () if is_public else (inlined,)
     function = llvm.Function(
-        module, _signature(arguments), name, *attributes, is_internal=not is_public
+        module, _function_type(arguments), name, *attributes, is_internal=not is_public
     )
     code = FunctionBuilder(module, function)
     parameters = [
@@ -348,12 +352,12 @@ def define(
         code.builder.unreachable()
 
 
-def declare(module: LLVMObject, name: str, arguments: tuple[int, ...]) -> None:
-    """Declare an external function that returns `i64`; `arguments` is as in `define`."""
-    module.declared(name, _signature(arguments))
+def declare_function(module: LLVMObject, name: str, arguments: tuple[int, ...]) -> None:
+    """Declare an external function that returns `i64`; `arguments` is as in `define_function`."""
+    module.get_or_declare(name, _function_type(arguments))
 
 
-def _signature(arguments: tuple[int, ...]) -> llvm.FunctionType:
+def _function_type(arguments: tuple[int, ...]) -> llvm.FunctionType:
     types = (llvm.integer(width).as_pointer() if width else _INT for width in arguments)
     return llvm.FunctionType(_INT, tuple(types))
 

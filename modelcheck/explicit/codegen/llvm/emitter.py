@@ -43,11 +43,11 @@ class FunctionEmitter:
 
     builder: LLVMObject
     entry: Block
-    slow: Block
+    bailout: Block
     disabled: Block
-    marks: dict[int, Value] = field(default_factory=dict[int, Any])
+    probe_hits: dict[int, Value] = field(default_factory=dict[int, Any])
 
-    def number(self, value: int, bits: int = 64) -> Value:
+    def constant(self, value: int, bits: int = 64) -> Value:
         return llvm.Constant(storage_int_type(bits), value)
 
     def true(self) -> Value:
@@ -56,7 +56,7 @@ class FunctionEmitter:
     def false(self) -> Value:
         return llvm.Constant(I1, 0)
 
-    def resized(self, value: Value, bits: int) -> Value:
+    def resize(self, value: Value, bits: int) -> Value:
         """Truncate or zero-extend `value` to `bits` bits."""
         target = storage_int_type(bits)
         if value.type.width > target.width:
@@ -67,100 +67,102 @@ class FunctionEmitter:
             return value
         return self.builder.and_(value, llvm.Constant(target, (1 << bits) - 1))
 
-    def variable(self, ir_type: LLVMType, name: str = "") -> Value:
+    def alloca(self, ir_type: LLVMType, name: str = "") -> Value:
         """Allocate a stack variable and return its address."""
         return self.builder.alloca(ir_type, name=name)
 
-    def looked_up(self, name: str, entries: Sequence[int], index: Value) -> Value:
+    def table_lookup(self, name: str, entries: Sequence[int], index: Value) -> Value:
         """Emit a lookup in a table of 32-bit constants; an index out of range yields 0.
 
         The table becomes a global of the module, identified by `name`.
         """
         ir_type = llvm.array(llvm.integer(32), len(entries))
         module = self.builder.function.module
-        table = module.shared.get(name) or module.share(name, ir_type, entries, own=True)
-        in_range = self.builder.icmp_unsigned("<", index, self.number(len(entries)))
-        safe_index = self.builder.select(in_range, index, self.number(0))
-        entry = self.builder.load(self.builder.gep(table, [self.number(0), safe_index]))
-        return self.builder.select(in_range, self.resized(entry, 64), self.number(0))
+        table = module.globals.get(name) or module.add_global_array(
+            name, ir_type, entries, is_internal=True
+        )
+        in_range = self.builder.icmp_unsigned("<", index, self.constant(len(entries)))
+        safe_index = self.builder.select(in_range, index, self.constant(0))
+        entry = self.builder.load(self.builder.gep(table, [self.constant(0), safe_index]))
+        return self.builder.select(in_range, self.resize(entry, 64), self.constant(0))
 
-    def mark(self, probe: int) -> None:
+    def hit_probe(self, probe: int) -> None:
         """Emit code that records a hit of a coverage probe."""
         word, bit = divmod(probe, I64.width)
-        if word not in self.marks:
-            self.marks[word] = self.variable(I64)
-            llvm.IRBuilder(self.entry).store(self.number(0), self.marks[word])
-        hits = self.builder.load(self.marks[word])
-        self.builder.store(self.builder.or_(hits, self.number(1 << bit)), self.marks[word])
+        if word not in self.probe_hits:
+            self.probe_hits[word] = self.alloca(I64)
+            llvm.IRBuilder(self.entry).store(self.constant(0), self.probe_hits[word])
+        hits = self.builder.load(self.probe_hits[word])
+        self.builder.store(self.builder.or_(hits, self.constant(1 << bit)), self.probe_hits[word])
 
-    def slow_unless(self, condition: Value) -> None:
+    def bail_out_unless(self, condition: Value) -> None:
         """Hand the step to the Python engine if the condition is false."""
-        self._exit_unless(condition, self.slow)
+        self._exit_unless(condition, self.bailout)
 
     def disable_unless(self, condition: Value) -> None:
         """Abandon the step as disabled if the condition is false."""
         self._exit_unless(condition, self.disabled)
 
     def _exit_unless(self, condition: Value, target: Block) -> None:
-        next_block = self.builder.function.block("go_on")
+        next_block = self.builder.function.append_block("go_on")
         self.builder.cbranch(condition, next_block, target)
-        self.builder.go_to(next_block)
+        self.builder.position_at_end(next_block)
 
-    def leave(self, block: Block) -> None:
+    def jump(self, block: Block) -> None:
         """Jump to `block`. Code emitted next is unreachable."""
         self.builder.branch(block)
-        self.builder.go_to(self.builder.function.block("unreached"))
+        self.builder.position_at_end(self.builder.function.append_block("unreached"))
 
     @contextmanager
-    def where(self, condition: Value) -> Generator[None]:
+    def if_then(self, condition: Value) -> Generator[None]:
         """Emit an `if` statement around the body of the `with` block."""
-        then = self.builder.function.block("then")
-        after = self.builder.function.block("after")
+        then = self.builder.function.append_block("then")
+        after = self.builder.function.append_block("after")
         self.builder.cbranch(condition, then, after)
-        self.builder.go_to(then)
+        self.builder.position_at_end(then)
         yield
         self.builder.branch(after)
-        self.builder.go_to(after)
+        self.builder.position_at_end(after)
 
-    def branches(
+    def if_else(
         self, condition: Value, then: Callable[[], None], otherwise: Callable[[], None]
     ) -> None:
-        yes = self.builder.function.block("yes")
-        no = self.builder.function.block("no")
-        after = self.builder.function.block("after")
+        yes = self.builder.function.append_block("yes")
+        no = self.builder.function.append_block("no")
+        after = self.builder.function.append_block("after")
         self.builder.cbranch(condition, yes, no)
-        self.builder.go_to(yes)
+        self.builder.position_at_end(yes)
         then()
         self.builder.branch(after)
-        self.builder.go_to(no)
+        self.builder.position_at_end(no)
         otherwise()
         self.builder.branch(after)
-        self.builder.go_to(after)
+        self.builder.position_at_end(after)
 
-    def block(self, name: str) -> Block:
-        return self.builder.function.block(name)
+    def new_block(self, name: str) -> Block:
+        return self.builder.function.append_block(name)
 
-    def go_on_in(self, block: Block) -> None:
+    def continue_in(self, block: Block) -> None:
         """Jump to `block` and continue emitting there."""
         self.builder.branch(block)
-        self.builder.go_to(block)
+        self.builder.position_at_end(block)
 
-    def count_up(self, stop: Value, body: Callable[[Value], None]) -> None:
+    def for_range(self, stop: Value, body: Callable[[Value], None]) -> None:
         """Emit a loop over `range(stop)`; `body` receives the index."""
-        counter = self.variable(I64)
-        self.builder.store(self.number(0), counter)
-        head = self.builder.function.block("head")
-        inside = self.builder.function.block("inside")
-        step = self.builder.function.block("step")
-        after = self.builder.function.block("after")
+        counter = self.alloca(I64)
+        self.builder.store(self.constant(0), counter)
+        head = self.builder.function.append_block("head")
+        inside = self.builder.function.append_block("inside")
+        step = self.builder.function.append_block("step")
+        after = self.builder.function.append_block("after")
         self.builder.branch(head)
-        self.builder.go_to(head)
+        self.builder.position_at_end(head)
         index = self.builder.load(counter)
         self.builder.cbranch(self.builder.icmp_signed("<", index, stop), inside, after)
-        self.builder.go_to(inside)
+        self.builder.position_at_end(inside)
         body(index)
         self.builder.branch(step)
-        self.builder.go_to(step)
-        self.builder.store(self.builder.add(index, self.number(1)), counter)
+        self.builder.position_at_end(step)
+        self.builder.store(self.builder.add(index, self.constant(1)), counter)
         self.builder.branch(head)
-        self.builder.go_to(after)
+        self.builder.position_at_end(after)

@@ -23,25 +23,25 @@ class Module:
     def __init__(self, name: str) -> None:
         self.name = name
         self.functions: dict[str, Function] = {}
-        self.shared: dict[str, Value] = {}
+        self.globals: dict[str, Value] = {}
         """The address of each global, by name."""
         self._definitions: list[str] = []
 
     # NOTE(tables): LLVM 22 assumes that the lowest bit of a value loaded from the constant array
     # [0, 1] is 1 when that bit selects between two adjacent integers. So no array is declared
     # `constant`.
-    def share(
-        self, name: str, array_type: Type, elements: Sequence[int], *, own: bool = False
+    def add_global_array(
+        self, name: str, array_type: Type, elements: Sequence[int], *, is_internal: bool = False
     ) -> Value:
         """Define a global array and return its address."""
-        linkage = "internal global" if own else "global"
-        address = Value(array_type.as_pointer(), f"@{_quoted(name)}")
-        self.shared[name] = address
+        linkage = "internal global" if is_internal else "global"
+        address = Value(array_type.as_pointer(), f"@{_quote_name(name)}")
+        self.globals[name] = address
         value = constant_array(array_type, elements).text
         self._definitions.append(f"{address.text} = {linkage} {array_type.text} {value}")
         return address
 
-    def declared(self, name: str, signature: FunctionType) -> Function:
+    def get_or_declare(self, name: str, signature: FunctionType) -> Function:
         """Return the function `name`, declaring it as external if it is absent."""
         return self.functions.get(name) or Function(self, signature, name)
 
@@ -61,7 +61,7 @@ class Function:
         *attributes: str,
         names: tuple[str, ...] = (),
         is_internal: bool = False,
-        apart: bool = False,
+        noalias: bool = False,
     ) -> None:
         """Add a function to a module.
 
@@ -70,42 +70,42 @@ class Function:
         module.functions[name] = self
         self.module = module
         self.signature = signature
-        self.text = f"@{_quoted(name)}"
+        self.text = f"@{_quote_name(name)}"
         self.attributes = [*attributes]
         self.is_internal = is_internal
         self.blocks: list[BasicBlock] = []
-        self.variables: list[str] = []
+        self.allocas: list[str] = []
         """The `alloca` instructions, which are printed first."""
-        self.values = 0
+        self.value_count = 0
         """The number of unnamed SSA values."""
-        self._apart = apart
-        self._known: dict[str, int] = {}
+        self._noalias = noalias
+        self._name_counts: dict[str, int] = {}
         argument_names = names or ("",) * len(signature.arguments)
         self.arguments = [
-            Value(ir_type, self.named(each))
+            Value(ir_type, self.unique_name(each))
             for ir_type, each in zip(signature.arguments, argument_names, strict=True)
         ]
 
-    def named(self, name: str = "") -> str:
+    def unique_name(self, name: str = "") -> str:
         """Return a unique local name: `name`, with a numeric suffix if necessary."""
         if not name:
-            self.values += 1
-            return f"%.{self.values}"
-        count = self._known[name] = self._known.get(name, -1) + 1
-        return f"%{_quoted(f'{name}.{count}' if count else name)}"
+            self.value_count += 1
+            return f"%.{self.value_count}"
+        count = self._name_counts[name] = self._name_counts.get(name, -1) + 1
+        return f"%{_quote_name(f'{name}.{count}' if count else name)}"
 
-    def block(self, name: str) -> BasicBlock:
-        block = BasicBlock(self, self.named(name))
+    def append_block(self, name: str) -> BasicBlock:
+        block = BasicBlock(self, self.unique_name(name))
         self.blocks.append(block)
         return block
 
     @property
     def size(self) -> int:
         """The number of instructions."""
-        return len(self.variables) + sum(len(each.instructions) for each in self.blocks)
+        return len(self.allocas) + sum(len(each.instructions) for each in self.blocks)
 
     def __str__(self) -> str:
-        parameters = ", ".join(map(self._argument, self.arguments))
+        parameters = ", ".join(map(self._format_argument, self.arguments))
         head = f"{self.signature.result.text} {self.text}({parameters})"
         if not self.blocks:
             return f"declare {head}"
@@ -113,14 +113,14 @@ class Function:
         first, *others = self.blocks
         parts = [
             f"{keyword} {' '.join([head, *self.attributes])} {{",
-            _shown(first, [*self.variables, *first.instructions]),
-            *(_shown(block, block.instructions) for block in others),
+            _format_block(first, [*self.allocas, *first.instructions]),
+            *(_format_block(block, block.instructions) for block in others),
             "}",
         ]
         return "\n".join(parts)
 
-    def _argument(self, argument: Value) -> str:
-        attribute = " noalias" if self._apart and argument.type.element is not None else ""
+    def _format_argument(self, argument: Value) -> str:
+        attribute = " noalias" if self._noalias and argument.type.element is not None else ""
         return f"{argument.type.text}{attribute} {argument.text}"
 
 
@@ -136,7 +136,7 @@ class BasicBlock:
         self.is_terminated = False
 
 
-def _quoted(name: str) -> str:
+def _quote_name(name: str) -> str:
     """Quote and escape a name if it is not a plain LLVM identifier."""
     if name.isascii() and name.replace(".", "_").isidentifier():
         return name
@@ -144,5 +144,5 @@ def _quoted(name: str) -> str:
     return f'"{escaped}"'
 
 
-def _shown(block: BasicBlock, instructions: list[str]) -> str:
+def _format_block(block: BasicBlock, instructions: list[str]) -> str:
     return "\n  ".join([f"{block.text[1:]}:", *instructions])

@@ -23,7 +23,7 @@ class Type:
         return Type("ptr", element=self)
 
     @property
-    def inner(self) -> Type:
+    def element_type(self) -> Type:
         """The element type. Raises `TypeError` if there is none."""
         if self.element is None:
             message = f"{self.text} has no element type"

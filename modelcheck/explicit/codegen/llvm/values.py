@@ -44,5 +44,5 @@ Operand: TypeAlias = Value | Constant
 
 
 def constant_array(type_: Type, numbers: Sequence[int]) -> Value:
-    elements = ", ".join(f"{type_.inner.text} {number}" for number in numbers)
+    elements = ", ".join(f"{type_.element_type.text} {number}" for number in numbers)
     return Value(type_, f"[{elements}]")

@@ -14,7 +14,9 @@ _NO_OVERFLOW_BOUND: Final = 1 << 61
 """The sum of two integers of smaller magnitude cannot overflow."""
 
 
-def arith(emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedValue) -> Value:
+def emit_arithmetic(
+    emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedValue
+) -> Value:
     """Emit `left op right`; bail out on overflow or division by zero."""
     match op:
         case ArithOp.ADD:
@@ -29,9 +31,9 @@ def arith(emitter: FunctionEmitter, op: ArithOp, left: TypedValue, right: TypedV
             return _floor_divmod(emitter, left, right)[1]
 
 
-def negated(emitter: FunctionEmitter, value: Value) -> Value:
+def emit_negation(emitter: FunctionEmitter, value: Value) -> Value:
     """Emit `-value`; bail out on overflow."""
-    return checked_arith(emitter, "ssub", emitter.number(0), value, INT, INT)
+    return checked_arith(emitter, "ssub", emitter.constant(0), value, INT, INT)
 
 
 def checked_arith(
@@ -47,9 +49,9 @@ def checked_arith(
     unchecked = {"sadd": builder.add, "ssub": builder.sub, "smul": builder.mul}
     if cannot_overflow(left_type) and cannot_overflow(right_type) and name != "smul":
         return unchecked[name](left, right)
-    pair = builder.overflowing(name, left, right)
-    emitter.slow_unless(builder.not_(builder.part(pair, 1, I1)))
-    return builder.part(pair, 0, I64)
+    pair = builder.op_with_overflow(name, left, right)
+    emitter.bail_out_unless(builder.not_(builder.extract_value(pair, 1, I1)))
+    return builder.extract_value(pair, 0, I64)
 
 
 def _floor_divmod(
@@ -58,15 +60,15 @@ def _floor_divmod(
     """Emit `divmod`, rounding towards negative infinity as Python does."""
     builder = emitter.builder
     left, right = first.only, second.only
-    zero = emitter.number(0)
-    emitter.slow_unless(builder.icmp_signed("!=", right, zero))
+    zero = emitter.constant(0)
+    emitter.bail_out_unless(builder.icmp_signed("!=", right, zero))
     if not (cannot_overflow(first.type) or _is_positive(second.type)):
         _bail_on_div_overflow(emitter, left, right)
     quotient, remainder = builder.sdiv(left, right), builder.srem(left, right)
     signs_differ = builder.icmp_signed("<", builder.xor(remainder, right), zero)
     is_inexact = builder.icmp_signed("!=", remainder, zero)
     needs_adjustment = builder.and_(signs_differ, is_inexact)
-    lower = builder.sub(quotient, emitter.number(1))
+    lower = builder.sub(quotient, emitter.constant(1))
     return (
         builder.select(needs_adjustment, lower, quotient),
         builder.select(needs_adjustment, builder.add(remainder, right), remainder),
@@ -76,10 +78,10 @@ def _floor_divmod(
 def _bail_on_div_overflow(emitter: FunctionEmitter, left: Value, right: Value) -> None:
     """Bail out on `INT64_MIN // -1`, which would trap."""
     builder = emitter.builder
-    int_min = emitter.number(-1 << WORD_BITS - 1)
+    int_min = emitter.constant(-1 << WORD_BITS - 1)
     is_not_min = builder.icmp_signed("!=", left, int_min)
-    is_not_minus_one = builder.icmp_signed("!=", right, emitter.number(-1))
-    emitter.slow_unless(builder.or_(is_not_min, is_not_minus_one))
+    is_not_minus_one = builder.icmp_signed("!=", right, emitter.constant(-1))
+    emitter.bail_out_unless(builder.or_(is_not_min, is_not_minus_one))
 
 
 def cannot_overflow(type_: Type) -> bool:

@@ -11,9 +11,9 @@ from modelcheck.explicit.codegen.values.bit_fields import has_bit
 from modelcheck.explicit.codegen.values.containers import (
     bag_count,
     for_each_set_bit,
-    item_at,
+    list_slice,
     map_insert,
-    sliced,
+    map_value_at,
     with_count,
     with_element,
     with_item_at,
@@ -27,8 +27,8 @@ from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
     alloca_value,
     checked_cardinality,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.ir.expr import BagBinary, BagOp, Expr, SetBinary, SetOp, Slice, Store
@@ -36,11 +36,11 @@ from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
 
-def set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) -> TypedValue:
+def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) -> TypedValue:
     """Emit the union, intersection or (symmetric) difference of two bitsets."""
     emitter = context.emitter
     builder = emitter.builder
-    left, right = context.value(expr.left, scope), context.value(expr.right, scope)
+    left, right = context.emit_value(expr.left, scope), context.emit_value(expr.right, scope)
     type_ = left.type if left.type == right.type else interval_join(left.type, right.type)
     wanted = storage_type(expr, scope)
     if isinstance(wanted, SetType) and expr.op is SetOp.UNION:
@@ -58,15 +58,15 @@ def set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) -> Ty
     return TypedValue(type_, (bits,))
 
 
-def bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) -> TypedValue:
+def emit_bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) -> TypedValue:
     """Emit an element-wise operation on the counts of two bags."""
     emitter = context.emitter
     builder = emitter.builder
     type_ = storage_type(expr, scope)
     if not isinstance(type_, BagType):
         raise Unsupported(type_)
-    left = convert(emitter, context.value(expr.left, scope), type_)
-    right = convert(emitter, context.value(expr.right, scope), type_)
+    left = convert(emitter, context.emit_value(expr.left, scope), type_)
+    right = convert(emitter, context.emit_value(expr.right, scope), type_)
     result = zeroed_variable(emitter, type_)
 
     def combine_counts(ordinal: Value) -> None:
@@ -76,16 +76,18 @@ def bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) -> Ty
             case BagOp.SUM | BagOp.UPDATE:
                 count = builder.add(a, b)
             case BagOp.DIFFERENCE:
-                zero = emitter.number(0)
+                zero = emitter.constant(0)
                 count = builder.select(less, zero, builder.sub(a, b))
             case BagOp.MAXIMUM:
                 count = builder.select(less, b, a)
             case BagOp.MINIMUM:
                 count = builder.select(less, a, b)
-        store(emitter, with_count(emitter, load(emitter, result), ordinal, count), result)
+        store_variable(
+            emitter, with_count(emitter, load_variable(emitter, result), ordinal, count), result
+        )
 
-    emitter.count_up(emitter.number(checked_cardinality(type_.element)), combine_counts)
-    return load(emitter, result)
+    emitter.for_range(emitter.constant(checked_cardinality(type_.element)), combine_counts)
+    return load_variable(emitter, result)
 
 
 def merge_maps(
@@ -95,37 +97,39 @@ def merge_maps(
     if not isinstance(type_, MapType):
         raise Unsupported(type_)
     result = alloca_value(emitter, type_)
-    store(emitter, convert(emitter, left, type_), result)
+    store_variable(emitter, convert(emitter, left, type_), result)
     other = convert(emitter, right, type_)
     for_each_set_bit(
         emitter,
         other.parts[0],
-        lambda n: store(
+        lambda n: store_variable(
             emitter,
-            with_item_at(emitter, load(emitter, result), n, item_at(emitter, other, n)),
+            with_item_at(
+                emitter, load_variable(emitter, result), n, map_value_at(emitter, other, n)
+            ),
             result,
         ),
     )
-    return load(emitter, result)
+    return load_variable(emitter, result)
 
 
-def slice_of(context: LoweringContext, expr: Slice, scope: Scope) -> TypedValue:
+def emit_slice(context: LoweringContext, expr: Slice, scope: Scope) -> TypedValue:
     """Emit a list slice, clamping its bounds as Python does."""
     emitter = context.emitter
-    items = context.value(expr.operand, scope)
+    items = context.emit_value(expr.operand, scope)
     length = items.parts[0]
-    zero = emitter.number(0)
+    zero = emitter.constant(0)
     start = zero if expr.start is None else _clamp_index(context, expr.start, length, scope)
     stop = length if expr.stop is None else _clamp_index(context, expr.stop, length, scope)
     is_empty = emitter.builder.icmp_signed("<", stop, start)
-    return sliced(emitter, items, start, emitter.builder.select(is_empty, start, stop))
+    return list_slice(emitter, items, start, emitter.builder.select(is_empty, start, stop))
 
 
 def _clamp_index(context: LoweringContext, expr: Expr, length: Value, scope: Scope) -> Value:
     emitter = context.emitter
     builder = emitter.builder
-    index = context.value(expr, scope).only
-    zero = emitter.number(0)
+    index = context.emit_value(expr, scope).only
+    zero = emitter.constant(0)
     negative = builder.icmp_signed("<", index, zero)
     absolute = builder.select(negative, builder.add(index, length), index)
     low = builder.icmp_signed("<", absolute, zero)
@@ -136,8 +140,8 @@ def _clamp_index(context: LoweringContext, expr: Expr, length: Value, scope: Sco
 
 def emit_update(context: LoweringContext, expr: Store, scope: Scope) -> TypedValue:
     """Emit a functional update of one entry of a map, list or bag."""
-    collection = context.value(expr.operand, scope)
-    key, value = context.value(expr.key, scope), context.value(expr.value, scope)
+    collection = context.emit_value(expr.operand, scope)
+    key, value = context.emit_value(expr.key, scope), context.emit_value(expr.value, scope)
     return emit_set_item(context.emitter, collection, key, value, storage_type(expr, scope))
 
 
@@ -171,11 +175,11 @@ def emit_remove(emitter: FunctionEmitter, collection: TypedValue, key: TypedValu
             fits, converted = try_convert(emitter, key, element)
             ordinal = rank(emitter, converted)
             is_present = emitter.builder.and_(fits, has_bit(emitter, collection.only, ordinal))
-            emitter.slow_unless(is_present)
+            emitter.bail_out_unless(is_present)
             return without_bit(emitter, collection, ordinal)
         case MapType():
             is_present, ordinal = find_key(emitter, collection, key)
-            emitter.slow_unless(is_present)
+            emitter.bail_out_unless(is_present)
             return without_item(emitter, collection, ordinal)
         case ListType():
             return without_element(

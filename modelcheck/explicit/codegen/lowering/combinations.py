@@ -16,8 +16,8 @@ from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, V
 from modelcheck.explicit.codegen.values.containers import with_bit
 from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.ir.types import SetType
@@ -37,47 +37,51 @@ class SubsetUnranker:
         self._emitter, self._builder = emitter, emitter.builder
         self._type = type_
         zero = llvm.Constant(llvm.integer(32), 0)
-        array = self._emitter.variable(llvm.array(I64, MAX_ELEMENTS))
-        self._numbers = self._builder.gep(array, [zero, zero])
-        self._count = self._variable(0)
-        self._least: Value = self._emitter.number(0)
-        self._most: Value = self._emitter.number(MAX_ELEMENTS)
+        array = self._emitter.alloca(llvm.array(I64, MAX_ELEMENTS))
+        self._ranks = self._builder.gep(array, [zero, zero])
+        self._count = self._new_variable(0)
+        self._min_size: Value = self._emitter.constant(0)
+        self._max_size: Value = self._emitter.constant(MAX_ELEMENTS)
 
-    def _variable(self, value: int) -> Value:
-        variable = self._emitter.variable(I64)
-        self._builder.store(self._emitter.number(value), variable)
+    def _new_variable(self, value: int) -> Value:
+        variable = self._emitter.alloca(I64)
+        self._builder.store(self._emitter.constant(value), variable)
         return variable
 
     def add(self, element_rank: Value) -> None:
         """Append a new element, by rank; bail out beyond `MAX_ELEMENTS`."""
         count = self._builder.load(self._count)
-        self._emitter.slow_unless(
-            self._builder.icmp_unsigned("<", count, self._emitter.number(MAX_ELEMENTS))
+        self._emitter.bail_out_unless(
+            self._builder.icmp_unsigned("<", count, self._emitter.constant(MAX_ELEMENTS))
         )
-        self._builder.store(element_rank, self._builder.gep(self._numbers, [count]))
-        self._builder.store(self._builder.add(count, self._emitter.number(1)), self._count)
+        self._builder.store(element_rank, self._builder.gep(self._ranks, [count]))
+        self._builder.store(self._builder.add(count, self._emitter.constant(1)), self._count)
 
-    def bound(self, min_size: Value, max_size: Value | None) -> None:
+    def restrict_size(self, min_size: Value, max_size: Value | None) -> None:
         """Keep only the subsets with `min_size` to `max_size` members."""
-        self._least = min_size
-        self._most = self._most if max_size is None else max_size
+        self._min_size = min_size
+        self._max_size = self._max_size if max_size is None else max_size
 
-    def total(self) -> Value:
-        total = self._variable(0)
+    def subset_count(self) -> Value:
+        total = self._new_variable(0)
 
         def add(_: Value, binomial: Value, in_bounds: Value) -> None:
-            increment = self._builder.select(in_bounds, binomial, self._emitter.number(0))
+            increment = self._builder.select(in_bounds, binomial, self._emitter.constant(0))
             self._builder.store(self._builder.add(self._builder.load(total), increment), total)
 
-        self._each_size(add)
+        self._for_each_size(add)
         return self._builder.load(total)
 
-    def at(self, index: Value) -> TypedValue:
+    def subset_at(self, index: Value) -> TypedValue:
         """Emit the subset at `index`, which must be below `subset_count()`."""
-        builder, constant = self._builder, self._emitter.number
-        rest, members_left, binomial = self._variable(0), self._variable(0), self._variable(1)
+        builder, constant = self._builder, self._emitter.constant
+        rest, members_left, binomial = (
+            self._new_variable(0),
+            self._new_variable(0),
+            self._new_variable(1),
+        )
         builder.store(index, rest)
-        is_found = self._emitter.variable(I1)
+        is_found = self._emitter.alloca(I1)
         builder.store(self._emitter.false(), is_found)
 
         def find_size(size: Value, of_size: Value, in_bounds: Value) -> None:
@@ -90,7 +94,7 @@ class SubsetUnranker:
             builder.store(builder.select(is_past, builder.sub(offset, of_size), offset), rest)
             builder.store(builder.or_(builder.load(is_found), is_match), is_found)
 
-        self._each_size(find_size)
+        self._for_each_size(find_size)
         chosen = zeroed_variable(self._emitter, self._type)
         count = builder.load(self._count)
 
@@ -105,31 +109,31 @@ class SubsetUnranker:
             without = builder.sub(candidates, with_it)
             builder.store(builder.select(is_in, offset, builder.sub(offset, with_it)), rest)
             builder.store(builder.select(is_in, with_it, without), binomial)
-            with self._emitter.where(is_in):
+            with self._emitter.if_then(is_in):
                 builder.store(builder.sub(wanted, constant(1)), members_left)
-                member = builder.load(builder.gep(self._numbers, [position]))
-                store(
+                member = builder.load(builder.gep(self._ranks, [position]))
+                store_variable(
                     self._emitter,
-                    with_bit(self._emitter, load(self._emitter, chosen), member),
+                    with_bit(self._emitter, load_variable(self._emitter, chosen), member),
                     chosen,
                 )
 
-        self._emitter.count_up(count, decide_element)
-        return load(self._emitter, chosen)
+        self._emitter.for_range(count, decide_element)
+        return load_variable(self._emitter, chosen)
 
-    def _each_size(self, body: _SizeCallback) -> None:
-        builder, constant = self._builder, self._emitter.number
-        binomial, count = self._variable(1), builder.load(self._count)
+    def _for_each_size(self, body: _SizeCallback) -> None:
+        builder, constant = self._builder, self._emitter.constant
+        binomial, count = self._new_variable(1), builder.load(self._count)
 
         def visit_size(size: Value) -> None:
             current, next_size = builder.load(binomial), builder.add(size, constant(1))
             in_bounds = builder.and_(
-                builder.icmp_signed("<=", self._least, size),
-                builder.icmp_signed("<=", size, self._most),
+                builder.icmp_signed("<=", self._min_size, size),
+                builder.icmp_signed("<=", size, self._max_size),
             )
             body(size, current, in_bounds)
             builder.store(
                 builder.udiv(builder.mul(current, builder.sub(count, size)), next_size), binomial
             )
 
-        self._emitter.count_up(builder.add(count, constant(1)), visit_size)
+        self._emitter.for_range(builder.add(count, constant(1)), visit_size)

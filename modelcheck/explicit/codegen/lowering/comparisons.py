@@ -24,19 +24,19 @@ from modelcheck.ir.types import (
 )
 
 
-def compare(
+def emit_comparison(
     emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
 ) -> Value:
     match relation:
         case Relation.EQ:
-            return equal(emitter, left, right)
+            return emit_equal(emitter, left, right)
         case Relation.NE:
-            return emitter.builder.not_(equal(emitter, left, right))
+            return emitter.builder.not_(emit_equal(emitter, left, right))
         case _ if isinstance(left.type, SetType):
-            return _inclusion(emitter, relation, left, right)
+            return _emit_set_inclusion(emitter, relation, left, right)
         case Relation.GT | Relation.GE:
             mirrored = Relation.LT if relation is Relation.GT else Relation.LE
-            return compare(emitter, mirrored, right, left)
+            return emit_comparison(emitter, mirrored, right, left)
         case _:
             less, same = _less_and_equal(emitter, left, right)
             if relation is Relation.LT:
@@ -44,7 +44,7 @@ def compare(
             return emitter.builder.or_(less, same)
 
 
-def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
+def emit_equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
     """Emit structural equality of two values, whose types may have different bounds."""
     builder = emitter.builder
     match left.type, right.type:
@@ -64,7 +64,7 @@ def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Valu
                 return emitter.false()
             same = emitter.true()
             for a, b in zip(left.parts, right.parts, strict=True):
-                same = builder.and_(same, equal(emitter, a, b))
+                same = builder.and_(same, emit_equal(emitter, a, b))
             return same
         case UnionType(), _:
             return _equal_union(emitter, left, right)
@@ -81,16 +81,16 @@ def equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Valu
 def _equal_union(emitter: FunctionEmitter, union: TypedValue, other: TypedValue) -> Value:
     builder = emitter.builder
     tag, *members = union.parts
-    result = emitter.variable(I1)
+    result = emitter.alloca(I1)
     builder.store(emitter.false(), result)
     for index, member in enumerate(members):
-        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
-        with emitter.where(is_active):
-            builder.store(equal(emitter, member, other), result)
+        is_active = builder.icmp_unsigned("==", tag, emitter.constant(index))
+        with emitter.if_then(is_active):
+            builder.store(emit_equal(emitter, member, other), result)
     return builder.load(result)
 
 
-def _inclusion(
+def _emit_set_inclusion(
     emitter: FunctionEmitter, relation: Relation, left: TypedValue, right: TypedValue
 ) -> Value:
     builder = emitter.builder
@@ -135,25 +135,25 @@ def _compare_lexicographic(
     emitter: FunctionEmitter, left: TypedValue, right: TypedValue
 ) -> tuple[Value, Value]:
     builder = emitter.builder
-    less, decided = emitter.variable(I1), emitter.variable(I1)
+    less, decided = emitter.alloca(I1), emitter.alloca(I1)
     builder.store(emitter.false(), decided)
     shorter = builder.icmp_unsigned("<", left.parts[0], right.parts[0])
     builder.store(shorter, less)
     common = builder.select(shorter, left.parts[0], right.parts[0])
 
-    end = emitter.block("decided")
+    end = emitter.new_block("decided")
 
     def compare_at(index: Value) -> None:
         less_here, same_here = _less_and_equal(
             emitter, element_at(emitter, left, index), element_at(emitter, right, index)
         )
-        with emitter.where(builder.not_(same_here)):
+        with emitter.if_then(builder.not_(same_here)):
             builder.store(less_here, less)
             builder.store(emitter.true(), decided)
-            emitter.leave(end)
+            emitter.jump(end)
 
-    emitter.count_up(common, compare_at)
-    emitter.go_on_in(end)
+    emitter.for_range(common, compare_at)
+    emitter.continue_in(end)
     same_length = builder.icmp_unsigned("==", left.parts[0], right.parts[0])
     undecided = builder.not_(builder.load(decided))
     return builder.load(less), builder.and_(undecided, same_length)

@@ -8,11 +8,16 @@ from functools import partial
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.loops import LoopBody, each_element, for_each, generate
+from modelcheck.explicit.codegen.lowering.loops import (
+    LoopBody,
+    emit_generators,
+    for_each,
+    for_each_element,
+)
 from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, storage_type
 from modelcheck.explicit.codegen.values.containers import (
-    appended,
     bag_count,
+    list_append,
     map_insert,
     set_insert,
     with_count,
@@ -22,8 +27,8 @@ from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
     checked_cardinality,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.explicit.codegen.values.sorted_array import SortedArray
@@ -36,17 +41,17 @@ def build_set(
     context: LoweringContext, expr: Expr, scope: Scope, fill: Callable[[LoopBody], None]
 ) -> TypedValue:
     """Emit a set of the elements that `fill` passes to its callback."""
-    return _made(context, expr, scope, partial(set_insert, context.emitter), fill)
+    return _build_collection(context, expr, scope, partial(set_insert, context.emitter), fill)
 
 
 def build_list(
     context: LoweringContext, expr: Expr, scope: Scope, fill: Callable[[LoopBody], None]
 ) -> TypedValue:
     """Emit a list of the elements that `fill` passes to its callback."""
-    return _made(context, expr, scope, partial(appended, context.emitter), fill)
+    return _build_collection(context, expr, scope, partial(list_append, context.emitter), fill)
 
 
-def _made(
+def _build_collection(
     context: LoweringContext,
     expr: Expr,
     scope: Scope,
@@ -59,10 +64,12 @@ def _made(
     element = elements(type_)
 
     def add_element(item: TypedValue) -> None:
-        store(emitter, add(load(emitter, result), convert(emitter, item, element)), result)
+        store_variable(
+            emitter, add(load_variable(emitter, result), convert(emitter, item, element)), result
+        )
 
     fill(add_element)
-    return load(emitter, result)
+    return load_variable(emitter, result)
 
 
 def build_map(
@@ -76,17 +83,19 @@ def build_map(
     result = zeroed_variable(emitter, type_)
 
     def put(key: Expr, value: Expr, inner: Scope) -> None:
-        name = convert(emitter, context.value(key, inner), type_.key)
-        item = convert(emitter, context.value(value, inner), type_.value)
-        store(emitter, map_insert(emitter, load(emitter, result), name, item), result)
+        name = convert(emitter, context.emit_value(key, inner), type_.key)
+        item = convert(emitter, context.emit_value(value, inner), type_.value)
+        store_variable(
+            emitter, map_insert(emitter, load_variable(emitter, result), name, item), result
+        )
 
     match expr:
         case MapLiteral(items=items):
             for key, value in items:
                 put(key, value, scope)
         case MapComprehension(key=key, value=value, generators=generators):
-            generate(context, generators, scope, lambda inner: put(key, value, inner))
-    return load(emitter, result)
+            emit_generators(context, generators, scope, lambda inner: put(key, value, inner))
+    return load_variable(emitter, result)
 
 
 def convert_collection(context: LoweringContext, expr: Convert, scope: Scope) -> TypedValue:
@@ -106,17 +115,17 @@ def convert_collection(context: LoweringContext, expr: Convert, scope: Scope) ->
 
             def increment(bag: TypedValue, element: TypedValue) -> TypedValue:
                 ordinal = rank(emitter, element)
-                count = emitter.builder.add(bag_count(emitter, bag, ordinal), emitter.number(1))
+                count = emitter.builder.add(bag_count(emitter, bag, ordinal), emitter.constant(1))
                 return with_count(emitter, bag, ordinal, count)
 
-            return _made(
+            return _build_collection(
                 context, expr, scope, increment, lambda add: for_each(context, operand, scope, add)
             )
         case _:
-            return context.value(operand, scope)
+            return context.emit_value(operand, scope)
 
 
-def sorted_list(context: LoweringContext, expr: Sorted, scope: Scope) -> TypedValue:
+def emit_sorted(context: LoweringContext, expr: Sorted, scope: Scope) -> TypedValue:
     """Emit `sorted`, ordering elements by rank, which agrees with the order of values.
 
     Uses counting sort for small element types, and insertion sort otherwise.
@@ -127,56 +136,62 @@ def sorted_list(context: LoweringContext, expr: Sorted, scope: Scope) -> TypedVa
         raise Unsupported(type_)
     is_large = expr.type.is_set or has_large_domain(type_.element)
     if type_.max_length is not None and is_large:
-        return _insertion_sorted(context, expr, type_, type_.max_length, scope)
+        return _emit_insertion_sort(context, expr, type_, type_.max_length, scope)
     counts = BagType(type_.element, type_.max_length)
     bag = zeroed_variable(emitter, counts)
 
     def tally(item: TypedValue) -> None:
         ordinal = rank(emitter, convert(emitter, item, type_.element))
-        current = load(emitter, bag)
-        incremented = emitter.builder.add(bag_count(emitter, current, ordinal), emitter.number(1))
-        store(emitter, with_count(emitter, current, ordinal, incremented), bag)
+        current = load_variable(emitter, bag)
+        incremented = emitter.builder.add(bag_count(emitter, current, ordinal), emitter.constant(1))
+        store_variable(emitter, with_count(emitter, current, ordinal, incremented), bag)
 
     for_each(context, expr.operand, scope, tally)
     result = zeroed_variable(emitter, type_)
-    last = emitter.number(checked_cardinality(type_.element) - 1)
+    last = emitter.constant(checked_cardinality(type_.element) - 1)
 
     def append_copies(ordinal: Value) -> None:
         element_rank = emitter.builder.sub(last, ordinal) if expr.descending else ordinal
         element = unrank(emitter, element_rank, type_.element)
-        emitter.count_up(
-            bag_count(emitter, load(emitter, bag), element_rank),
-            lambda _: store(emitter, appended(emitter, load(emitter, result), element), result),
+        emitter.for_range(
+            bag_count(emitter, load_variable(emitter, bag), element_rank),
+            lambda _: store_variable(
+                emitter, list_append(emitter, load_variable(emitter, result), element), result
+            ),
         )
 
-    emitter.count_up(emitter.number(checked_cardinality(type_.element)), append_copies)
-    return load(emitter, result)
+    emitter.for_range(emitter.constant(checked_cardinality(type_.element)), append_copies)
+    return load_variable(emitter, result)
 
 
-def _insertion_sorted(
+def _emit_insertion_sort(
     context: LoweringContext, expr: Sorted, type_: ListType, capacity: int, scope: Scope
 ) -> TypedValue:
     emitter = context.emitter
     ranks, is_set = SortedArray(emitter, capacity), expr.type.is_set
 
     def add(item: TypedValue) -> None:
-        ranks.add(rank(emitter, convert(emitter, item, type_.element)), again=not is_set)
+        ranks.insert(
+            rank(emitter, convert(emitter, item, type_.element)), allow_duplicates=not is_set
+        )
 
     for_each(context, expr.operand, scope, add)
     result = zeroed_variable(emitter, type_)
 
     def append(ordinal: Value) -> None:
         element = unrank(emitter, ordinal, type_.element)
-        store(emitter, appended(emitter, load(emitter, result), element), result)
+        store_variable(
+            emitter, list_append(emitter, load_variable(emitter, result), element), result
+        )
 
-    ranks.each(append, descending=expr.descending)
-    return load(emitter, result)
+    ranks.for_each(append, descending=expr.descending)
+    return load_variable(emitter, result)
 
 
 def concat_lists(context: LoweringContext, expr: Concat, scope: Scope) -> TypedValue:
 
     def fill(add: LoopBody) -> None:
-        for operand_value in [context.value(part, scope) for part in (expr.left, expr.right)]:
-            each_element(context.emitter, operand_value, add)
+        for operand_value in [context.emit_value(part, scope) for part in (expr.left, expr.right)]:
+            for_each_element(context.emitter, operand_value, add)
 
     return build_list(context, expr, scope, fill)

@@ -27,7 +27,7 @@ class Scope:
     locals: Mapping[str, TypedValue] = field(default_factory=dict[str, TypedValue])
     bound: Mapping[str, TypedValue] = field(default_factory=dict[str, TypedValue])
     returned: TypedValue | None = None
-    leave: Block = None
+    return_block: Block = None
     loop: tuple[Block, Block] | None = None
 
     def types(self) -> dict[str, Type]:
@@ -61,16 +61,18 @@ class LoweringContext:
     evaluate: ExprEmitter
     choices: Value = None
     is_thorough: bool = False
-    ask: Callable[[LoweringContext, Happened | Possible, Scope], Value] | None = None
+    emit_action_predicate: Callable[[LoweringContext, Happened | Possible, Scope], Value] | None = (
+        None
+    )
 
-    def value(self, expr: Expr, scope: Scope) -> TypedValue:
+    def emit_value(self, expr: Expr, scope: Scope) -> TypedValue:
         """Emit an expression. Raises `Unsupported` if it cannot be compiled."""
         try:
             return self.evaluate(self, expr, scope)
         except Unsupported as unsupported:
-            unsupported.at(expr.span)
+            unsupported.set_span(expr.span)
             raise
 
-    def truth(self, expr: Expr, scope: Scope) -> Value:
+    def emit_condition(self, expr: Expr, scope: Scope) -> Value:
         """Emit a condition as an `i1`."""
-        return self.value(expr, scope).only
+        return self.emit_value(expr, scope).only

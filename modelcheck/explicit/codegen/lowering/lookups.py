@@ -7,20 +7,20 @@ from modelcheck.explicit.abi.ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.type_bounds import join_types
 from modelcheck.explicit.codegen.values.bit_fields import has_bit
-from modelcheck.explicit.codegen.values.containers import item_at
+from modelcheck.explicit.codegen.values.containers import map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank
 from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.ir.type_relations.bounds import same_erased_type
 from modelcheck.ir.types import MapType, RecordType, Type, UnionType
 
 
-def attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> TypedValue:
+def emit_attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> TypedValue:
     """Emit a field read of a record or of a union of records."""
     if isinstance(operand.type, RecordType):
         names = [each for each, _ in operand.type.fields]
@@ -33,20 +33,24 @@ def attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> Typed
     if not with_field:
         raise Unsupported(name)
     if len(with_field) == 1:
-        return attribute(emitter, with_field[0], name)
-    parts = [attribute(emitter, part, name) for part in with_field]
+        return emit_attribute(emitter, with_field[0], name)
+    parts = [emit_attribute(emitter, part, name) for part in with_field]
     type_ = join_types([part.type for part in parts])
     result = zeroed_variable(emitter, type_)
     for index, member in enumerate(operand.parts[1:]):
         if member not in with_field:
             continue
-        is_active = emitter.builder.icmp_unsigned("==", operand.parts[0], emitter.number(index))
-        with emitter.where(is_active):
-            store(emitter, convert(emitter, attribute(emitter, member, name), type_), result)
-    return load(emitter, result)
+        is_active = emitter.builder.icmp_unsigned("==", operand.parts[0], emitter.constant(index))
+        with emitter.if_then(is_active):
+            store_variable(
+                emitter, convert(emitter, emit_attribute(emitter, member, name), type_), result
+            )
+    return load_variable(emitter, result)
 
 
-def is_instance(emitter: FunctionEmitter, operand: TypedValue, options: tuple[Type, ...]) -> Value:
+def emit_isinstance(
+    emitter: FunctionEmitter, operand: TypedValue, options: tuple[Type, ...]
+) -> Value:
     """Emit `isinstance`, ignoring the bounds of the types."""
 
     def matches(type_: Type) -> bool:
@@ -57,7 +61,7 @@ def is_instance(emitter: FunctionEmitter, operand: TypedValue, options: tuple[Ty
     result = emitter.false()
     for index, option in enumerate(union_members_in_order(operand.type)):
         if matches(option):
-            tag = emitter.number(index)
+            tag = emitter.constant(index)
             is_active = emitter.builder.icmp_unsigned("==", operand.parts[0], tag)
             result = emitter.builder.or_(result, is_active)
     return result
@@ -72,19 +76,19 @@ def find_key(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> tu
     return emitter.builder.and_(fits, has_bit(emitter, table.parts[0], key_rank)), key_rank
 
 
-def lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
+def emit_map_lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
     """Emit `table[key]`; bail out if the key is missing."""
     is_present, key_rank = find_key(emitter, table, key)
-    emitter.slow_unless(is_present)
-    return item_at(emitter, table, key_rank)
+    emitter.bail_out_unless(is_present)
+    return map_value_at(emitter, table, key_rank)
 
 
 def normalise_index(emitter: FunctionEmitter, items: TypedValue, index: Value) -> Value:
     """Resolve a negative list index; bail out if it is out of range."""
     builder = emitter.builder
     length = items.parts[0]
-    negative = builder.icmp_signed("<", index, emitter.number(0))
+    negative = builder.icmp_signed("<", index, emitter.constant(0))
     from_end = builder.add(index, length)
     absolute = builder.select(negative, from_end, index)
-    emitter.slow_unless(builder.icmp_unsigned("<", absolute, length))
+    emitter.bail_out_unless(builder.icmp_unsigned("<", absolute, length))
     return absolute

@@ -11,12 +11,12 @@ from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
 from modelcheck.explicit.codegen.lowering.arithmetic import cannot_overflow, checked_arith
 from modelcheck.explicit.codegen.lowering.combinations import SubsetUnranker
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.type_bounds import known_type
+from modelcheck.explicit.codegen.lowering.type_bounds import inferred_type
 from modelcheck.explicit.codegen.values.bit_fields import has_bit
 from modelcheck.explicit.codegen.values.containers import (
     element_at,
     for_each_set_bit,
-    item_at,
+    map_value_at,
     membership_mask,
     with_bit,
 )
@@ -25,8 +25,8 @@ from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
     checked_cardinality,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.ir.expr import (
@@ -64,40 +64,44 @@ def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopB
     emitter = context.emitter
     match iterable:
         case Domain(of=of):
-            size = emitter.number(checked_cardinality(of))
-            emitter.count_up(size, lambda n: body(unrank(emitter, n, of)))
+            size = emitter.constant(checked_cardinality(of))
+            emitter.for_range(size, lambda n: body(unrank(emitter, n, of)))
         case Range(start=start, stop=stop, step=step):
-            _each_of_range(context, iterable, (start, stop, step), scope, body)
+            _for_each_in_range(context, iterable, (start, stop, step), scope, body)
         case Keys(operand=operand):
-            _each_key(emitter, context.value(operand, scope), lambda key, _: body(key))
+            _for_each_map_item(
+                emitter, context.emit_value(operand, scope), lambda key, _: body(key)
+            )
         case MapValues(operand=operand):
-            _each_key(emitter, context.value(operand, scope), lambda _, item: body(item))
+            _for_each_map_item(
+                emitter, context.emit_value(operand, scope), lambda _, item: body(item)
+            )
         case Items(operand=operand):
 
             def pair(key: TypedValue, item: TypedValue) -> None:
                 body(TypedValue(TupleType((key.type, item.type)), (key, item)))
 
-            _each_key(emitter, context.value(operand, scope), pair)
+            _for_each_map_item(emitter, context.emit_value(operand, scope), pair)
         case ListComprehension(element=element, generators=generators, type=IterableType()):
-            each_value(context, generators, element, scope, body)
+            for_each_generated_value(context, generators, element, scope, body)
         case Reversed(operand=operand):
-            items = context.value(operand, scope)
+            items = context.emit_value(operand, scope)
             if not isinstance(items.type, ListType):
                 raise Unsupported(iterable)
             if isinstance(items.type.element, NeverType):
                 return
-            last = emitter.builder.sub(items.parts[0], emitter.number(1))
-            emitter.count_up(
+            last = emitter.builder.sub(items.parts[0], emitter.constant(1))
+            emitter.for_range(
                 items.parts[0],
                 lambda n: body(element_at(emitter, items, emitter.builder.sub(last, n))),
             )
         case Subsets():
-            _each_subset(context, iterable, scope, body)
+            _for_each_subset(context, iterable, scope, body)
         case _:
-            each_element(emitter, context.value(iterable, scope), body)
+            for_each_element(emitter, context.emit_value(iterable, scope), body)
 
 
-def each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody) -> None:
+def for_each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody) -> None:
     """Emit a loop over the elements of a set, list or bag, or the keys of a map."""
     match value.type:
         case (
@@ -113,14 +117,14 @@ def each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody) ->
                 lambda n: body(unrank(emitter, n, element)),
             )
         case ListType():
-            emitter.count_up(value.parts[0], lambda n: body(element_at(emitter, value, n)))
+            emitter.for_range(value.parts[0], lambda n: body(element_at(emitter, value, n)))
         case MapType():
-            _each_key(emitter, value, lambda key, _: body(key))
+            _for_each_map_item(emitter, value, lambda key, _: body(key))
         case _:
             raise Unsupported(value.type)
 
 
-def _each_key(
+def _for_each_map_item(
     emitter: FunctionEmitter, table: TypedValue, body: Callable[[TypedValue, TypedValue], None]
 ) -> None:
     if not isinstance(table.type, MapType):
@@ -131,11 +135,11 @@ def _each_key(
     for_each_set_bit(
         emitter,
         table.parts[0],
-        lambda n: body(unrank(emitter, n, key_type), item_at(emitter, table, n)),
+        lambda n: body(unrank(emitter, n, key_type), map_value_at(emitter, table, n)),
     )
 
 
-def _each_of_range(
+def _for_each_in_range(
     context: LoweringContext,
     expr: Expr,
     parts: tuple[Expr, Expr, Expr],
@@ -144,10 +148,10 @@ def _each_of_range(
 ) -> None:
     emitter = context.emitter
     builder = emitter.builder
-    first, last, increment = (context.value(part, scope) for part in parts)
+    first, last, increment = (context.emit_value(part, scope) for part in parts)
     start, stop, step = first.only, last.only, increment.only
-    zero, one = emitter.number(0), emitter.number(1)
-    emitter.slow_unless(builder.icmp_signed("!=", step, zero))
+    zero, one = emitter.constant(0), emitter.constant(1)
+    emitter.bail_out_unless(builder.icmp_signed("!=", step, zero))
     up = builder.icmp_signed(">", step, zero)
     distance = builder.select(
         up,
@@ -162,42 +166,42 @@ def _each_of_range(
     rounded = checked_arith(emitter, "sadd", distance, rounding, type_, type_)
     is_nonempty = builder.icmp_signed(">", distance, zero)
     count = builder.select(is_nonempty, builder.sdiv(rounded, stride), zero)
-    type_ = elements(known_type(expr, scope))
-    emitter.count_up(
+    type_ = elements(inferred_type(expr, scope))
+    emitter.for_range(
         count, lambda n: body(TypedValue(type_, (builder.add(start, builder.mul(n, step)),)))
     )
 
 
-def _each_subset(context: LoweringContext, expr: Subsets, scope: Scope, body: LoopBody) -> None:
+def _for_each_subset(context: LoweringContext, expr: Subsets, scope: Scope, body: LoopBody) -> None:
     emitter = context.emitter
-    subsets = subsets_of(context, expr, scope, is_canonical=False)
-    emitter.count_up(subsets.total(), lambda index: body(subsets.at(index)))
+    subsets = build_subset_unranker(context, expr, scope, is_canonical=False)
+    emitter.for_range(subsets.subset_count(), lambda index: body(subsets.subset_at(index)))
 
 
-def subsets_of(
+def build_subset_unranker(
     context: LoweringContext, expr: Subsets, scope: Scope, *, is_canonical: bool
 ) -> SubsetUnranker:
     """Return an unranker over the operand's elements, in iteration or canonical order."""
     emitter = context.emitter
-    element = elements(known_type(expr.operand, scope))
+    element = elements(inferred_type(expr.operand, scope))
     type_ = SetType(element, frozen=True)
     seen = zeroed_variable(emitter, type_)
     subsets = SubsetUnranker(emitter, type_)
 
     def add(item: TypedValue) -> None:
         element_rank = rank(emitter, convert(emitter, item, element))
-        before = load(emitter, seen)
+        before = load_variable(emitter, seen)
         if not is_canonical:
-            with emitter.where(emitter.builder.not_(has_bit(emitter, before.only, element_rank))):
+            with emitter.if_then(emitter.builder.not_(has_bit(emitter, before.only, element_rank))):
                 subsets.add(element_rank)
-        store(emitter, with_bit(emitter, before, element_rank), seen)
+        store_variable(emitter, with_bit(emitter, before, element_rank), seen)
 
     for_each(context, expr.operand, scope, add)
     if is_canonical:
-        for_each_set_bit(emitter, load(emitter, seen).only, subsets.add)
-    min_size = context.value(expr.minimum, scope).only
-    max_size = None if expr.maximum is None else context.value(expr.maximum, scope).only
-    subsets.bound(min_size, max_size)
+        for_each_set_bit(emitter, load_variable(emitter, seen).only, subsets.add)
+    min_size = context.emit_value(expr.minimum, scope).only
+    max_size = None if expr.maximum is None else context.emit_value(expr.maximum, scope).only
+    subsets.restrict_size(min_size, max_size)
     return subsets
 
 
@@ -212,7 +216,7 @@ def destructure(
     return dict(zip(targets, element.parts, strict=True))
 
 
-def generate(
+def emit_generators(
     context: LoweringContext,
     generators: tuple[Generator, ...],
     scope: Scope,
@@ -226,12 +230,12 @@ def generate(
 
     def iteration(element: TypedValue) -> None:
         names = destructure(first.targets, element, unpack=first.unpack)
-        _where_all(context, first.conditions, scope.binding(names), tuple(rest), inner)
+        _emit_filters(context, first.conditions, scope.binding(names), tuple(rest), inner)
 
     loop_without_early_exit(context, first.iterable, scope, iteration)
 
 
-def _where_all(
+def _emit_filters(
     context: LoweringContext,
     conditions: tuple[Expr, ...],
     scope: Scope,
@@ -239,10 +243,10 @@ def _where_all(
     inner: Callable[[Scope], None],
 ) -> None:
     if not conditions:
-        generate(context, rest, scope, inner)
+        emit_generators(context, rest, scope, inner)
         return
-    with context.emitter.where(context.truth(conditions[0], scope)):
-        _where_all(context, conditions[1:], scope, rest, inner)
+    with context.emitter.if_then(context.emit_condition(conditions[0], scope)):
+        _emit_filters(context, conditions[1:], scope, rest, inner)
 
 
 def loop_without_early_exit(
@@ -259,18 +263,18 @@ def loop_without_early_exit(
     if not context.is_thorough or context.choices is None or has_defined_order(iterable):
         for_each(context, iterable, scope, body)
         return
-    is_disabled = emitter.variable(I1)
+    is_disabled = emitter.alloca(I1)
     builder.store(emitter.false(), is_disabled)
 
     def iteration(element: TypedValue) -> None:
-        outer, next_iteration = emitter.disabled, emitter.block("continue")
-        emitter.disabled = emitter.block("disables")
+        outer, next_iteration = emitter.disabled, emitter.new_block("continue")
+        emitter.disabled = emitter.new_block("disables")
         body(element)
         disables = llvm.IRBuilder(emitter.disabled)
         disables.store(emitter.true(), is_disabled)
         disables.branch(next_iteration)
         emitter.disabled = outer
-        emitter.go_on_in(next_iteration)
+        emitter.continue_in(next_iteration)
 
     for_each(context, iterable, scope, iteration)
     emitter.disable_unless(builder.not_(builder.load(is_disabled)))
@@ -287,12 +291,12 @@ def short_circuit_loop(
     emitter = context.emitter
     outer = emitter.disabled
     if context.is_thorough and not in_order:
-        emitter.disabled = emitter.slow
+        emitter.disabled = emitter.bailout
     emit_loop()
     emitter.disabled = outer
 
 
-def each_value(
+def for_each_generated_value(
     context: LoweringContext,
     generators: tuple[Generator, ...],
     element: Expr,
@@ -300,7 +304,9 @@ def each_value(
     body: LoopBody,
 ) -> None:
     """Emit a loop over the values that a generator expression yields."""
-    generate(context, generators, scope, lambda inner: body(context.value(element, inner)))
+    emit_generators(
+        context, generators, scope, lambda inner: body(context.emit_value(element, inner))
+    )
 
 
 def for_each_literal_item(
@@ -308,4 +314,4 @@ def for_each_literal_item(
 ) -> None:
     """Emit `body` once for each item of a collection literal."""
     for item in items:
-        body(context.value(item, scope))
+        body(context.emit_value(item, scope))

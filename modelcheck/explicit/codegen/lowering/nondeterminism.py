@@ -6,16 +6,16 @@ from typing import Final
 
 from modelcheck.explicit.abi.choice_vector import (
     CHOICE_COUNT,
-    COUNTS,
     MAX_CHOICES,
+    OPTION_COUNTS_OFFSET,
     PREFIX_LENGTH,
     SELECTED_OFFSET,
 )
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.loops import for_each, subsets_of
-from modelcheck.explicit.codegen.lowering.type_bounds import known_type
+from modelcheck.explicit.codegen.lowering.loops import build_subset_unranker, for_each
+from modelcheck.explicit.codegen.lowering.type_bounds import inferred_type
 from modelcheck.explicit.codegen.values.bit_fields import popcount
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit, set_insert
 from modelcheck.explicit.codegen.values.conversions import convert
@@ -23,8 +23,8 @@ from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.representation import (
     MAX_COLLECTION_BITS,
     TypedValue,
-    load,
-    store,
+    load_variable,
+    store_variable,
     zeroed_variable,
 )
 from modelcheck.explicit.codegen.values.sorted_array import SortedArray
@@ -45,11 +45,11 @@ def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedVa
     """Emit the option that the choice vector selects. Options are distinct, in canonical order."""
     emitter = context.emitter
     if isinstance(options, Subsets):
-        return _one_subset(context, options, scope)
-    numbers = _numbers(options)
+        return _choose_subset(context, options, scope)
+    numbers = _integer_literals(options)
     if numbers and numbers[-1] - numbers[0] <= _MAX_TABLE_SPAN:
         return _choose_constant(context, numbers)
-    element = elements(known_type(options, scope))
+    element = elements(inferred_type(options, scope))
     if cardinality(element) > MAX_COLLECTION_BITS:
         return _choose_from_sorted_array(context, options, element, scope)
     type_ = SetType(element, frozen=True)
@@ -57,11 +57,13 @@ def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedVa
 
     def add(item: TypedValue) -> None:
         member = convert(emitter, item, element)
-        store(emitter, set_insert(emitter, load(emitter, distinct), member), distinct)
+        store_variable(
+            emitter, set_insert(emitter, load_variable(emitter, distinct), member), distinct
+        )
 
     for_each(context, options, scope, add)
-    mask = load(emitter, distinct).only
-    chosen = _choose(context, popcount(emitter, mask))
+    mask = load_variable(emitter, distinct).only
+    chosen = _emit_next_choice(context, popcount(emitter, mask))
     return unrank(emitter, _select_set_bit(emitter, mask, chosen), element)
 
 
@@ -74,12 +76,12 @@ def _choose_from_sorted_array(
         context,
         options,
         scope,
-        lambda item: ranks.add(rank(emitter, convert(emitter, item, element))),
+        lambda item: ranks.insert(rank(emitter, convert(emitter, item, element))),
     )
-    return unrank(emitter, ranks.at(_choose(context, ranks.count())), element)
+    return unrank(emitter, ranks.element_at(_emit_next_choice(context, ranks.length())), element)
 
 
-def _numbers(options: Expr) -> tuple[int, ...]:
+def _integer_literals(options: Expr) -> tuple[int, ...]:
     """Return the sorted distinct options if all are integer literals, else `()`."""
     if not isinstance(options, SetLiteral | ListLiteral):
         return ()
@@ -92,38 +94,38 @@ def _numbers(options: Expr) -> tuple[int, ...]:
 def _choose_constant(context: LoweringContext, constants: tuple[int, ...]) -> TypedValue:
     """Choose among integer constants, which may be far apart, with a lookup table."""
     emitter, minimum = context.emitter, constants[0]
-    chosen = _choose(context, emitter.number(len(constants)))
+    chosen = _emit_next_choice(context, emitter.constant(len(constants)))
     name = f"one of {', '.join(map(str, constants))}"
-    offset = emitter.looked_up(name, [each - minimum for each in constants], chosen)
+    offset = emitter.table_lookup(name, [each - minimum for each in constants], chosen)
     return unrank(emitter, offset, IntType(minimum, constants[-1]))
 
 
-def _one_subset(context: LoweringContext, expr: Subsets, scope: Scope) -> TypedValue:
-    subsets = subsets_of(context, expr, scope, is_canonical=True)
-    return subsets.at(_choose(context, subsets.total()))
+def _choose_subset(context: LoweringContext, expr: Subsets, scope: Scope) -> TypedValue:
+    subsets = build_subset_unranker(context, expr, scope, is_canonical=True)
+    return subsets.subset_at(_emit_next_choice(context, subsets.subset_count()))
 
 
 def _select_set_bit(emitter: FunctionEmitter, mask: Value, position: Value) -> Value:
     """Return the index of the set bit that has `position` set bits below it."""
     builder = emitter.builder
-    result, remaining = emitter.variable(I64), emitter.variable(I64)
-    builder.store(emitter.number(0), result)
+    result, remaining = emitter.alloca(I64), emitter.alloca(I64)
+    builder.store(emitter.constant(0), result)
     builder.store(position, remaining)
-    done = emitter.block("found")
+    done = emitter.new_block("found")
 
     def visit_bit(bit: Value) -> None:
         current = builder.load(remaining)
-        with emitter.where(builder.icmp_unsigned("==", current, emitter.number(0))):
+        with emitter.if_then(builder.icmp_unsigned("==", current, emitter.constant(0))):
             builder.store(bit, result)
-            emitter.leave(done)
-        builder.store(builder.sub(current, emitter.number(1)), remaining)
+            emitter.jump(done)
+        builder.store(builder.sub(current, emitter.constant(1)), remaining)
 
     for_each_set_bit(emitter, mask, visit_bit)
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
     return builder.load(result)
 
 
-def _choose(context: LoweringContext, count: Value) -> Value:
+def _emit_next_choice(context: LoweringContext, count: Value) -> Value:
     """Emit the next choice among `count` options, and return the selected index.
 
     See `abi.choice_vector` for the layout.
@@ -132,22 +134,25 @@ def _choose(context: LoweringContext, count: Value) -> Value:
     builder = emitter.builder
     if context.choices is None:
         raise Unsupported(count)
-    has_options = builder.icmp_unsigned(">", count, emitter.number(0))
+    has_options = builder.icmp_unsigned(">", count, emitter.constant(0))
     emitter.disable_unless(has_options)
-    depth_address = _choice(context, emitter.number(CHOICE_COUNT))
+    depth_address = _choice_slot_address(context, emitter.constant(CHOICE_COUNT))
     depth = builder.load(depth_address)
-    has_capacity = builder.icmp_unsigned("<", depth, emitter.number(MAX_CHOICES))
-    emitter.slow_unless(has_capacity)
+    has_capacity = builder.icmp_unsigned("<", depth, emitter.constant(MAX_CHOICES))
+    emitter.bail_out_unless(has_capacity)
     is_in_prefix = builder.icmp_unsigned(
-        "<", depth, builder.load(_choice(context, emitter.number(PREFIX_LENGTH)))
+        "<", depth, builder.load(_choice_slot_address(context, emitter.constant(PREFIX_LENGTH)))
     )
-    slot = _choice(context, builder.add(depth, emitter.number(SELECTED_OFFSET)))
-    selected = builder.select(is_in_prefix, builder.load(slot), emitter.number(0))
+    slot = _choice_slot_address(context, builder.add(depth, emitter.constant(SELECTED_OFFSET)))
+    selected = builder.select(is_in_prefix, builder.load(slot), emitter.constant(0))
     builder.store(selected, slot)
-    builder.store(count, _choice(context, builder.add(depth, emitter.number(COUNTS))))
-    builder.store(builder.add(depth, emitter.number(1)), depth_address)
+    builder.store(
+        count,
+        _choice_slot_address(context, builder.add(depth, emitter.constant(OPTION_COUNTS_OFFSET))),
+    )
+    builder.store(builder.add(depth, emitter.constant(1)), depth_address)
     return selected
 
 
-def _choice(context: LoweringContext, offset: Value) -> Value:
+def _choice_slot_address(context: LoweringContext, offset: Value) -> Value:
     return context.emitter.builder.gep(context.choices, [offset])

@@ -15,14 +15,14 @@ from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.lookups import find_key, normalise_index
 from modelcheck.explicit.codegen.lowering.loops import destructure, loop_without_early_exit
 from modelcheck.explicit.codegen.lowering.type_bounds import with_default_capacity
-from modelcheck.explicit.codegen.values.containers import element_at, item_at
+from modelcheck.explicit.codegen.values.containers import element_at, map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.representation import (
     TypedValue,
     alloca_value,
-    load,
-    store,
-    zero_of,
+    load_variable,
+    store_variable,
+    zero_value,
 )
 from modelcheck.ir.expr import Call
 from modelcheck.ir.iteration_order import has_defined_order
@@ -45,7 +45,7 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import ListType, MapType, NeverType, Type
-from modelcheck.passes.range_analysis import bounds_of_locals, bounds_of_result
+from modelcheck.passes.range_analysis import infer_local_bounds, infer_result_bounds
 
 _NO_TYPES: Final = MappingProxyType[str, Type]({})
 
@@ -53,60 +53,64 @@ _NO_TYPES: Final = MappingProxyType[str, Type]({})
 def emit_body(context: LoweringContext, statements: tuple[Stmt, ...], scope: Scope) -> None:
     for statement in statements:
         try:
-            _statement(context, statement, scope)
+            _emit_statement(context, statement, scope)
         except Unsupported as unsupported:
-            unsupported.at(statement.span)
+            unsupported.set_span(statement.span)
             raise
 
 
-def _statement(context: LoweringContext, statement: Stmt, scope: Scope) -> None:
+def _emit_statement(context: LoweringContext, statement: Stmt, scope: Scope) -> None:
     emitter = context.emitter
     match statement:
         case Assign(place=place, value=value):
-            _assign(context, place, context.value(value, scope), scope)
+            _emit_assignment(context, place, context.emit_value(value, scope), scope)
         case Require(test=test):
-            emitter.disable_unless(context.truth(test, scope))
+            emitter.disable_unless(context.emit_condition(test, scope))
         case Fail():
-            emitter.leave(emitter.slow)
+            emitter.jump(emitter.bailout)
         case If(test=test, then=then, otherwise=otherwise):
-            emitter.branches(
-                context.truth(test, scope),
+            emitter.if_else(
+                context.emit_condition(test, scope),
                 lambda: emit_body(context, then, scope),
                 lambda: emit_body(context, otherwise, scope),
             )
         case For():
-            _loop(context, statement, scope)
+            _emit_for_loop(context, statement, scope)
         case Break() | Continue():
             if scope.loop is None:
                 raise Unsupported(statement)
-            emitter.leave(scope.loop[isinstance(statement, Break)])
+            emitter.jump(scope.loop[isinstance(statement, Break)])
         case Return(value=value):
             if value is not None and scope.returned is not None:
-                evaluated = context.value(value, scope)
-                store(emitter, convert(emitter, evaluated, scope.returned.type), scope.returned)
-            emitter.leave(scope.leave)
+                evaluated = context.emit_value(value, scope)
+                store_variable(
+                    emitter, convert(emitter, evaluated, scope.returned.type), scope.returned
+                )
+            emitter.jump(scope.return_block)
         case CallStmt(call=call, result=result):
             evaluated = inline_helper(context, call, scope)
             if result is not None:
-                _assign(context, result, evaluated, scope)
+                _emit_assignment(context, result, evaluated, scope)
         case _:
             assert_never(statement)
 
 
-def _assign(context: LoweringContext, place: Place, value: TypedValue, scope: Scope) -> None:
+def _emit_assignment(
+    context: LoweringContext, place: Place, value: TypedValue, scope: Scope
+) -> None:
     emitter = context.emitter
     match place:
         case FieldPlace(name=name):
             variable = scope.fields[name]
-            store(emitter, convert(emitter, value, variable.type), variable)
+            store_variable(emitter, convert(emitter, value, variable.type), variable)
         case LocalPlace(name=name):
             variable = scope.locals[name]
-            store(emitter, convert(emitter, value, variable.type), variable)
+            store_variable(emitter, convert(emitter, value, variable.type), variable)
         case KeyPlace(base=base, key=key):
             container = _load_lvalue(context, base, scope)
             # The key is evaluated after the value and after the base, as in CPython.
-            key_value = context.value(key, scope)
-            _assign(
+            key_value = context.emit_value(key, scope)
+            _emit_assignment(
                 context,
                 base,
                 emit_set_item(emitter, container, key_value, value, container.type),
@@ -118,17 +122,17 @@ def _load_lvalue(context: LoweringContext, place: Place, scope: Scope) -> TypedV
     emitter = context.emitter
     match place:
         case FieldPlace(name=name):
-            return load(emitter, scope.fields[name])
+            return load_variable(emitter, scope.fields[name])
         case LocalPlace(name=name):
-            return load(emitter, scope.locals[name])
+            return load_variable(emitter, scope.locals[name])
         case KeyPlace(base=base, key=key):
             container = _load_lvalue(context, base, scope)
-            key_value = context.value(key, scope)
+            key_value = context.emit_value(key, scope)
             match container.type:
                 case MapType():
                     is_present, key_rank = find_key(emitter, container, key_value)
-                    emitter.slow_unless(is_present)
-                    return item_at(emitter, container, key_rank)
+                    emitter.bail_out_unless(is_present)
+                    return map_value_at(emitter, container, key_rank)
                 case ListType():
                     return element_at(
                         emitter, container, normalise_index(emitter, container, key_value.only)
@@ -137,7 +141,7 @@ def _load_lvalue(context: LoweringContext, place: Place, scope: Scope) -> TypedV
                     raise Unsupported(container.type)
 
 
-def _loop(context: LoweringContext, loop: For, scope: Scope) -> None:
+def _emit_for_loop(context: LoweringContext, loop: For, scope: Scope) -> None:
     if context.is_thorough and not has_defined_order(loop.iterable):
         _loop_without_early_exit(context, loop, scope)
     else:
@@ -150,12 +154,12 @@ def _loop_without_early_exit(context: LoweringContext, loop: For, scope: Scope) 
     if not any(isinstance(node, Return) for each in loop.body for node in walk(each)):
         _emit_iterations(context, loop, scope)
         return
-    has_returned = emitter.variable(I1)
+    has_returned = emitter.alloca(I1)
     emitter.builder.store(emitter.false(), has_returned)
     _emit_iterations(context, loop, scope, has_returned)
     must_return = emitter.builder.load(has_returned)
-    with emitter.where(must_return):
-        emitter.leave(scope.leave)
+    with emitter.if_then(must_return):
+        emitter.jump(scope.return_block)
 
 
 def _emit_iterations(
@@ -163,25 +167,25 @@ def _emit_iterations(
 ) -> None:
     """Emit the loop. With `has_returned`, a `return` sets that flag and continues."""
     emitter = context.emitter
-    done = emitter.block("done")
+    done = emitter.new_block("done")
 
     def iteration(element: TypedValue) -> None:
-        next_iteration = emitter.block("continue")
+        next_iteration = emitter.new_block("continue")
         names = destructure(loop.targets, element, unpack=loop.unpack)
         for name, part in names.items():
             variable = scope.locals[name]
-            store(emitter, convert(emitter, part, variable.type), variable)
+            store_variable(emitter, convert(emitter, part, variable.type), variable)
         inner = replace(scope, loop=(next_iteration, done))
         if has_returned is not None:
-            inner = replace(inner, leave=emitter.block("returns"))
-            returns = llvm.IRBuilder(inner.leave)
+            inner = replace(inner, return_block=emitter.new_block("returns"))
+            returns = llvm.IRBuilder(inner.return_block)
             returns.store(emitter.true(), has_returned)
             returns.branch(next_iteration)
         emit_body(context, loop.body, inner)
-        emitter.go_on_in(next_iteration)
+        emitter.continue_in(next_iteration)
 
     loop_without_early_exit(context, loop.iterable, scope, iteration)
-    emitter.go_on_in(done)
+    emitter.continue_in(done)
 
 
 def inline_helper(context: LoweringContext, call: Call, scope: Scope) -> TypedValue:
@@ -189,25 +193,27 @@ def inline_helper(context: LoweringContext, call: Call, scope: Scope) -> TypedVa
     emitter = context.emitter
     function = call.function
     pairs = zip(function.parameters, call.arguments, strict=True)
-    arguments = {parameter.name: context.value(each, scope) for parameter, each in pairs}
+    arguments = {parameter.name: context.emit_value(each, scope) for parameter, each in pairs}
     fields = scope.before if call.old else scope.fields
     if fields is None:
         raise Unsupported(call)
     types = {name: value.type for name, value in arguments.items()}
-    type_ = with_default_capacity(bounds_of_result(function, types))
-    done = emitter.block("returned")
+    type_ = with_default_capacity(infer_result_bounds(function, types))
+    done = emitter.new_block("returned")
     inner = Scope(
         fields=fields,
         before=scope.before,
         locals=allocate_locals(emitter, function, arguments),
         returned=None if isinstance(type_, NeverType) else alloca_value(emitter, type_),
-        leave=done,
+        return_block=done,
     )
     if inner.returned is not None:
-        store(emitter, zero_of(type_), inner.returned)
+        store_variable(emitter, zero_value(type_), inner.returned)
     emit_body(context, function.body, inner)
-    emitter.go_on_in(done)
-    return TypedValue(type_, ()) if inner.returned is None else load(emitter, inner.returned)
+    emitter.continue_in(done)
+    return (
+        TypedValue(type_, ()) if inner.returned is None else load_variable(emitter, inner.returned)
+    )
 
 
 def allocate_locals(
@@ -220,13 +226,13 @@ def allocate_locals(
 
     `types` overrides the inferred type of some locals; storing a value that does not fit bails out.
     """
-    bounds = bounds_of_locals(function, {name: v.type for name, v in arguments.items()})
+    bounds = infer_local_bounds(function, {name: v.type for name, v in arguments.items()})
     variables: dict[str, TypedValue] = {}
     for name, bound in bounds.items():
         type_ = types[name] if name in types else with_default_capacity(bound)
         variable = alloca_value(emitter, type_, name)
-        store(emitter, zero_of(type_), variable)
+        store_variable(emitter, zero_value(type_), variable)
         if name in arguments:
-            store(emitter, convert(emitter, arguments[name], type_), variable)
+            store_variable(emitter, convert(emitter, arguments[name], type_), variable)
         variables[name] = variable
     return variables

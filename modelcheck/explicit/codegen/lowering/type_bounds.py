@@ -24,19 +24,19 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.passes.range_analysis import bounds_of
+from modelcheck.passes.range_analysis import infer_bounds
 
 _DEFAULT_MAX_LENGTH: Final = 16
 _DEFAULT_MAX_COUNT: Final = 255
 
 
-_ALL: Final = 256
+_MAX_SMALL_DOMAIN: Final = 256
 """Enumerating a type with more values than this is slow."""
 
 
 def has_large_domain(type_: Type) -> bool:
     """Return whether a sorted array suits sets of this type better than a bitset."""
-    return cardinality(type_) > _ALL
+    return cardinality(type_) > _MAX_SMALL_DOMAIN
 
 
 def is_bounded(type_: Type) -> bool:
@@ -86,14 +86,14 @@ def with_default_capacity(type_: Type) -> Type:
             return type_
 
 
-def known_type(expr: Expr, scope: Scope) -> Type:
+def inferred_type(expr: Expr, scope: Scope) -> Type:
     """Return a type that contains every value of `expr`, according to range analysis."""
-    return with_default_capacity(bounds_of(expr, scope.types()))
+    return with_default_capacity(infer_bounds(expr, scope.types()))
 
 
 def storage_type(expr: Expr, scope: Scope) -> Type:
     """Return the type of a new collection: its static type if bounded, else the inferred one."""
-    return expr.type if is_bounded(expr.type) else known_type(expr, scope)
+    return expr.type if is_bounded(expr.type) else inferred_type(expr, scope)
 
 
 def join_types(types: list[Type]) -> Type:

@@ -14,54 +14,54 @@ from modelcheck.explicit.codegen.llvm.emitter import (
 )
 
 
-def shifted_left(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
+def shift_left(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
     """Emit `value << amount`, which is 0 if `amount` is at least the width."""
-    return _shift(emitter, emitter.builder.shl, value, amount)
+    return _checked_shift(emitter, emitter.builder.shl, value, amount)
 
 
-def shifted_right(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
+def shift_right(emitter: FunctionEmitter, value: Value, amount: Value) -> Value:
     """Emit `value >> amount`, which is 0 if `amount` is at least the width."""
-    return _shift(emitter, emitter.builder.lshr, value, amount)
+    return _checked_shift(emitter, emitter.builder.lshr, value, amount)
 
 
-def _shift(
+def _checked_shift(
     emitter: FunctionEmitter, shift: Callable[..., Value], value: Value, amount: Value
 ) -> Value:
     builder = emitter.builder
     width = value.type.width
-    resized_amount = emitter.resized(amount, width) if width < I64.width else amount
+    resized_amount = emitter.resize(amount, width) if width < I64.width else amount
     if width > I64.width:
         resized_amount = builder.zext(amount, value.type)
     shifted = shift(value, resized_amount)
     if isinstance(amount, llvm.Constant):
         return shifted if amount.constant < width else llvm.Constant(value.type, 0)
-    within = builder.icmp_unsigned("<", amount, emitter.number(width))
+    within = builder.icmp_unsigned("<", amount, emitter.constant(width))
     return builder.select(within, shifted, llvm.Constant(value.type, 0))
 
 
 def single_bit_mask(emitter: FunctionEmitter, index: Value, width: int) -> Value:
     """Emit `1 << index` as an integer of `width` bits."""
-    return shifted_left(emitter, llvm.Constant(storage_int_type(width), 1), index)
+    return shift_left(emitter, llvm.Constant(storage_int_type(width), 1), index)
 
 
 def has_bit(emitter: FunctionEmitter, mask: Value, index: Value) -> Value:
     """Emit a bit test, which is false for an index beyond the mask."""
     builder = emitter.builder
     if mask.type.width > 1:
-        return builder.trunc(shifted_right(emitter, mask, index), I1)
-    return builder.and_(mask, builder.icmp_unsigned("==", index, emitter.number(0)))
+        return builder.trunc(shift_right(emitter, mask, index), I1)
+    return builder.and_(mask, builder.icmp_unsigned("==", index, emitter.constant(0)))
 
 
 def popcount(emitter: FunctionEmitter, mask: Value) -> Value:
     if mask.type.width == 1:
         return emitter.builder.zext(mask, I64)
-    return emitter.resized(emitter.builder.ctpop(mask), I64.width)
+    return emitter.resize(emitter.builder.ctpop(mask), I64.width)
 
 
 def extract_field(emitter: FunctionEmitter, data: Value, index: Value, width: int) -> Value:
     """Extract field `index` from an array of `width`-bit fields."""
-    offset = emitter.builder.mul(index, emitter.number(width))
-    return emitter.resized(shifted_right(emitter, data, offset), width)
+    offset = emitter.builder.mul(index, emitter.constant(width))
+    return emitter.resize(shift_right(emitter, data, offset), width)
 
 
 def insert_field(
@@ -72,7 +72,7 @@ def insert_field(
     if width == 0:
         return data
     total = data.type.width
-    offset = builder.mul(index, emitter.number(width))
-    hole = shifted_left(emitter, llvm.Constant(data.type, (1 << min(width, total)) - 1), offset)
-    filled = shifted_left(emitter, emitter.resized(bits_, total), offset)
+    offset = builder.mul(index, emitter.constant(width))
+    hole = shift_left(emitter, llvm.Constant(data.type, (1 << min(width, total)) - 1), offset)
+    filled = shift_left(emitter, emitter.resize(bits_, total), offset)
     return builder.or_(builder.and_(data, builder.not_(hole)), filled)

@@ -10,7 +10,7 @@ from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import (
     extract_field,
     insert_field,
-    shifted_right,
+    shift_right,
     single_bit_mask,
 )
 from modelcheck.explicit.codegen.values.encoding import pack, rank, unpack
@@ -29,23 +29,23 @@ def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> N
     """Emit a loop over the set bits of `mask`, from the lowest up."""
     builder = emitter.builder
     width = mask.type.width
-    rest = emitter.variable(mask.type)
+    rest = emitter.alloca(mask.type)
     builder.store(mask, rest)
-    head = builder.function.block("bits")
-    inside = builder.function.block("bit")
-    after = builder.function.block("no_bit")
+    head = builder.function.append_block("bits")
+    inside = builder.function.append_block("bit")
+    after = builder.function.append_block("no_bit")
     builder.branch(head)
-    builder.go_to(head)
+    builder.position_at_end(head)
     current = builder.load(rest)
-    is_empty = builder.icmp_unsigned("==", current, emitter.number(0, width))
+    is_empty = builder.icmp_unsigned("==", current, emitter.constant(0, width))
     builder.cbranch(is_empty, after, inside)
-    builder.go_to(inside)
+    builder.position_at_end(inside)
     lowest = builder.cttz(current, emitter.true())
-    without = builder.and_(current, builder.sub(current, emitter.number(1, width)))
+    without = builder.and_(current, builder.sub(current, emitter.constant(1, width)))
     builder.store(without, rest)
-    body(emitter.resized(lowest, I64.width))
+    body(emitter.resize(lowest, I64.width))
     builder.branch(head)
-    builder.go_to(after)
+    builder.position_at_end(after)
 
 
 # Sets
@@ -72,9 +72,9 @@ def without_bit(emitter: FunctionEmitter, value: TypedValue, element_rank: Value
 # Maps
 
 
-def item_at(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
+def map_value_at(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
     """Return the value for the key of rank `key`, which must be present."""
-    type_ = _map(value.type)
+    type_ = _expect_map_type(value.type)
     bits = extract_field(emitter, value.parts[1], key, checked_width(type_.value))
     return unpack(emitter, bits, type_.value)
 
@@ -91,7 +91,7 @@ def with_item_at(
 ) -> TypedValue:
     """Return the map with the key of rank `key` set to `item`."""
     present, data = value.parts
-    width = checked_width(_map(value.type).value)
+    width = checked_width(_expect_map_type(value.type).value)
     keys = emitter.builder.or_(present, single_bit_mask(emitter, key, present.type.width))
     return TypedValue(
         value.type, (keys, insert_field(emitter, data, key, pack(emitter, item), width))
@@ -101,9 +101,9 @@ def with_item_at(
 def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> TypedValue:
     """Return the map without the key of rank `key`."""
     present, data = value.parts
-    width = checked_width(_map(value.type).value)
+    width = checked_width(_expect_map_type(value.type).value)
     bit = emitter.builder.not_(single_bit_mask(emitter, key, present.type.width))
-    zero = emitter.number(0, width)
+    zero = emitter.constant(0, width)
     return TypedValue(
         value.type,
         (emitter.builder.and_(present, bit), insert_field(emitter, data, key, zero, width)),
@@ -115,7 +115,7 @@ def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> Typ
 
 def element_at(emitter: FunctionEmitter, value: TypedValue, index: Value) -> TypedValue:
     """Return the element at `index`, which must be in range."""
-    type_ = _list(value.type)
+    type_ = _expect_list_type(value.type)
     bits = extract_field(emitter, value.parts[1], index, checked_width(type_.element))
     return unpack(emitter, bits, type_.element)
 
@@ -125,20 +125,20 @@ def with_element(
 ) -> TypedValue:
     """Return the list with the element at `index`, which must be in range, replaced."""
     length, data = value.parts
-    width = checked_width(_list(value.type).element)
+    width = checked_width(_expect_list_type(value.type).element)
     return TypedValue(
         value.type, (length, insert_field(emitter, data, index, pack(emitter, element), width))
     )
 
 
-def appended(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -> TypedValue:
+def list_append(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -> TypedValue:
     """Return the list with `element` appended; bail out if it is full."""
-    type_ = _list(value.type)
+    type_ = _expect_list_type(value.type)
     length, data = value.parts
-    capacity = emitter.number(type_.max_length or 0)
-    emitter.slow_unless(emitter.builder.icmp_unsigned("<", length, capacity))
+    capacity = emitter.constant(type_.max_length or 0)
+    emitter.bail_out_unless(emitter.builder.icmp_unsigned("<", length, capacity))
     width = checked_width(type_.element)
-    longer = emitter.builder.add(length, emitter.number(1))
+    longer = emitter.builder.add(length, emitter.constant(1))
     return TypedValue(
         value.type, (longer, insert_field(emitter, data, length, pack(emitter, element), width))
     )
@@ -148,32 +148,34 @@ def without_element(emitter: FunctionEmitter, value: TypedValue, index: Value) -
     """Return the list without the element at `index`, which must be in range."""
     builder = emitter.builder
     length, data = value.parts
-    width = checked_width(_list(value.type).element)
-    shorter = builder.sub(length, emitter.number(1))
+    width = checked_width(_expect_list_type(value.type).element)
+    shorter = builder.sub(length, emitter.constant(1))
     if width == 0:
         return TypedValue(value.type, (shorter, data))
-    offset = builder.mul(index, emitter.number(width))
+    offset = builder.mul(index, emitter.constant(width))
     below = builder.sub(
-        single_bit_mask(emitter, offset, data.type.width), emitter.number(1, data.type.width)
+        single_bit_mask(emitter, offset, data.type.width), emitter.constant(1, data.type.width)
     )
     kept = builder.and_(data, below)
-    shifted = builder.and_(shifted_right(emitter, data, emitter.number(width)), builder.not_(below))
+    shifted = builder.and_(shift_right(emitter, data, emitter.constant(width)), builder.not_(below))
     return TypedValue(value.type, (shorter, builder.or_(kept, shifted)))
 
 
-def sliced(emitter: FunctionEmitter, value: TypedValue, start: Value, stop: Value) -> TypedValue:
+def list_slice(
+    emitter: FunctionEmitter, value: TypedValue, start: Value, stop: Value
+) -> TypedValue:
     """Return `value[start:stop]`. Requires: `0 <= start <= stop <= len(value)`."""
     builder = emitter.builder
-    width = checked_width(_list(value.type).element)
+    width = checked_width(_expect_list_type(value.type).element)
     length = builder.sub(stop, start)
     data = value.parts[1]
     if width == 0:
         return TypedValue(value.type, (length, data))
-    shifted = shifted_right(emitter, data, builder.mul(start, emitter.number(width)))
-    end = builder.mul(length, emitter.number(width))
-    inside = builder.icmp_unsigned("<", end, emitter.number(data.type.width))
+    shifted = shift_right(emitter, data, builder.mul(start, emitter.constant(width)))
+    end = builder.mul(length, emitter.constant(width))
+    inside = builder.icmp_unsigned("<", end, emitter.constant(data.type.width))
     mask = builder.sub(
-        single_bit_mask(emitter, end, data.type.width), emitter.number(1, data.type.width)
+        single_bit_mask(emitter, end, data.type.width), emitter.constant(1, data.type.width)
     )
     kept = builder.and_(shifted, mask)
     return TypedValue(value.type, (length, builder.select(inside, kept, shifted)))
@@ -184,19 +186,19 @@ def sliced(emitter: FunctionEmitter, value: TypedValue, start: Value, stop: Valu
 
 def bag_count(emitter: FunctionEmitter, value: TypedValue, element_rank: Value) -> Value:
     """Return the multiplicity of the element of this rank."""
-    width = (_bag(value.type).max_count or 0).bit_length()
-    return emitter.resized(extract_field(emitter, value.only, element_rank, width), I64.width)
+    width = (_expect_bag_type(value.type).max_count or 0).bit_length()
+    return emitter.resize(extract_field(emitter, value.only, element_rank, width), I64.width)
 
 
 def with_count(
     emitter: FunctionEmitter, value: TypedValue, element_rank: Value, count: Value
 ) -> TypedValue:
     """Return the bag with an element's count replaced; bail out if it does not fit."""
-    capacity = _bag(value.type).max_count or 0
-    fits = emitter.builder.icmp_unsigned("<=", count, emitter.number(capacity))
-    emitter.slow_unless(fits)
+    capacity = _expect_bag_type(value.type).max_count or 0
+    fits = emitter.builder.icmp_unsigned("<=", count, emitter.constant(capacity))
+    emitter.bail_out_unless(fits)
     width = capacity.bit_length()
-    bits = emitter.resized(count, width)
+    bits = emitter.resize(count, width)
     return TypedValue(value.type, (insert_field(emitter, value.only, element_rank, bits, width),))
 
 
@@ -208,36 +210,36 @@ def membership_mask(emitter: FunctionEmitter, value: TypedValue) -> Value:
             return value.parts[0]
         case BagType(element=element):
             count = checked_cardinality(element)
-            mask = emitter.variable(single_bit_mask(emitter, emitter.number(0), count).type)
-            builder.store(emitter.number(0, count), mask)
+            mask = emitter.alloca(single_bit_mask(emitter, emitter.constant(0), count).type)
+            builder.store(emitter.constant(0, count), mask)
 
             def visit(element_rank: Value) -> None:
                 is_present = builder.icmp_unsigned(
-                    "!=", bag_count(emitter, value, element_rank), emitter.number(0)
+                    "!=", bag_count(emitter, value, element_rank), emitter.constant(0)
                 )
                 bit = single_bit_mask(emitter, element_rank, count)
                 current = builder.load(mask)
                 builder.store(builder.select(is_present, builder.or_(current, bit), current), mask)
 
-            emitter.count_up(emitter.number(count), visit)
+            emitter.for_range(emitter.constant(count), visit)
             return builder.load(mask)
         case _:
             raise Unsupported(value.type)
 
 
-def _map(type_: Type) -> MapType:
+def _expect_map_type(type_: Type) -> MapType:
     if isinstance(type_, MapType):
         return type_
     raise Unsupported(type_)
 
 
-def _list(type_: Type) -> ListType:
+def _expect_list_type(type_: Type) -> ListType:
     if isinstance(type_, ListType):
         return type_
     raise Unsupported(type_)
 
 
-def _bag(type_: Type) -> BagType:
+def _expect_bag_type(type_: Type) -> BagType:
     if isinstance(type_, BagType):
         return type_
     raise Unsupported(type_)

@@ -8,10 +8,10 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import extract_field
 from modelcheck.explicit.codegen.values.containers import (
-    appended,
     bag_count,
     element_at,
     for_each_set_bit,
+    list_append,
     map_insert,
     set_insert,
     with_count,
@@ -22,10 +22,10 @@ from modelcheck.explicit.codegen.values.representation import (
     alloca_value,
     checked_cardinality,
     checked_width,
-    is_word,
-    load,
-    store,
-    zero_of,
+    fits_in_int64,
+    load_variable,
+    store_variable,
+    zero_value,
     zeroed_variable,
 )
 from modelcheck.ir.type_relations.bounds import same_erased_type
@@ -50,7 +50,7 @@ def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedVa
     """Convert a value to another type; bail out if it does not fit."""
     fits, converted = try_convert(emitter, value, type_)
     if not _is_constant_true(fits):
-        emitter.slow_unless(fits)
+        emitter.bail_out_unless(fits)
     return converted
 
 
@@ -67,27 +67,27 @@ def try_convert(
         case IntType() as have, IntType() as into:
             return _in_range(emitter, value, have, into), TypedValue(type_, value.parts)
         case UnionType(), _:
-            return _from_union(emitter, value, type_)
+            return _convert_from_union(emitter, value, type_)
         case _, UnionType() as into:
-            return _to_union(emitter, value, into)
+            return _convert_to_union(emitter, value, into)
         case RecordType(), RecordType(fields=fields):
             return _convert_parts(emitter, value, type_, tuple(part for _, part in fields))
         case TupleType(), TupleType(items=items):
             return _convert_parts(emitter, value, type_, items)
         case NeverType(), _:
-            return emitter.false(), zero_of(type_)
+            return emitter.false(), zero_value(type_)
         case _, NeverType():
-            return emitter.false(), zero_of(type_)
+            return emitter.false(), zero_value(type_)
         case SetType(element=element), SetType(element=other) as into:
-            return emitter.true(), _set_as(emitter, value, element, into, other)
+            return emitter.true(), _convert_set(emitter, value, element, into, other)
         case MapType() as have, MapType() as into:
-            return emitter.true(), _map_as(emitter, value, have, into)
+            return emitter.true(), _convert_map(emitter, value, have, into)
         case ListType() as have, ListType() as into:
-            return emitter.true(), _list_as(emitter, value, have, into)
+            return emitter.true(), _convert_list(emitter, value, have, into)
         case BagType() as have, BagType() as into:
-            return emitter.true(), _bag_as(emitter, value, have, into)
+            return emitter.true(), _convert_bag(emitter, value, have, into)
         case (NoneType() | EnumType() | SortType(), _) | (_, NoneType() | EnumType() | SortType()):
-            return emitter.false(), zero_of(type_)
+            return emitter.false(), zero_value(type_)
         case _:
             raise Unsupported((value.type, type_))
 
@@ -96,7 +96,7 @@ def _convert_parts(
     emitter: FunctionEmitter, value: TypedValue, type_: Type, types: tuple[Type, ...]
 ) -> tuple[Value, TypedValue]:
     if len(value.parts) != len(types):
-        return emitter.false(), zero_of(type_)
+        return emitter.false(), zero_value(type_)
     fits = emitter.true()
     parts: list[TypedValue] = []
     for part, into in zip(value.parts, types, strict=True):
@@ -111,54 +111,56 @@ def _in_range(
 ) -> Value:
     within = emitter.true()
     if type_.low is not None and (source_type.low is None or source_type.low < type_.low):
-        within = _compared(emitter, ">=", value, type_.low)
+        within = _compare_with_bound(emitter, ">=", value, type_.low)
     if type_.high is not None and (source_type.high is None or source_type.high > type_.high):
-        below = _compared(emitter, "<=", value, type_.high)
+        below = _compare_with_bound(emitter, "<=", value, type_.high)
         within = below if _is_constant_true(within) else emitter.builder.and_(within, below)
     return within
 
 
-def _compared(emitter: FunctionEmitter, relation: str, value: TypedValue, bound: int) -> Value:
+def _compare_with_bound(
+    emitter: FunctionEmitter, relation: str, value: TypedValue, bound: int
+) -> Value:
     """Compare an integer with a constant that may not fit in 64 bits."""
-    if is_word(bound):
-        return emitter.builder.icmp_signed(relation, value.only, emitter.number(bound))
+    if fits_in_int64(bound):
+        return emitter.builder.icmp_signed(relation, value.only, emitter.constant(bound))
     holds = (bound < 0) == (relation == ">=")
     return emitter.true() if holds else emitter.false()
 
 
-def _from_union(
+def _convert_from_union(
     emitter: FunctionEmitter, value: TypedValue, type_: Type
 ) -> tuple[Value, TypedValue]:
     builder = emitter.builder
     tag, *members = value.parts
     result = alloca_value(emitter, type_)
-    fits = emitter.variable(I1)
-    store(emitter, zero_of(type_), result)
+    fits = emitter.alloca(I1)
+    store_variable(emitter, zero_value(type_), result)
     builder.store(emitter.false(), fits)
     for index, member in enumerate(members):
         if not _may_convert(member.type, type_):
             continue
-        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
-        with emitter.where(is_active):
+        is_active = builder.icmp_unsigned("==", tag, emitter.constant(index))
+        with emitter.if_then(is_active):
             fits_here, converted = try_convert(emitter, member, type_)
             builder.store(fits_here, fits)
-            store(emitter, converted, result)
-    return builder.load(fits), load(emitter, result)
+            store_variable(emitter, converted, result)
+    return builder.load(fits), load_variable(emitter, result)
 
 
-def _to_union(
+def _convert_to_union(
     emitter: FunctionEmitter, value: TypedValue, type_: UnionType
 ) -> tuple[Value, TypedValue]:
     members = union_members_in_order(type_)
     chosen = next((i for i, o in enumerate(members) if same_erased_type(value.type, o)), None)
     if chosen is None:
-        return emitter.false(), zero_of(type_)
-    parts = [zero_of(member) for member in members]
+        return emitter.false(), zero_value(type_)
+    parts = [zero_value(member) for member in members]
     fits, parts[chosen] = try_convert(emitter, value, members[chosen])
-    return fits, TypedValue(type_, (emitter.number(chosen), *parts))
+    return fits, TypedValue(type_, (emitter.constant(chosen), *parts))
 
 
-def _set_as(
+def _convert_set(
     emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, target_element: Type
 ) -> TypedValue:
     if element == target_element:
@@ -167,13 +169,13 @@ def _set_as(
 
     def add(element_rank: Value) -> None:
         member = convert(emitter, unrank(emitter, element_rank, element), target_element)
-        store(emitter, set_insert(emitter, load(emitter, result), member), result)
+        store_variable(emitter, set_insert(emitter, load_variable(emitter, result), member), result)
 
     for_each_set_bit(emitter, value.only, add)
-    return load(emitter, result)
+    return load_variable(emitter, result)
 
 
-def _map_as(
+def _convert_map(
     emitter: FunctionEmitter, value: TypedValue, source_type: MapType, type_: MapType
 ) -> TypedValue:
     if source_type.key == type_.key and source_type.value == type_.value:
@@ -188,13 +190,15 @@ def _map_as(
             source_type.value,
         )
         converted = convert(emitter, inner, type_.value)
-        store(emitter, map_insert(emitter, load(emitter, result), key, converted), result)
+        store_variable(
+            emitter, map_insert(emitter, load_variable(emitter, result), key, converted), result
+        )
 
     for_each_set_bit(emitter, value.parts[0], add)
-    return load(emitter, result)
+    return load_variable(emitter, result)
 
 
-def _list_as(
+def _convert_list(
     emitter: FunctionEmitter, value: TypedValue, source_type: ListType, type_: ListType
 ) -> TypedValue:
     length, data = value.parts
@@ -202,22 +206,24 @@ def _list_as(
     if capacity is None or source_type.max_length is None:
         raise Unsupported(type_)
     if source_type.max_length > capacity:
-        fits = emitter.builder.icmp_unsigned("<=", length, emitter.number(capacity))
-        emitter.slow_unless(fits)
+        fits = emitter.builder.icmp_unsigned("<=", length, emitter.constant(capacity))
+        emitter.bail_out_unless(fits)
     if source_type.element == type_.element:
         width = capacity * checked_width(type_.element)
-        return TypedValue(type_, (length, emitter.resized(data, width)))
+        return TypedValue(type_, (length, emitter.resize(data, width)))
     result = zeroed_variable(emitter, type_)
 
     def add(index: Value) -> None:
         element = convert(emitter, element_at(emitter, value, index), type_.element)
-        store(emitter, appended(emitter, load(emitter, result), element), result)
+        store_variable(
+            emitter, list_append(emitter, load_variable(emitter, result), element), result
+        )
 
-    emitter.count_up(length, add)
-    return load(emitter, result)
+    emitter.for_range(length, add)
+    return load_variable(emitter, result)
 
 
-def _bag_as(
+def _convert_bag(
     emitter: FunctionEmitter, value: TypedValue, source_type: BagType, type_: BagType
 ) -> TypedValue:
     if source_type == type_:
@@ -228,18 +234,18 @@ def _bag_as(
 
     def add(element_rank: Value) -> None:
         count = bag_count(emitter, value, element_rank)
-        with emitter.where(emitter.builder.icmp_unsigned("!=", count, emitter.number(0))):
+        with emitter.if_then(emitter.builder.icmp_unsigned("!=", count, emitter.constant(0))):
             member = convert(
                 emitter, unrank(emitter, element_rank, source_type.element), type_.element
             )
-            store(
+            store_variable(
                 emitter,
-                with_count(emitter, load(emitter, result), rank(emitter, member), count),
+                with_count(emitter, load_variable(emitter, result), rank(emitter, member), count),
                 result,
             )
 
-    emitter.count_up(emitter.number(checked_cardinality(source_type.element)), add)
-    return load(emitter, result)
+    emitter.for_range(emitter.constant(checked_cardinality(source_type.element)), add)
+    return load_variable(emitter, result)
 
 
 def _may_convert(member: Type, type_: Type) -> bool:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.packing import encodings_by_rank
-from modelcheck.explicit.abi.ranking import strides, union_members_in_order
+from modelcheck.explicit.abi.ranking import field_strides, union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.bit_fields import shifted_left, shifted_right
+from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
 from modelcheck.explicit.codegen.values.representation import (
     MAX_COLLECTION_BITS,
     TypedValue,
     checked_cardinality,
     checked_width,
-    is_word,
+    fits_in_int64,
 )
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.types import (
@@ -38,7 +38,7 @@ def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
     width = checked_width(value.type)
     match value.type:
         case RecordType(fields=fields):
-            return _joined(
+            return _pack_fields(
                 emitter,
                 [
                     (inner, bit_width(part))
@@ -53,45 +53,47 @@ def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
         case ListType(max_length=int() as limit):
             return _concat_bits(emitter, value.parts, limit.bit_length(), width)
         case NoneType() | NeverType():
-            return emitter.number(0, 1)
+            return emitter.constant(0, 1)
         case SetType() | BagType():
             return value.only
         case _:
-            return emitter.resized(rank(emitter, value), width)
+            return emitter.resize(rank(emitter, value), width)
 
 
-def _joined(emitter: FunctionEmitter, parts: list[tuple[TypedValue, int]], width: int) -> Value:
-    packed = emitter.number(0, width)
+def _pack_fields(
+    emitter: FunctionEmitter, parts: list[tuple[TypedValue, int]], width: int
+) -> Value:
+    packed = emitter.constant(0, width)
     offset = 0
     for part, part_width in parts:
         if part_width:
-            inner = emitter.resized(pack(emitter, part), width)
-            shifted = shifted_left(emitter, inner, emitter.number(offset))
+            inner = emitter.resize(pack(emitter, part), width)
+            shifted = shift_left(emitter, inner, emitter.constant(offset))
             packed = emitter.builder.or_(packed, shifted)
         offset += part_width
     return packed
 
 
 def _concat_bits(emitter: FunctionEmitter, parts: tuple[Value, ...], low: int, width: int) -> Value:
-    first = emitter.resized(parts[0], width)
+    first = emitter.resize(parts[0], width)
     if width == low:
         return first
-    second = emitter.resized(parts[1], width)
-    return emitter.builder.or_(first, shifted_left(emitter, second, emitter.number(low)))
+    second = emitter.resize(parts[1], width)
+    return emitter.builder.or_(first, shift_left(emitter, second, emitter.constant(low)))
 
 
 def _pack_union(emitter: FunctionEmitter, value: TypedValue, width: int) -> Value:
     builder = emitter.builder
     tag, *members = value.parts
     tag_width = (len(members) - 1).bit_length()
-    packed = emitter.number(0, width)
+    packed = emitter.constant(0, width)
     for index, member in enumerate(members):
-        inner = emitter.number(index, width)
+        inner = emitter.constant(index, width)
         if bit_width(member.type):
-            wide_inner = emitter.resized(pack(emitter, member), width)
-            shifted = shifted_left(emitter, wide_inner, emitter.number(tag_width))
+            wide_inner = emitter.resize(pack(emitter, member), width)
+            shifted = shift_left(emitter, wide_inner, emitter.constant(tag_width))
             inner = builder.or_(inner, shifted)
-        is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+        is_active = builder.icmp_unsigned("==", tag, emitter.constant(index))
         packed = builder.select(is_active, inner, packed)
     return packed
 
@@ -111,7 +113,7 @@ def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
         case UnionType():
             members = union_members_in_order(type_)
             tag_width = (len(members) - 1).bit_length()
-            tag = emitter.resized(_extract_bits(emitter, packed, 0, tag_width), I64.width)
+            tag = emitter.resize(_extract_bits(emitter, packed, 0, tag_width), I64.width)
             inner = (
                 unpack(emitter, _extract_bits(emitter, packed, tag_width, bit_width(o)), o)
                 for o in members
@@ -129,7 +131,7 @@ def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
             )
         case ListType(max_length=int() as limit):
             start = limit.bit_length()
-            length = emitter.resized(_extract_bits(emitter, packed, 0, start), I64.width)
+            length = emitter.resize(_extract_bits(emitter, packed, 0, start), I64.width)
             return TypedValue(
                 type_, (length, _extract_bits(emitter, packed, start, checked_width(type_) - start))
             )
@@ -138,13 +140,13 @@ def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
         case SetType() | BagType():
             return TypedValue(type_, (packed,))
         case _:
-            return unrank(emitter, emitter.resized(packed, I64.width), type_)
+            return unrank(emitter, emitter.resize(packed, I64.width), type_)
 
 
 def _extract_bits(emitter: FunctionEmitter, packed: Value, offset: int, width: int) -> Value:
     if width == 0:
-        return emitter.number(0, 1)
-    return emitter.resized(shifted_right(emitter, packed, emitter.number(offset)), width)
+        return emitter.constant(0, 1)
+    return emitter.resize(shift_right(emitter, packed, emitter.constant(offset)), width)
 
 
 def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
@@ -154,52 +156,54 @@ def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
         case BoolType():
             return builder.zext(value.only, I64)
         case IntType():
-            return _counted(emitter, value, value.type)
+            return _rank_integer(emitter, value, value.type)
         case EnumType() | SortType():
             return value.only
         case RecordType(fields=fields):
-            total = emitter.number(0)
-            for part, stride in zip(value.parts, strides(fields), strict=True):
-                scaled = builder.mul(rank(emitter, part), emitter.number(stride))
+            total = emitter.constant(0)
+            for part, stride in zip(value.parts, field_strides(fields), strict=True):
+                scaled = builder.mul(rank(emitter, part), emitter.constant(stride))
                 total = builder.add(total, scaled)
             return total
         case UnionType():
             tag, *members = value.parts
-            result, offset = emitter.number(0), 0
+            result, offset = emitter.constant(0), 0
             for index, member in enumerate(members):
-                inner = builder.add(rank(emitter, member), emitter.number(offset))
-                is_active = builder.icmp_unsigned("==", tag, emitter.number(index))
+                inner = builder.add(rank(emitter, member), emitter.constant(offset))
+                is_active = builder.icmp_unsigned("==", tag, emitter.constant(index))
                 result = builder.select(is_active, inner, result)
                 offset += cardinality(member.type)
             return result
         case NoneType() | NeverType():
-            return emitter.number(0)
+            return emitter.constant(0)
         case _:
             return rank_of_bits(
-                emitter, emitter.resized(pack(emitter, value), I64.width), value.type
+                emitter, emitter.resize(pack(emitter, value), I64.width), value.type
             )
 
 
 def rank_of_bits(emitter: FunctionEmitter, code: Value, type_: Type) -> Value:
     """Look up the rank of the set or map whose encoding is `code`."""
-    ranks = [0] * (1 << _narrow(type_))
+    ranks = [0] * (1 << _checked_nested_width(type_))
     for value_rank, each in enumerate(encodings_by_rank(type_)):
         ranks[each] = value_rank
-    return emitter.looked_up(f"numbers of {show_type(type_)}", ranks, code)
+    return emitter.table_lookup(f"numbers of {show_type(type_)}", ranks, code)
 
 
 def bits_of_rank(emitter: FunctionEmitter, value_rank: Value, type_: Type) -> Value:
     """Look up the encoding of the set or map that has this rank."""
-    _narrow(type_)
-    return emitter.looked_up(f"bits of {show_type(type_)}", encodings_by_rank(type_), value_rank)
+    _checked_nested_width(type_)
+    return emitter.table_lookup(f"bits of {show_type(type_)}", encodings_by_rank(type_), value_rank)
 
 
-def _counted(emitter: FunctionEmitter, value: TypedValue, type_: IntType) -> Value:
-    low = _least(type_)
-    value_rank = emitter.builder.sub(value.only, emitter.number(low)) if low else value.only
+def _rank_integer(emitter: FunctionEmitter, value: TypedValue, type_: IntType) -> Value:
+    low = _checked_lower_bound(type_)
+    value_rank = emitter.builder.sub(value.only, emitter.constant(low)) if low else value.only
     if type_.high is None:
-        in_range = emitter.builder.icmp_unsigned("<", value_rank, emitter.number(SATURATION_LIMIT))
-        emitter.slow_unless(in_range)
+        in_range = emitter.builder.icmp_unsigned(
+            "<", value_rank, emitter.constant(SATURATION_LIMIT)
+        )
+        emitter.bail_out_unless(in_range)
     return value_rank
 
 
@@ -208,47 +212,49 @@ def unrank(emitter: FunctionEmitter, value_rank: Value, type_: Type) -> TypedVal
     builder = emitter.builder
     match type_:
         case BoolType():
-            return TypedValue(type_, (builder.icmp_unsigned("!=", value_rank, emitter.number(0)),))
+            return TypedValue(
+                type_, (builder.icmp_unsigned("!=", value_rank, emitter.constant(0)),)
+            )
         case IntType():
-            low = _least(type_)
-            value = builder.add(value_rank, emitter.number(low)) if low else value_rank
+            low = _checked_lower_bound(type_)
+            value = builder.add(value_rank, emitter.constant(low)) if low else value_rank
             return TypedValue(type_, (value,))
         case EnumType() | SortType():
             return TypedValue(type_, (value_rank,))
         case RecordType(fields=fields):
             parts: list[TypedValue] = []
-            for (_, part), stride in zip(fields, strides(fields), strict=True):
-                step = emitter.number(stride)
+            for (_, part), stride in zip(fields, field_strides(fields), strict=True):
+                step = emitter.constant(stride)
                 parts.append(unrank(emitter, builder.udiv(value_rank, step), part))
                 value_rank = builder.urem(value_rank, step)
             return TypedValue(type_, tuple(parts))
         case UnionType():
-            return _union_from(emitter, value_rank, type_)
+            return _unrank_union(emitter, value_rank, type_)
         case NoneType() | NeverType():
             return TypedValue(type_, ())
         case _:
             code = bits_of_rank(emitter, value_rank, type_)
-            return unpack(emitter, emitter.resized(code, checked_width(type_)), type_)
+            return unpack(emitter, emitter.resize(code, checked_width(type_)), type_)
 
 
-def _union_from(emitter: FunctionEmitter, value_rank: Value, type_: UnionType) -> TypedValue:
+def _unrank_union(emitter: FunctionEmitter, value_rank: Value, type_: UnionType) -> TypedValue:
     builder = emitter.builder
-    tag = emitter.number(0)
+    tag = emitter.constant(0)
     parts: list[TypedValue] = []
     offset = 0
     for position, member in enumerate(union_members_in_order(type_)):
-        start = emitter.number(offset)
-        end = emitter.number(offset + cardinality(member))
+        start = emitter.constant(offset)
+        end = emitter.constant(offset + cardinality(member))
         from_here = builder.icmp_unsigned(">=", value_rank, start)
         is_active = builder.and_(from_here, builder.icmp_unsigned("<", value_rank, end))
-        inner = builder.select(is_active, builder.sub(value_rank, start), emitter.number(0))
+        inner = builder.select(is_active, builder.sub(value_rank, start), emitter.constant(0))
         parts.append(unrank(emitter, inner, member))
-        tag = builder.select(is_active, emitter.number(position), tag)
+        tag = builder.select(is_active, emitter.constant(position), tag)
         offset += cardinality(member)
     return TypedValue(type_, (tag, *parts))
 
 
-def _narrow(type_: Type) -> int:
+def _checked_nested_width(type_: Type) -> int:
     """Return the bit width of a set or map that is itself an element.
 
     Raises: `Unsupported` if that is too wide for a lookup table.
@@ -261,7 +267,7 @@ def _narrow(type_: Type) -> int:
     return width
 
 
-def _least(type_: IntType) -> int:
+def _checked_lower_bound(type_: IntType) -> int:
     """Return the integer of rank 0.
 
     Raises: `Unsupported` if the type has no lower bound, exceeds 64 bits or has too many values.
@@ -272,7 +278,7 @@ def _least(type_: IntType) -> int:
         raise Unsupported(message, "give the integer a lower bound")
     last = low if type_.high is None else type_.high
     shown = f"{low}" if low == last else show_type(type_)
-    if not (is_word(low) and is_word(last)):
+    if not (fits_in_int64(low) and fits_in_int64(last)):
         message = f"`{shown}` does not fit in the 64-bit integers of compiled code"
         raise Unsupported(message, "keep integers below 2**63")
     if last - low >= SATURATION_LIMIT:

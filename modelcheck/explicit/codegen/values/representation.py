@@ -63,12 +63,12 @@ def checked_width(type_: Type) -> int:
 
     Raises: `Unsupported` if it is too wide or unbounded.
     """
-    return _sized(type_, 0 if isinstance(type_, NeverType) else bit_width(type_))
+    return _check_width_limit(type_, 0 if isinstance(type_, NeverType) else bit_width(type_))
 
 
-def _sized(type_: Type, width: int) -> int:
+def _check_width_limit(type_: Type, width: int) -> int:
     if width > MAX_COLLECTION_BITS:
-        raise _too_large(type_, width)
+        raise _too_large_error(type_, width)
     return width
 
 
@@ -76,11 +76,11 @@ def checked_cardinality(type_: Type) -> int:
     """Return the number of values of a type. Raises `Unsupported` like `checked_width`."""
     count = 0 if isinstance(type_, NeverType) else cardinality(type_)
     if count > MAX_COLLECTION_BITS:
-        raise _too_large(SetType(type_), count)
+        raise _too_large_error(SetType(type_), count)
     return count
 
 
-def _too_large(type_: Type, width: int) -> Unsupported:
+def _too_large_error(type_: Type, width: int) -> Unsupported:
     bits_ = "an unbounded number of" if width >= SATURATION_LIMIT else f"{width:,}"
     why = f"a `{show_type(type_)}` takes {bits_} bits, and the limit is {MAX_COLLECTION_BITS:,}"
     return Unsupported(why, _suggest_alternative(type_))
@@ -105,7 +105,7 @@ def _suggest_alternative(type_: Type) -> str | None:
             return None
 
 
-def is_word(number: int) -> bool:
+def fits_in_int64(number: int) -> bool:
     """Return whether `number` fits in a signed 64-bit integer."""
     return -(1 << WORD_BITS - 1) <= number < 1 << WORD_BITS - 1
 
@@ -132,17 +132,20 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
         case MapType(key=key, value=value):
             count = cardinality(key)
             if count > MAX_COLLECTION_BITS:
-                raise _too_large(type_, bit_width(type_))
+                raise _too_large_error(type_, bit_width(type_))
             return (
                 storage_int_type(count),
-                storage_int_type(_sized(type_, count * checked_width(value))),
+                storage_int_type(_check_width_limit(type_, count * checked_width(value))),
             )
-        case ListType(element=element, max_length=int() as capacity) if is_word(capacity):
-            return (I64, storage_int_type(_sized(type_, capacity * checked_width(element))))
-        case BagType(element=element, max_count=int() as capacity) if is_word(capacity):
+        case ListType(element=element, max_length=int() as capacity) if fits_in_int64(capacity):
+            return (
+                I64,
+                storage_int_type(_check_width_limit(type_, capacity * checked_width(element))),
+            )
+        case BagType(element=element, max_count=int() as capacity) if fits_in_int64(capacity):
             return (
                 storage_int_type(
-                    _sized(type_, checked_cardinality(element) * capacity.bit_length())
+                    _check_width_limit(type_, checked_cardinality(element) * capacity.bit_length())
                 ),
             )
         case ListType(max_length=int() as capacity) | BagType(max_count=int() as capacity):
@@ -154,38 +157,38 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
             raise Unsupported(type_)
 
 
-def zero_of(type_: Type) -> TypedValue:
+def zero_value(type_: Type) -> TypedValue:
     """Return the value whose encoding is all zeros: the first scalar, or an empty collection."""
     if isinstance(type_, IntType):
         low = type_.low or 0
-        return TypedValue(type_, (llvm.Constant(I64, low if is_word(low) else 0),))
+        return TypedValue(type_, (llvm.Constant(I64, low if fits_in_int64(low) else 0),))
     if isinstance(type_, RecordType):
-        return TypedValue(type_, tuple(zero_of(part) for _, part in type_.fields))
+        return TypedValue(type_, tuple(zero_value(part) for _, part in type_.fields))
     if isinstance(type_, TupleType):
-        return TypedValue(type_, tuple(zero_of(item) for item in type_.items))
+        return TypedValue(type_, tuple(zero_value(item) for item in type_.items))
     if isinstance(type_, UnionType):
-        inner = (zero_of(member) for member in union_members_in_order(type_))
+        inner = (zero_value(member) for member in union_members_in_order(type_))
         return TypedValue(type_, (llvm.Constant(I64, 0), *inner))
     return TypedValue(type_, tuple(llvm.Constant(ir_type, 0) for ir_type in llvm_types(type_)))
 
 
 def alloca_value(emitter: FunctionEmitter, type_: Type, name: str = "") -> TypedValue:
     """Allocate a stack variable whose parts are addresses; `name` labels it in the IR."""
-    return TypedValue(type_, _addresses(emitter, llvm_types(type_), name))
+    return TypedValue(type_, _alloca_parts(emitter, llvm_types(type_), name))
 
 
-def _addresses(
+def _alloca_parts(
     emitter: FunctionEmitter, ir_types: tuple[LLVMType, ...], name: str
 ) -> tuple[Any, ...]:
     return tuple(
-        _addresses(emitter, ir_type, name)
+        _alloca_parts(emitter, ir_type, name)
         if _is_nested(ir_type)
-        else emitter.variable(ir_type, name)
+        else emitter.alloca(ir_type, name)
         for ir_type in ir_types
     )
 
 
-def _inner(type_: Type) -> tuple[Type | None, ...]:
+def _part_types(type_: Type) -> tuple[Type | None, ...]:
     """Return the type of each part that is a spec value, and `None` for each raw integer."""
     match type_:
         case RecordType(fields=fields):
@@ -198,36 +201,36 @@ def _inner(type_: Type) -> tuple[Type | None, ...]:
             return tuple(None for _ in llvm_types(type_))
 
 
-def load(emitter: FunctionEmitter, variable: TypedValue) -> TypedValue:
-    return TypedValue(variable.type, _loaded(emitter, variable.type, variable.parts))
+def load_variable(emitter: FunctionEmitter, variable: TypedValue) -> TypedValue:
+    return TypedValue(variable.type, _load_parts(emitter, variable.type, variable.parts))
 
 
-def _loaded(emitter: FunctionEmitter, type_: Type, parts: tuple[Any, ...]) -> tuple[Any, ...]:
+def _load_parts(emitter: FunctionEmitter, type_: Type, parts: tuple[Any, ...]) -> tuple[Any, ...]:
     return tuple(
         emitter.builder.load(part)
         if inner is None
-        else TypedValue(inner, _loaded(emitter, inner, part))
-        for inner, part in zip(_inner(type_), parts, strict=True)
+        else TypedValue(inner, _load_parts(emitter, inner, part))
+        for inner, part in zip(_part_types(type_), parts, strict=True)
     )
 
 
-def store(emitter: FunctionEmitter, value: TypedValue, variable: TypedValue) -> None:
+def store_variable(emitter: FunctionEmitter, value: TypedValue, variable: TypedValue) -> None:
     """Store a value, which must have the variable's type."""
-    _store(emitter, value.type, value.parts, variable.parts)
+    _store_parts(emitter, value.type, value.parts, variable.parts)
 
 
-def _store(
+def _store_parts(
     emitter: FunctionEmitter, type_: Type, parts: tuple[Any, ...], addresses: tuple[Any, ...]
 ) -> None:
-    for inner, part, address in zip(_inner(type_), parts, addresses, strict=True):
+    for inner, part, address in zip(_part_types(type_), parts, addresses, strict=True):
         if inner is None:
             emitter.builder.store(part, address)
         else:
-            _store(emitter, inner, part.parts, address)
+            _store_parts(emitter, inner, part.parts, address)
 
 
 def zeroed_variable(emitter: FunctionEmitter, type_: Type) -> TypedValue:
     """Allocate a stack variable initialised to `zero_value(type_)`."""
     variable = alloca_value(emitter, type_)
-    store(emitter, zero_of(type_), variable)
+    store_variable(emitter, zero_value(type_), variable)
     return variable

@@ -16,58 +16,62 @@ class SortedArray:
     """Emits a sorted array of integers. Exceeding its capacity bails out."""
 
     def __init__(self, emitter: FunctionEmitter, capacity: int) -> None:
-        self._emitter, self._builder, self._most = emitter, emitter.builder, capacity
+        self._emitter, self._builder, self._capacity = emitter, emitter.builder, capacity
         zero = llvm.Constant(llvm.integer(32), 0)
-        array = emitter.variable(llvm.array(I64, max(1, capacity)))
-        self._numbers = self._builder.gep(array, [zero, zero])
-        self._count = emitter.variable(I64)
-        self._builder.store(emitter.number(0), self._count)
+        array = emitter.alloca(llvm.array(I64, max(1, capacity)))
+        self._elements = self._builder.gep(array, [zero, zero])
+        self._count = emitter.alloca(I64)
+        self._builder.store(emitter.constant(0), self._count)
 
-    def count(self) -> Value:
+    def length(self) -> Value:
         return self._builder.load(self._count)
 
-    def at(self, index: Value) -> Value:
+    def element_at(self, index: Value) -> Value:
         """Load the element at `index`, which must be below `length()`."""
-        return self._builder.load(self._address(index))
+        return self._builder.load(self._element_address(index))
 
-    def _address(self, index: Value) -> Value:
-        return self._builder.gep(self._numbers, [index])
+    def _element_address(self, index: Value) -> Value:
+        return self._builder.gep(self._elements, [index])
 
-    def add(self, number: Value, *, again: bool = False) -> None:
+    def insert(self, number: Value, *, allow_duplicates: bool = False) -> None:
         """Insert an integer in order. A duplicate is dropped unless `allow_duplicates`."""
         emitter, builder = self._emitter, self._builder
-        smaller, is_present = emitter.variable(I64), emitter.variable(I1)
-        builder.store(emitter.number(0), smaller)
+        smaller, is_present = emitter.alloca(I64), emitter.alloca(I1)
+        builder.store(emitter.constant(0), smaller)
         builder.store(emitter.false(), is_present)
-        count = self.count()
+        count = self.length()
 
         def compare(index: Value) -> None:
-            other = self.at(index)
+            other = self.element_at(index)
             is_less = builder.zext(builder.icmp_unsigned("<", other, number), I64)
             builder.store(builder.add(builder.load(smaller), is_less), smaller)
             is_same = builder.icmp_unsigned("==", other, number)
             builder.store(builder.or_(builder.load(is_present), is_same), is_present)
 
-        emitter.count_up(count, compare)
-        with emitter.where(emitter.true() if again else builder.not_(builder.load(is_present))):
-            emitter.slow_unless(builder.icmp_unsigned("<", count, emitter.number(self._most)))
+        emitter.for_range(count, compare)
+        with emitter.if_then(
+            emitter.true() if allow_duplicates else builder.not_(builder.load(is_present))
+        ):
+            emitter.bail_out_unless(
+                builder.icmp_unsigned("<", count, emitter.constant(self._capacity))
+            )
             index = builder.load(smaller)
 
             def shift_up(shifted: Value) -> None:
                 target = builder.sub(count, shifted)
-                before = self.at(builder.sub(target, emitter.number(1)))
-                builder.store(before, self._address(target))
+                before = self.element_at(builder.sub(target, emitter.constant(1)))
+                builder.store(before, self._element_address(target))
 
-            emitter.count_up(builder.sub(count, index), shift_up)
-            builder.store(number, self._address(index))
-            builder.store(builder.add(count, emitter.number(1)), self._count)
+            emitter.for_range(builder.sub(count, index), shift_up)
+            builder.store(number, self._element_address(index))
+            builder.store(builder.add(count, emitter.constant(1)), self._count)
 
-    def each(self, body: Callable[[Value], None], *, descending: bool = False) -> None:
+    def for_each(self, body: Callable[[Value], None], *, descending: bool = False) -> None:
         """Emit a loop over the elements."""
-        count = self.count()
-        last = self._builder.sub(count, self._emitter.number(1))
+        count = self.length()
+        last = self._builder.sub(count, self._emitter.constant(1))
 
         def visit(index: Value) -> None:
-            body(self.at(self._builder.sub(last, index) if descending else index))
+            body(self.element_at(self._builder.sub(last, index) if descending else index))
 
-        self._emitter.count_up(count, visit)
+        self._emitter.for_range(count, visit)

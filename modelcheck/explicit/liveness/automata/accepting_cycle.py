@@ -14,18 +14,18 @@ from modelcheck.source.diagnostic import InternalError
 class CycleGraph(Protocol):
     """The graph in which a cycle is sought; see `Product`."""
 
-    marks: int
+    acceptance_mask: int
     """The mask of all acceptance sets."""
 
     def state(self, node: int) -> int:
         """Return the node's state id."""
         ...
 
-    def ways(self, node: int) -> Sequence[int]:
+    def successors(self, node: int) -> Sequence[int]:
         """Return the node's successors."""
         ...
 
-    def borne(self, node: int) -> Sequence[int]:
+    def edge_acceptance(self, node: int) -> Sequence[int]:
         """Return the acceptance mask of each edge, in the order of `successors`."""
         ...
 
@@ -56,7 +56,7 @@ def _violated_strong_fairness(product: CycleGraph, fair: FairnessMasks, cycle: l
     states = [product.state(node) for node in cycle]
     enabled, taken = 0, 0
     for before, after in pairwise([*states, states[0]]):
-        enabled |= fair.possible(before)
+        enabled |= fair.enabled(before)
         taken |= fair.taken(before, after)
     return fair.strong & enabled & ~taken
 
@@ -65,20 +65,22 @@ def _covering_cycle(
     product: CycleGraph, fair: FairnessMasks, required: int, start: int, scc: frozenset[int]
 ) -> list[int]:
     """Return a cycle that visits all acceptance sets and satisfies these constraints."""
-    shift = product.marks.bit_length()
-    start_bit = 1 << shift + fair.sets.bit_length()
+    shift = product.acceptance_mask.bit_length()
+    start_bit = 1 << shift + fair.all_constraints.bit_length()
 
     def edges(node: int) -> Iterator[tuple[int, int]]:
         """Yield the edges within the SCC, each with the mask of the goals that it meets."""
         before = product.state(node)
-        for target, acceptance in zip(product.ways(node), product.borne(node), strict=True):
+        for target, acceptance in zip(
+            product.successors(node), product.edge_acceptance(node), strict=True
+        ):
             if target in scc:
                 after = product.state(target)
-                disabled = fair.weak & ~fair.possible(after)
+                disabled = fair.weak & ~fair.enabled(after)
                 goals = acceptance | (fair.taken(before, after) | disabled) << shift
                 yield target, goals & (start_bit - 1) | (start_bit if target == start else 0)
 
-    missing = product.marks | required << shift
+    missing = product.acceptance_mask | required << shift
     cycle = [start]
     while missing:
         leg, goals = _bfs_to_farthest_goal(cycle[-1], edges, missing)

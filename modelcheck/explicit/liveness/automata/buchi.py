@@ -34,7 +34,7 @@ class Transition:
     """A transition to `target`, with the mask of its acceptance sets."""
 
     target: int
-    marks: int
+    acceptance: int
 
 
 class BuchiAutomaton:
@@ -48,57 +48,59 @@ class BuchiAutomaton:
 
     def __init__(self, formula: Formula) -> None:
         eventualities = (each for each in _subformulas(formula) if isinstance(each, Eventually))
-        self._promises = tuple(dict.fromkeys(eventualities))
-        self.marks = (1 << len(self._promises)) - 1
+        self._eventualities = tuple(dict.fromkeys(eventualities))
+        self.acceptance_mask = (1 << len(self._eventualities)) - 1
         """The mask of all acceptance sets."""
-        self._owed: list[_Obligations] = [frozenset((formula,))]
-        self._numbers = {self._owed[0]: 0}
-        self._reads = [_reads(self._owed[0])]
+        self._obligations: list[_Obligations] = [frozenset((formula,))]
+        self._state_ids = {self._obligations[0]: 0}
+        self._proposition_masks = [_proposition_mask(self._obligations[0])]
         self._transitions: dict[tuple[int, int], tuple[Transition, ...]] = {}
-        self._rests: dict[tuple[int, int], bool] = {}
+        self._stutter_cache: dict[tuple[int, int], bool] = {}
 
     def transitions(self, state: int, label: int) -> tuple[Transition, ...]:
         """Return the transitions from a state on a label (a mask of true propositions).
 
         Results are memoised on the state and on the propositions that it reads.
         """
-        key = state, label & self._reads[state]
+        key = state, label & self._proposition_masks[state]
         cached = self._transitions.get(key)
         if cached is None:
-            branches = _together(_expand(each, label) for each in self._owed[state])
+            branches = _conjoin_branches(
+                _tableau_branches(each, label) for each in self._obligations[state]
+            )
             cached = tuple(
-                Transition(self._number(obligations), self._borne(postponed))
+                Transition(self._intern_state(obligations), self._acceptance_sets(postponed))
                 for obligations, postponed in branches
             )
             self._transitions[key] = cached
         return cached
 
-    def accepts_rest(self, state: int, label: int) -> bool:
+    def accepts_stuttering(self, state: int, label: int) -> bool:
         """Return whether the state accepts the word that repeats this label forever."""
-        key = state, label & self._reads[state]
-        cached = self._rests.get(key)
+        key = state, label & self._proposition_masks[state]
+        cached = self._stutter_cache.get(key)
         if cached is None:
             stuttering = Lasso((Position(label),), 0)
-            cached = all(satisfies(each, stuttering) for each in self._owed[state])
-            self._rests[key] = cached
+            cached = all(satisfies(each, stuttering) for each in self._obligations[state])
+            self._stutter_cache[key] = cached
         return cached
 
     def is_universal(self, state: int) -> bool:
         """Return whether a state has no obligations left, and so accepts every continuation."""
-        return not self._owed[state]
+        return not self._obligations[state]
 
-    def _number(self, obligations: _Obligations) -> int:
-        state = self._numbers.setdefault(obligations, len(self._owed))
-        if state == len(self._owed):
-            self._owed.append(obligations)
-            self._reads.append(_reads(obligations))
+    def _intern_state(self, obligations: _Obligations) -> int:
+        state = self._state_ids.setdefault(obligations, len(self._obligations))
+        if state == len(self._obligations):
+            self._obligations.append(obligations)
+            self._proposition_masks.append(_proposition_mask(obligations))
         return state
 
-    def _borne(self, postponed: _Obligations) -> int:
-        return sum(1 << n for n, each in enumerate(self._promises) if each not in postponed)
+    def _acceptance_sets(self, postponed: _Obligations) -> int:
+        return sum(1 << n for n, each in enumerate(self._eventualities) if each not in postponed)
 
 
-def _expand(formula: Formula, label: int) -> list[_Branch]:
+def _tableau_branches(formula: Formula, label: int) -> list[_Branch]:
     """Return the tableau branches on which a formula can hold, given the current label."""
     match formula:
         case Proposition(number=number):
@@ -106,15 +108,17 @@ def _expand(formula: Formula, label: int) -> list[_Branch]:
         case Implies(first=Proposition(number=number), then=Disjunction(of=())):
             return [] if label >> number & 1 else [(_NOTHING, _NOTHING)]
         case Always(of=of):
-            return _together([_expand(of, label), [(frozenset((formula,)), _NOTHING)]])
+            return _conjoin_branches(
+                [_tableau_branches(of, label), [(frozenset((formula,)), _NOTHING)]]
+            )
         case Eventually(of=of):
             later = frozenset((formula,))
-            return _drop_subsumed([*_expand(of, label), (later, later)])
+            return _drop_subsumed([*_tableau_branches(of, label), (later, later)])
         case Conjunction(of=operands):
-            return _together(_expand(operand, label) for operand in operands)
+            return _conjoin_branches(_tableau_branches(operand, label) for operand in operands)
         case Disjunction(of=operands):
             return _drop_subsumed(
-                branch for operand in operands for branch in _expand(operand, label)
+                branch for operand in operands for branch in _tableau_branches(operand, label)
             )
         case Implies():
             message = f"the formula is not in negation normal form: {formula}"
@@ -123,11 +127,14 @@ def _expand(formula: Formula, label: int) -> list[_Branch]:
             assert_never(formula)
 
 
-def _together(operands: Iterable[list[_Branch]]) -> list[_Branch]:
+def _conjoin_branches(operands: Iterable[list[_Branch]]) -> list[_Branch]:
     """Return the branches on which all operands hold."""
     return reduce(
         lambda left, right: _drop_subsumed(
-            (_without_repeats(obligations | other_obligations), postponed | other_postponed)
+            (
+                _drop_implied_obligations(obligations | other_obligations),
+                postponed | other_postponed,
+            )
             for obligations, postponed in left
             for other_obligations, other_postponed in right
         ),
@@ -136,7 +143,7 @@ def _together(operands: Iterable[list[_Branch]]) -> list[_Branch]:
     )
 
 
-def _without_repeats(obligations: _Obligations) -> _Obligations:
+def _drop_implied_obligations(obligations: _Obligations) -> _Obligations:
     """Drop each obligation `f` that is implied by an obligation `Always(f)`."""
     return frozenset(each for each in obligations if Always(each) not in obligations)
 
@@ -158,7 +165,7 @@ def _drop_subsumed(branches: Iterable[_Branch]) -> list[_Branch]:
     return kept
 
 
-def _reads(obligations: Iterable[Formula]) -> int:
+def _proposition_mask(obligations: Iterable[Formula]) -> int:
     """Return the mask of the propositions that occur in the formulas."""
     leaves = {
         leaf for each in obligations for leaf in _subformulas(each) if isinstance(leaf, Proposition)

@@ -17,7 +17,7 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
     a decomposition.
     """
     best: tuple[int, frozenset[int]] | None = None
-    for maximal_scc in product.parts:
+    for maximal_scc in product.accepting_sccs:
         worklist = [maximal_scc]
         while worklist:
             nodes = worklist.pop()
@@ -25,36 +25,36 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
             if best is not None and best[0] <= nearest:
                 continue
             scc = frozenset(nodes)
-            if not product.bears_all(scc):
+            if not product.is_accepting(scc):
                 continue
             missing = _unsatisfied_fairness(product, fair, scc)
             # No cycle in this SCC takes the missing constraints. It is fair to a strong one only if
             # it avoids the states that enable it; a weak one is enabled everywhere, which leaves
             # nothing.
-            remaining = frozenset(n for n in scc if not fair.possible(product.state(n)) & missing)
+            remaining = frozenset(n for n in scc if not fair.enabled(product.state(n)) & missing)
             if remaining == scc:
                 best = nearest, scc
             else:
-                worklist += nontrivial_sccs(remaining, product.ways)
+                worklist += nontrivial_sccs(remaining, product.successors)
     return best
 
 
-def sample(scc: frozenset[int], size: int) -> list[int]:
+def sample_nodes(scc: frozenset[int], size: int) -> list[int]:
     """Return at most `size` evenly spaced nodes of an SCC."""
     return sorted(scc)[:: -(-len(scc) // size)]
 
 
 def _unsatisfied_fairness(product: Product, fair: FairnessMasks, scc: frozenset[int]) -> int:
     """Return the constraints that the SCC never takes, less the weak ones it ever disables."""
-    missing = fair.sets
+    missing = fair.all_constraints
     for node in scc:
         if not missing & fair.weak:
             break
-        missing &= ~(fair.weak & ~fair.possible(product.state(node)))
+        missing &= ~(fair.weak & ~fair.enabled(product.state(node)))
     for node in scc:
         if not missing:
             break
-        for target in product.ways(node):
+        for target in product.successors(node):
             if target in scc:
                 missing &= ~fair.taken(product.state(node), product.state(target))
     return missing

@@ -17,20 +17,20 @@ class FairnessMasks:
     weak: int
     strong: int
     taken: Callable[[int, int], int]
-    possible: Callable[[int], int]
+    enabled: Callable[[int], int]
 
     @property
-    def sets(self) -> int:
+    def all_constraints(self) -> int:
         """The mask of all constraints."""
         return self.weak | self.strong
 
-    def rests(self, state: int) -> bool:
+    def may_stutter(self, state: int) -> bool:
         """Return whether stuttering forever in `state` is fair."""
-        return not self.sets or not self.possible(state) & self.sets
+        return not self.all_constraints or not self.enabled(state) & self.all_constraints
 
-    def only(self, mask: int) -> FairnessMasks:
+    def restrict(self, mask: int) -> FairnessMasks:
         """Keep only the constraints in `mask`."""
-        return FairnessMasks(self.weak & mask, self.strong & mask, self.taken, self.possible)
+        return FairnessMasks(self.weak & mask, self.strong & mask, self.taken, self.enabled)
 
 
 def fairness_masks(kinds: Fairness, labels: FairnessLabels) -> FairnessMasks:
@@ -39,4 +39,4 @@ def fairness_masks(kinds: Fairness, labels: FairnessLabels) -> FairnessMasks:
         sum(1 << index for index, each in enumerate(kinds) if each == kind)
         for kind in ("weak", "strong")
     )
-    return FairnessMasks(weak, strong, cache(labels.taken), cache(labels.possible))
+    return FairnessMasks(weak, strong, cache(labels.taken), cache(labels.enabled))

@@ -21,11 +21,11 @@ class LabelledGraph(Protocol):
         """The initial states."""
         ...
 
-    def ways(self, state: int) -> Sequence[int]:
+    def successors(self, state: int) -> Sequence[int]:
         """Return the distinct successors of a state, without self-loops."""
         ...
 
-    def truths(self, before: int, after: int) -> int:
+    def label(self, before: int, after: int) -> int:
         """Return the mask of the propositions that hold after a step.
 
         `before == after` denotes an initial or stuttering position.
@@ -40,7 +40,7 @@ class FairnessLabels(Protocol):
         """Return the mask of the constraints that this step takes."""
         ...
 
-    def possible(self, state: int) -> int:
+    def enabled(self, state: int) -> int:
         """Return the mask of the enabled constraints, even if their steps leave the graph."""
         ...
 
@@ -64,24 +64,24 @@ class StateLasso:
     ends: tuple[int, ...] = field(default=(), compare=False)
 
     @property
-    def has_ended(self) -> bool:
+    def is_stuttering(self) -> bool:
         """Whether the lasso stutters in its last state."""
         return self.loop == len(self.states) - 1
 
 
-def positions_of(lasso: StateLasso, graph: FairGraph) -> Lasso:
+def label_lasso(lasso: StateLasso, graph: FairGraph) -> Lasso:
     """Return the labelled positions of a lasso, on which LTL and fairness are defined.
 
     There is one more position than states: the return to index `loop`, or the stuttering step.
     """
     back = lasso.states[lasso.loop]
     first = Position(
-        graph.truths(lasso.states[0], lasso.states[0]), 0, graph.possible(lasso.states[0])
+        graph.label(lasso.states[0], lasso.states[0]), 0, graph.enabled(lasso.states[0])
     )
-    later = (_position(graph, *step) for step in pairwise((*lasso.states, back)))
+    later = (_label_position(graph, *step) for step in pairwise((*lasso.states, back)))
     return Lasso((first, *later), lasso.loop + 1)
 
 
-def _position(graph: FairGraph, before: int, after: int) -> Position:
+def _label_position(graph: FairGraph, before: int, after: int) -> Position:
     taken = 0 if before == after else graph.taken(before, after)
-    return Position(graph.truths(before, after), taken, graph.possible(after))
+    return Position(graph.label(before, after), taken, graph.enabled(after))

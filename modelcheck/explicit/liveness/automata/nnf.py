@@ -26,32 +26,41 @@ FALSE: Final = Disjunction(())
 
 def negate(formula: Formula) -> Formula:
     """Return the negation of a formula, in negation normal form."""
-    return _to_nnf(formula, wanted=False)
+    return _to_nnf(formula, is_positive=False)
 
 
-def _to_nnf(formula: Formula, *, wanted: bool) -> Formula:
+def _to_nnf(formula: Formula, *, is_positive: bool) -> Formula:
     """Return the normal form of the formula if `is_positive`, else of its negation."""
-    both, either = (_all, _any) if wanted else (_any, _all)
+    both, either = (
+        (_make_conjunction, _make_disjunction)
+        if is_positive
+        else (_make_disjunction, _make_conjunction)
+    )
     match formula:
         case Proposition():
-            return formula if wanted else Implies(formula, FALSE)
+            return formula if is_positive else Implies(formula, FALSE)
         case Always(of=of):
-            inner = _to_nnf(of, wanted=wanted)
-            return _always(inner) if wanted else _eventually(inner)
+            inner = _to_nnf(of, is_positive=is_positive)
+            return _make_always(inner) if is_positive else _make_eventually(inner)
         case Eventually(of=of):
-            inner = _to_nnf(of, wanted=wanted)
-            return _eventually(inner) if wanted else _always(inner)
+            inner = _to_nnf(of, is_positive=is_positive)
+            return _make_eventually(inner) if is_positive else _make_always(inner)
         case Implies(first=first, then=then):
-            return either([_to_nnf(first, wanted=not wanted), _to_nnf(then, wanted=wanted)])
+            return either(
+                [
+                    _to_nnf(first, is_positive=not is_positive),
+                    _to_nnf(then, is_positive=is_positive),
+                ]
+            )
         case Conjunction(of=operands):
-            return both([_to_nnf(operand, wanted=wanted) for operand in operands])
+            return both([_to_nnf(operand, is_positive=is_positive) for operand in operands])
         case Disjunction(of=operands):
-            return either([_to_nnf(operand, wanted=wanted) for operand in operands])
+            return either([_to_nnf(operand, is_positive=is_positive) for operand in operands])
         case _:
             assert_never(formula)
 
 
-def _always(inner: Formula) -> Formula:
+def _make_always(inner: Formula) -> Formula:
     match inner:
         case Always() | Eventually(of=Always()) | Conjunction(of=()) | Disjunction(of=()):
             return inner
@@ -59,7 +68,7 @@ def _always(inner: Formula) -> Formula:
             return Always(inner)
 
 
-def _eventually(inner: Formula) -> Formula:
+def _make_eventually(inner: Formula) -> Formula:
     match inner:
         case Eventually() | Always(of=Eventually()) | Conjunction(of=()) | Disjunction(of=()):
             return inner
@@ -67,7 +76,7 @@ def _eventually(inner: Formula) -> Formula:
             return Eventually(inner)
 
 
-def _all(operands: Sequence[Formula]) -> Formula:
+def _make_conjunction(operands: Sequence[Formula]) -> Formula:
     others: list[Formula] = []
     persistent: list[Formula] = []  # the operands of FG
     for operand in operands:
@@ -80,11 +89,11 @@ def _all(operands: Sequence[Formula]) -> Formula:
                 case _:
                     others.append(each)
     if persistent:
-        others.append(_eventually(_always(_all(persistent))))
+        others.append(_make_eventually(_make_always(_make_conjunction(persistent))))
     return others[0] if len(others) == 1 else Conjunction(tuple(dict.fromkeys(others)))
 
 
-def _any(operands: Sequence[Formula]) -> Formula:
+def _make_disjunction(operands: Sequence[Formula]) -> Formula:
     others: list[Formula] = []
     eventual: list[Formula] = []  # the operands of F
     recurrent: list[Formula] = []  # the operands of GF
@@ -100,7 +109,7 @@ def _any(operands: Sequence[Formula]) -> Formula:
                 case _:
                     others.append(each)
     if eventual:
-        others.append(_eventually(_any(eventual)))
+        others.append(_make_eventually(_make_disjunction(eventual)))
     if recurrent:
-        others.append(_always(_eventually(_any(recurrent))))
+        others.append(_make_always(_make_eventually(_make_disjunction(recurrent))))
     return others[0] if len(others) == 1 else Disjunction(tuple(dict.fromkeys(others)))

@@ -21,34 +21,34 @@ class Product:
 
     def __init__(self, automaton: BuchiAutomaton, graph: LabelledGraph) -> None:
         """Create the initial nodes."""
-        self.marks = automaton.marks
+        self.acceptance_mask = automaton.acceptance_mask
         """The mask of all acceptance sets."""
         self._steps = cache(partial(_labelled_successors, graph))
-        self._rest = cache(partial(_stutter_label, graph))
+        self._stutter_label = cache(partial(_stutter_label, graph))
         self._automaton = automaton
         self._states = array("q")
-        self._owed = array("q")
+        self._buchi_states = array("q")
         self._parents = array("q")
-        self._numbers: dict[int, dict[int, int]] = {}
+        self._node_ids: dict[int, dict[int, int]] = {}
         self._targets = array("q")
-        self._borne: list[int] = []
+        self._edge_acceptance: list[int] = []
         self._offsets = array("q", [0])
         self._accepted: list[int] = []
         for start in graph.starts:
-            for transition in automaton.transitions(automaton.start, self._rest(start)):
-                self._node(start, transition.target, -1)
+            for transition in automaton.transitions(automaton.start, self._stutter_label(start)):
+                self._intern_node(start, transition.target, -1)
 
     def state(self, node: int) -> int:
         """Return the node's state id."""
         return self._states[node]
 
-    def ways(self, node: int) -> Sequence[int]:
+    def successors(self, node: int) -> Sequence[int]:
         """Return the node's successors. Requires: the node has been expanded."""
         return self._targets[self._offsets[node] : self._offsets[node + 1]]
 
-    def borne(self, node: int) -> Sequence[int]:
+    def edge_acceptance(self, node: int) -> Sequence[int]:
         """Return the acceptance mask of each edge, in the order of `successors`."""
-        return self._borne[self._offsets[node] : self._offsets[node + 1]]
+        return self._edge_acceptance[self._offsets[node] : self._offsets[node + 1]]
 
     def stem(self, node: int) -> list[int]:
         """Return a shortest path from an initial node to this one."""
@@ -57,23 +57,23 @@ class Product:
             nodes.append(parent)
         return nodes[::-1]
 
-    def levels(self, last: int) -> list[int]:
+    def level_starts(self, last: int) -> list[int]:
         """Return the first node of each BFS level, up to the level after that of `last`.
 
         Requires: all nodes before the level of `last` have been expanded.
         """
         return bfs_level_starts(self._parents.__getitem__, len(self._states), last)
 
-    def ends(self) -> Iterator[int]:
+    def stutter_accepting_nodes(self) -> Iterator[int]:
         """Explore the product, and yield the nodes that accept stuttering, in BFS order."""
         yield from self._accepted
         while (node := len(self._offsets) - 1) < len(self._states):
             # If this raises, the node stays unexpanded, so a retry misses nothing.
-            label = self._rest(self._states[node])
-            is_accepted = self._automaton.accepts_rest(self._owed[node], label)
+            label = self._stutter_label(self._states[node])
+            is_accepted = self._automaton.accepts_stuttering(self._buchi_states[node], label)
             if is_accepted:
                 self._accepted.append(node)
-            self._explore(node)
+            self._expand_node(node)
             if is_accepted:
                 yield node
 
@@ -82,9 +82,13 @@ class Product:
 
         `cut_labels` returns the labels of the steps from a state that leave the graph.
         """
-        for _ in self.ends():
+        for _ in self.stutter_accepting_nodes():
             pass
-        automaton, buchi_states, nodes = self._automaton, self._owed, range(len(self._states))
+        automaton, buchi_states, nodes = (
+            self._automaton,
+            self._buchi_states,
+            range(len(self._states)),
+        )
 
         def is_one_step_away(node: int) -> bool:
             state = self._states[node]
@@ -103,48 +107,50 @@ class Product:
         return None if node is None else [self._states[each] for each in self.stem(node)]
 
     @cached_property
-    def parts(self) -> Sequence[Sequence[int]]:
+    def accepting_sccs(self) -> Sequence[Sequence[int]]:
         """The SCCs that intersect every acceptance set, the nearest first."""
-        for _ in self.ends():
+        for _ in self.stutter_accepting_nodes():
             pass
-        sccs = nontrivial_sccs(range(len(self._states)), self.ways)
-        return sorted((scc for scc in sccs if self.bears_all(frozenset(scc))), key=min)
+        sccs = nontrivial_sccs(range(len(self._states)), self.successors)
+        return sorted((scc for scc in sccs if self.is_accepting(frozenset(scc))), key=min)
 
-    def bears_all(self, scc: frozenset[int]) -> bool:
+    def is_accepting(self, scc: frozenset[int]) -> bool:
         """Return whether every acceptance set has an edge within the SCC."""
-        missing = self.marks
+        missing = self.acceptance_mask
         for node in scc:
             if not missing:
                 break
-            for target, acceptance in zip(self.ways(node), self.borne(node), strict=True):
+            for target, acceptance in zip(
+                self.successors(node), self.edge_acceptance(node), strict=True
+            ):
                 if target in scc:
                     missing &= ~acceptance
         return not missing
 
-    def _explore(self, node: int) -> None:
-        state, buchi_state = self._states[node], self._owed[node]
+    def _expand_node(self, node: int) -> None:
+        state, buchi_state = self._states[node], self._buchi_states[node]
         for after, label in self._steps(state):
             for transition in self._automaton.transitions(buchi_state, label):
-                self._targets.append(self._node(after, transition.target, node))
-                self._borne.append(transition.marks)
+                self._targets.append(self._intern_node(after, transition.target, node))
+                self._edge_acceptance.append(transition.acceptance)
         self._offsets.append(len(self._targets))
 
-    def _node(self, state: int, buchi_state: int, parent: int) -> int:
+    def _intern_node(self, state: int, buchi_state: int, parent: int) -> int:
         """Return the id of a node, creating the node if it is new."""
-        ids = self._numbers.setdefault(buchi_state, {})
+        ids = self._node_ids.setdefault(buchi_state, {})
         node = ids.setdefault(state, len(self._states))
         if node == len(self._states):
             self._states.append(state)
-            self._owed.append(buchi_state)
+            self._buchi_states.append(buchi_state)
             self._parents.append(parent)
         return node
 
 
 def _labelled_successors(graph: LabelledGraph, state: int) -> Sequence[tuple[int, int]]:
     """Return each successor of a state, with the label of the step to it."""
-    return [(after, graph.truths(state, after)) for after in graph.ways(state)]
+    return [(after, graph.label(state, after)) for after in graph.successors(state)]
 
 
 def _stutter_label(graph: LabelledGraph, state: int) -> int:
     """Return the label of an initial or stuttering position."""
-    return graph.truths(state, state)
+    return graph.label(state, state)

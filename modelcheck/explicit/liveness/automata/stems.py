@@ -17,7 +17,7 @@ class ProductGraph(Protocol):
         """Return the node's state id."""
         ...
 
-    def ways(self, node: int, /) -> Sequence[int]:
+    def successors(self, node: int, /) -> Sequence[int]:
         """Return the node's successors."""
         ...
 
@@ -32,20 +32,20 @@ class StemDag:
     """
 
     nodes: ProductGraph
-    begins: Sequence[int]
+    level_starts: Sequence[int]
     faults: Callable[[int], int]
 
-    def left(self, depth: int, node: int) -> int | None:
+    def remaining_faults(self, depth: int, node: int) -> int | None:
         """Return the fewest remaining faults, or `None` if no stem has `node` at this depth."""
-        if not self.begins[depth] <= node < self.begins[depth + 1]:
+        if not self.level_starts[depth] <= node < self.level_starts[depth + 1]:
             return None
         entry = self.faults(node)
         return entry - 1 if entry else None
 
-    def on(self, depth: int, node: int | None) -> Sequence[int]:
+    def next_nodes(self, depth: int, node: int | None) -> Sequence[int]:
         """Return the stem nodes at `depth` that follow `node`; for `None`, the initial ones."""
-        nodes = range(self.begins[1]) if node is None else self.nodes.ways(node)
-        return [each for each in nodes if self.left(depth, each) is not None]
+        nodes = range(self.level_starts[1]) if node is None else self.nodes.successors(node)
+        return [each for each in nodes if self.remaining_faults(depth, each) is not None]
 
 
 def bfs_level_starts(parent: Callable[[int], int], node_count: int, last: int) -> list[int]:
@@ -74,7 +74,7 @@ def shortest_stems(
         later = range(level_starts[level + 1], level_starts[level + 2])
         for node in range(level_starts[level], level_starts[level + 1]):
             state = nodes.state(node)
-            on_stem = [each for each in nodes.ways(node) if each in later and faults[each]]
+            on_stem = [each for each in nodes.successors(node) if each in later and faults[each]]
             counts = (faults[each] + is_fault(state, nodes.state(each)) for each in on_stem)
             faults[node] = min(counts, default=0)
     return StemDag(nodes, level_starts, faults.__getitem__)

@@ -19,23 +19,23 @@ _MAX_ROWS: Final = 1 << 16
 class BuchiTables:
     """An automaton's transitions in CSR form; a row is `state << propositions | letter`."""
 
-    owed: int
+    state_count: int
     """The number of Büchi states."""
-    first: tuple[int, ...]
+    row_starts: tuple[int, ...]
     """The first transition of each row, and the end of the last row."""
-    owes: tuple[int, ...]
-    bears: tuple[int, ...]
+    targets: tuple[int, ...]
+    acceptance: tuple[int, ...]
     """The target and the acceptance mask of each transition."""
-    rests: tuple[bool, ...]
+    accepts_stuttering: tuple[bool, ...]
     """For each row, whether the state accepts stuttering on that letter."""
-    hopes: tuple[bool, ...]
+    in_accepting_scc: tuple[bool, ...]
     """For each state, whether it lies on an accepting cycle of the automaton."""
-    marks: int
+    acceptance_mask: int
     universal: int | None
     """The state that accepts every continuation, if there is one."""
 
 
-def tabulate(automaton: BuchiAutomaton, proposition_count: int) -> BuchiTables:
+def tabulate_automaton(automaton: BuchiAutomaton, proposition_count: int) -> BuchiTables:
     """Return the tables of an automaton over this many propositions.
 
     Raises: `Unsupported` if they would be too large.
@@ -52,16 +52,18 @@ def tabulate(automaton: BuchiAutomaton, proposition_count: int) -> BuchiTables:
         )
         tabulated += 1
     accepts_stuttering = tuple(
-        automaton.accepts_rest(each, letter) for each in range(tabulated) for letter in letters
+        automaton.accepts_stuttering(each, letter)
+        for each in range(tabulated)
+        for letter in letters
     )
     return BuchiTables(
         tabulated,
         (0, *accumulate(map(len, rows))),
         tuple(each.target for row in rows for each in row),
-        tuple(each.marks for row in rows for each in row),
+        tuple(each.acceptance for row in rows for each in row),
         accepts_stuttering,
-        _in_accepting_scc(rows, tabulated, proposition_count, automaton.marks),
-        automaton.marks,
+        _in_accepting_scc(rows, tabulated, proposition_count, automaton.acceptance_mask),
+        automaton.acceptance_mask,
         next(filter(automaton.is_universal, range(tabulated)), None),
     )
 
@@ -92,7 +94,7 @@ def _in_accepting_scc(
         covered = 0
         inner = [edge for state in scc for edge in edges[state] if edge.target in scc]
         for edge in inner:
-            covered |= edge.marks
+            covered |= edge.acceptance
         if inner and covered == acceptance_mask:
             for state in scc:
                 is_accepting[state] = True

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.errors import NeedsReferenceEngine, Unsupported
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, reason_of
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import (
     PARTIAL_GRAPH_REASONS,
     check_liveness,
     liveness_claims,
-    unchecked,
+    unchecked_liveness_result,
 )
 from modelcheck.explicit.liveness.native.lasso_finder import NativeLassoFinder
 from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.liveness.state_graph import ReferenceStateGraph
-from modelcheck.explicit.search.bfs import search
+from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.interface import SearchResult, search_config
 from modelcheck.explicit.search.thread_pool import thread_pool
@@ -47,10 +47,10 @@ if TYPE_CHECKING:
 _NATIVE_THRESHOLD: Final = 1000
 """Below this many states, CPython finds lassos as fast as native code, so no note is given."""
 
-_BY_CLASS: Final = "liveness is checked by the Python engine, which is slow"
-_RAISES: Final = "a step or a claim raises, or exceeds the limits of compiled code"
+_FALLBACK_NOTE: Final = "liveness is checked by the Python engine, which is slow"
+_BAILOUT_REASON: Final = "a step or a claim raises, or exceeds the limits of compiled code"
 
-_SOON_DONE: Final = 1 << 17
+_RECOMPILE_THRESHOLD: Final = 1 << 17
 """Evaluating the claims on this many steps takes as long as recompiling without them."""
 
 
@@ -58,7 +58,7 @@ _SOON_DONE: Final = 1 << 17
 class CompleteSearch:
     """A search without symmetry reduction, and the decoder of its states."""
 
-    found: SearchResult
+    result: SearchResult
     reference: ReferenceFallback
 
 
@@ -88,7 +88,7 @@ def check_liveness_natively(
     """
     module, names = machine.program.module, options.properties
     if stopped is not None and stopped not in PARTIAL_GRAPH_REASONS:
-        return unchecked(module, names, stopped)
+        return unchecked_liveness_result(module, names, stopped)
 
     def search_all(reduced: ReducedSearch) -> CompleteSearch:
         return _search_all_states(machine, options, native, monitor, initial, reduced)
@@ -97,15 +97,15 @@ def check_liveness_natively(
         complete = (
             searched
             if isinstance(searched, CompleteSearch)
-            else monitor.bounded(lambda: search_all(searched))
+            else monitor.run_with_limits(lambda: search_all(searched))
         )
     except STOP_EXCEPTIONS as end:
-        return unchecked(module, names, reason_of(end))
-    liveness = _judged(machine, options, monitor, complete, code)
-    return liveness if searched is complete else replace(liveness, states=complete.found.distinct)
+        return unchecked_liveness_result(module, names, stop_reason(end))
+    liveness = _check_stored_graph(machine, options, monitor, complete, code)
+    return liveness if searched is complete else replace(liveness, states=complete.result.distinct)
 
 
-def _judged(
+def _check_stored_graph(
     machine: TransitionSystem,
     options: Options,
     monitor: LimitMonitor,
@@ -113,9 +113,9 @@ def _judged(
     code: LivenessCode,
 ) -> LivenessResult:
     """Check liveness natively, falling back to CPython where that is not possible."""
-    module, names, result = machine.program.module, options.properties, searched.found
+    module, names, result = machine.program.module, options.properties, searched.result
     if result.stopped is not None and result.stopped not in PARTIAL_GRAPH_REASONS:
-        return unchecked(module, names, result.stopped)
+        return unchecked_liveness_result(module, names, result.stopped)
     graph = _StoredGraph(searched, machine)
     cut_starts = cache(graph.cut_starts)
     with thread_pool(1) as pool:
@@ -125,7 +125,7 @@ def _judged(
 
         def call(function: Callable[[], int]) -> int:
             result.arrays.set_halt(is_halted=False)
-            return pool.call(halt, function)[0]
+            return pool.run_all(halt, function)[0]
 
         def check_with(finder: NativeLassoFinder | None) -> LivenessResult:
             return check_liveness(
@@ -133,21 +133,21 @@ def _judged(
             )
 
         def finder() -> NativeLassoFinder:
-            functions = code.functions(result)
-            return NativeLassoFinder(module, code.judges, functions, result, graph.starts, call)
+            functions = code.load_kernel(result)
+            return NativeLassoFinder(module, code.predicates, functions, result, graph.starts, call)
 
         if not liveness_claims(module, names):
             return check_with(None)
         try:
-            return check_with(monitor.bounded(finder))
+            return check_with(monitor.run_with_limits(finder))
         except (Unsupported, NeedsReferenceEngine) as error:
             liveness = check_with(None)
             if len(graph) < _NATIVE_THRESHOLD:
                 return liveness
-            reason = error.advised if isinstance(error, Unsupported) else _RAISES
-            return replace(liveness, note=f"{module.name}: {_BY_CLASS}: {reason}")
+            reason = error.message_with_hint if isinstance(error, Unsupported) else _BAILOUT_REASON
+            return replace(liveness, note=f"{module.name}: {_FALLBACK_NOTE}: {reason}")
         except STOP_EXCEPTIONS as end:
-            return unchecked(module, names, reason_of(end))
+            return unchecked_liveness_result(module, names, stop_reason(end))
 
 
 def _search_all_states(
@@ -163,18 +163,21 @@ def _search_all_states(
     For a large model, the spec is recompiled without its claims.
     """
     module, code = machine.program.module, reduced.code
-    if reduced.steps > _SOON_DONE:
-        constraints = module.of_kind(ClaimKind.CONSTRAINT)
+    if reduced.steps > _RECOMPILE_THRESHOLD:
+        constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
         module = Typed(replace(module, claims=constraints, temporal=(), fair=(), refinements=()))
         max_bytes = max_budget_bytes(options.limits.memory_bytes)
-        code = compile_spec(module, TRIVIAL_GROUP, native.cache, max_bytes, native.care)
+        code = compile_spec(module, TRIVIAL_GROUP, native.cache, max_bytes, native.opt_level)
     no_claims = frozenset[str]()
     reference = ReferenceFallback(machine, code.layout, code.bits, no_claims)
     exhaustive = replace(options, keep_going=True, properties=no_claims)
-    config = replace(search_config(module, exhaustive, native, code, 0), every_state=True)
-    masks = code.bits.meaning(no_claims)
+    config = replace(search_config(module, exhaustive, native, code, 0), ignores_symmetry=True)
+    masks = code.bits.masks(no_claims)
     return CompleteSearch(
-        search(code.kernel, masks, initial, reference, config, monitor, code.better), reference
+        parallel_bfs(
+            code.kernel, masks, initial, reference, config, monitor, code.compile_optimised
+        ),
+        reference,
     )
 
 
@@ -182,22 +185,24 @@ class _StoredGraph:
     """The `StateGraph` of a native state store."""
 
     def __init__(self, searched: CompleteSearch, machine: TransitionSystem) -> None:
-        self._seen, self._machine = searched, machine
-        expanded = searched.found.expanded
+        self._search, self._machine = searched, machine
+        expanded = searched.result.expanded
         self.starts = [
-            state_id for state_id in searched.found.store.starts() if state_id < expanded
+            state_id
+            for state_id in searched.result.store.included_initial_ids()
+            if state_id < expanded
         ]
-        self._known: dict[int, InternedState] = {}
+        self._decoded: dict[int, InternedState] = {}
         self._explored: ReferenceStateGraph | None = None
 
     def __len__(self) -> int:
-        return self._seen.found.store.stored
+        return self._search.result.store.stored_count
 
     def state(self, state_id: int, /) -> InternedState:
-        state = self._known.get(state_id)
+        state = self._decoded.get(state_id)
         if state is None:
-            state = self._seen.reference.known(self._seen.found.state(state_id))
-            self._known[state_id] = state
+            state = self._search.reference.to_interned(self._search.result.state(state_id))
+            self._decoded[state_id] = state
         return state
 
     def cut_starts(self) -> list[InternedState]:
@@ -205,25 +210,25 @@ class _StoredGraph:
         expanded = set(self.starts)
         return [
             self.state(state_id)
-            for state_id in self._seen.found.store.initial()
+            for state_id in self._search.result.store.initial_ids()
             if state_id not in expanded
         ]
 
     def path(self, state_id: int, /) -> list[int]:
-        return self._seen.found.store.path(state_id)
+        return self._search.result.store.path_to(state_id)
 
-    def ways(self, state_id: int, /) -> tuple[int, ...]:
+    def successors(self, state_id: int, /) -> tuple[int, ...]:
         """Compute successors in CPython, which first decodes every state."""
         if self._explored is None:
-            store = self._seen.found.store
-            states = [self.state(each) for each in range(self._seen.found.expanded)]
+            store = self._search.result.store
+            states = [self.state(each) for each in range(self._search.result.expanded)]
             ids = {
                 state: state_id
                 for state_id, state in enumerate(states)
-                if not store.is_outside(state_id)
+                if not store.is_excluded(state_id)
             }
-            predicates, cuts = self._machine.ways, self._seen.reference.judge_of.cuts
+            predicates, cuts = self._machine.predicates, self._search.reference.claims.excludes_step
             self._explored = ReferenceStateGraph(
                 states, ids, self.starts, self.path, predicates, cuts
             )
-        return self._explored.ways(state_id)
+        return self._explored.successors(state_id)

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.jit.future import Future
-from modelcheck.explicit.jit.tiered_compilation import object_code
+from modelcheck.explicit.jit.tiered_compilation import compile_cached
 from modelcheck.explicit.liveness.checker import liveness_claims
 from modelcheck.explicit.liveness.native.entry_points import liveness_module
-from modelcheck.explicit.liveness.native.loader import load_functions
+from modelcheck.explicit.liveness.native.loader import load_liveness_kernel
 from modelcheck.explicit.liveness.native.predicates import CompiledPredicates, compile_predicates
 
 if TYPE_CHECKING:
     from modelcheck.explicit.abi.state_ids import StateIdFormat
     from modelcheck.explicit.jit.cache import Cache
-    from modelcheck.explicit.liveness.native.emptiness import Functions
+    from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.ir.module import Module
@@ -32,7 +32,7 @@ class _StoreFormat:
     """The parameters of the state store on which the liveness kernel depends."""
 
     words: int
-    indexes: StateIdFormat
+    id_format: StateIdFormat
 
 
 class LivenessCode:
@@ -44,50 +44,56 @@ class LivenessCode:
 
     def __init__(self, cache: Cache, words: int, id_format: StateIdFormat) -> None:
         """Start compiling the kernel, which all specs with this state format share."""
-        self._cache, self._states = cache, _StoreFormat(words, id_format)
-        self._shared = Future(partial(self._shared_code, self._states, OptLevel.QUICK))
-        self._judges: CompiledPredicates | Unsupported = Unsupported(
+        self._cache, self._store_format = cache, _StoreFormat(words, id_format)
+        self._kernel_object = Future(
+            partial(self._compile_kernel, self._store_format, OptLevel.NONE)
+        )
+        self._predicates: CompiledPredicates | Unsupported = Unsupported(
             "the liveness predicates have not been generated"
         )
-        self._judging: Future[bytes] | None = None
+        self._predicates_object: Future[bytes] | None = None
 
-    def write(self, module: Module, options: Options) -> None:
+    def generate_predicates(self, module: Module, options: Options) -> None:
         """Generate the IR of the predicates of the selected claims."""
         needs_all_actions = options.needs_fairness
         fair = [each.name for each in module.actions if needs_all_actions or each.fair is not None]
         claims = liveness_claims(module, options.properties)
         try:
-            self._judges = compile_predicates(module, fair, claims)
+            self._predicates = compile_predicates(module, fair, claims)
         except Unsupported as error:
-            self._judges = error
+            self._predicates = error
 
     @property
-    def judges(self) -> CompiledPredicates:
+    def predicates(self) -> CompiledPredicates:
         """The generated predicates. Raises `Unsupported` if they could not be generated."""
-        if isinstance(self._judges, Unsupported):
-            raise self._judges
-        return self._judges
+        if isinstance(self._predicates, Unsupported):
+            raise self._predicates
+        return self._predicates
 
-    def begin(self) -> None:
+    def start_compiling(self) -> None:
         """Start compiling the predicates."""
-        if isinstance(self._judges, CompiledPredicates):
-            self._judging = Future(partial(self._code, self._judges.text, OptLevel.QUICK))
+        if isinstance(self._predicates, CompiledPredicates):
+            self._predicates_object = Future(
+                partial(self._compile_ir, self._predicates.text, OptLevel.NONE)
+            )
 
-    def functions(self, result: SearchResult) -> Functions:
+    def load_kernel(self, result: SearchResult) -> LivenessKernel:
         """Link the kernel for the result of a search. Raises `Unsupported` like `predicates`."""
-        text, engine = self.judges.text, result.kernels[-1].engine
-        store_format = _StoreFormat(result.arrays.words, result.arrays.indexes)
-        opt_level = OptLevel.QUICK if result.generated < _OPTIMISE_THRESHOLD else OptLevel.PLAIN
-        predicates_object, kernel_object = self._judging, self._shared
-        if predicates_object is None or opt_level is not OptLevel.QUICK:
-            predicates_object = Future(partial(self._code, text, opt_level))
-        if store_format != self._states or opt_level is not OptLevel.QUICK:
-            kernel_object = Future(partial(self._shared_code, store_format, opt_level))
+        text, engine = self.predicates.text, result.kernels[-1].engine
+        store_format = _StoreFormat(result.arrays.words, result.arrays.id_format)
+        opt_level = OptLevel.NONE if result.generated < _OPTIMISE_THRESHOLD else OptLevel.LIGHT
+        predicates_object, kernel_object = self._predicates_object, self._kernel_object
+        if predicates_object is None or opt_level is not OptLevel.NONE:
+            predicates_object = Future(partial(self._compile_ir, text, opt_level))
+        if store_format != self._store_format or opt_level is not OptLevel.NONE:
+            kernel_object = Future(partial(self._compile_kernel, store_format, opt_level))
         objects = predicates_object.result(), kernel_object.result()
-        return Future(lambda: load_functions(objects, engine)).result()
+        return Future(lambda: load_liveness_kernel(objects, engine)).result()
 
-    def _shared_code(self, store_format: _StoreFormat, opt_level: OptLevel) -> bytes:
-        return self._code(str(liveness_module(store_format.words, store_format.indexes)), opt_level)
+    def _compile_kernel(self, store_format: _StoreFormat, opt_level: OptLevel) -> bytes:
+        return self._compile_ir(
+            str(liveness_module(store_format.words, store_format.id_format)), opt_level
+        )
 
-    def _code(self, text: str, opt_level: OptLevel) -> bytes:
-        return object_code(text, opt_level, self._cache)
+    def _compile_ir(self, text: str, opt_level: OptLevel) -> bytes:
+        return compile_cached(text, opt_level, self._cache)

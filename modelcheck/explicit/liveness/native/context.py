@@ -9,16 +9,16 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import Final
 
-LETTER: Final = 16
+LETTER_BITS: Final = 16
 """The width of a letter, which has one bit per atomic proposition."""
 
 BUCHI_STATE_BITS: Final = 8
 """The width of a Büchi state."""
 
-NODE: Final = 32
+NODE_BITS: Final = 32
 """The width of a node id."""
 
-NO_NODE: Final = (1 << NODE) - 1
+NO_NODE: Final = (1 << NODE_BITS) - 1
 """The parent of an initial node, and the subgraph id of a node that is ignored."""
 
 
@@ -33,109 +33,109 @@ SCC_UNDECIDED: Final = 2
 class LivenessField(IntEnum):
     """The fields of the liveness context."""
 
-    HEADS = 0
+    EDGE_STARTS = 0
     """The first edge of each state, and the end of the last state's edges."""
-    WAYS = auto()
+    EDGE_TARGETS = auto()
     """The target state of each edge."""
-    OUT = auto()
+    SUCCESSORS = auto()
     """A buffer for the successors of one state."""
     ACTIONS = auto()
-    ROOM = auto()
-    STILL = auto()
+    SUCCESSOR_CAPACITY = auto()
+    STATE_LABELS = auto()
     """The letter of each state at an initial or stuttering position."""
-    MOVED = auto()
+    EDGE_LABELS = auto()
     """The letter after each edge, if `IS_STEP_DEPENDENT`; otherwise `STATE_LABELS` applies."""
-    LOOKS_BACK = auto()
-    SEEN = auto()
+    IS_STEP_DEPENDENT = auto()
+    SATISFIED_ATOMS = auto()
     """The mask of the propositions that hold at some position."""
-    ASKED = auto()
+    ATOM_TABLE = auto()
     """The claim table of the propositions."""
-    CONDITIONS = auto()
+    ATOM_COUNT = auto()
     """The number of propositions."""
-    FIRST = auto()
+    BUCHI_ROW_STARTS = auto()
     """The first Büchi transition for each Büchi state and letter."""
-    OWES = auto()
+    BUCHI_TARGETS = auto()
     """The target of each Büchi transition."""
-    BEARS = auto()
+    BUCHI_ACCEPTANCE = auto()
     """The acceptance mask of each Büchi transition."""
-    RESTS = auto()
+    ACCEPTS_STUTTERING = auto()
     """For each Büchi state and letter, whether stuttering is accepted."""
-    HOPES = auto()
+    IN_ACCEPTING_SCC = auto()
     """For each Büchi state, 1 if it lies on an accepting cycle of the automaton."""
-    STATES = auto()
+    STATE_COUNT = auto()
     """The number of stored states."""
-    EXPANDED = auto()
+    EXPANDED_COUNT = auto()
     """The number of expanded states. Lassos stay among these."""
-    NODES = auto()
+    NODE_COUNT = auto()
     """The number of product nodes."""
-    NUMBERS = auto()
+    NODE_IDS = auto()
     """For each Büchi state and state, the node id plus one, or 0."""
-    STATE = auto()
+    NODE_STATES = auto()
     """The state of each node. The next two fields have its Büchi state and its BFS parent."""
-    OWING = auto()
-    PARENT = auto()
-    NEXT = auto()
+    NODE_BUCHI_STATES = auto()
+    NODE_PARENTS = auto()
+    NEXT_NODE = auto()
     """The next node to expand."""
     PAUSE_AT = auto()
     """The node at which the product BFS returns to the driver."""
-    SETS = auto()
+    ACTIVE_MASK = auto()
     """The mask of the active fairness constraints."""
-    TABLE = auto()
+    FAIRNESS_TABLE = auto()
     """The claim table of the active fairness constraints."""
-    COUNT = auto()
+    FAIRNESS_COUNT = auto()
     """The number of entries in that table."""
-    NAMES = auto()
+    FAIR_NAMES = auto()
     """The mask of the fair actions and methods that must be disabled where a lasso stutters."""
-    RAISED = auto()
+    BAILED_OUT = auto()
     """Non-zero once a fairness predicate has bailed out."""
     BLOCKING = auto()
     """The mask of those `FAIR_NAMES` that ruled out stuttering in an accepting node."""
-    ZONE = auto()
+    NODE_SUBGRAPHS = auto()
     """The id of each node's subgraph. An SCC decomposition sees only one subgraph."""
-    ORDER = auto()
+    DFS_INDEXES = auto()
     """Each node's DFS index, from 1; 0 if unvisited, `NO_NODE` once its SCC is complete."""
-    LOW = auto()
-    WAITING = auto()
-    PATH = auto()
+    LOWLINKS = auto()
+    TARJAN_STACK = auto()
+    DFS_PATH = auto()
     """The DFS path. The next two fields have the current edge and transition at each depth."""
-    AT_WAY = auto()
-    AT_TRANSITION = auto()
-    MEMBERS = auto()
+    DFS_EDGES = auto()
+    DFS_TRANSITIONS = auto()
+    SCC_MEMBERS = auto()
     """The nodes of the SCCs found so far, one SCC after another."""
-    LISTED = auto()
+    MEMBER_COUNT = auto()
     """The number of entries in `SCC_MEMBERS`."""
-    BEGINS = auto()
+    SCC_STARTS = auto()
     """The start of each SCC in `SCC_MEMBERS`. The next field has its end."""
-    BOUNDS = auto()
-    PARTS = auto()
+    SCC_ENDS = auto()
+    SCC_COUNT = auto()
     """The number of SCCs."""
-    NEAREST = auto()
+    SCC_NEAREST = auto()
     """The least node of each SCC."""
-    ASKING = auto()
+    SCC_UNSATISFIED = auto()
     """For each `SCC_UNDECIDED` SCC, the strong constraints that a cycle must not enable."""
-    VERDICTS = auto()
+    SCC_VERDICTS = auto()
     """The classification of each SCC."""
-    ZONES = auto()
+    SCC_SUBGRAPHS = auto()
     """The subgraph id of each SCC. The next field has the last id that was assigned."""
-    LAST_ZONE = auto()
-    WANTED = auto()
+    LAST_SUBGRAPH = auto()
+    ACCEPTANCE_MASK = auto()
     """The mask of all acceptance sets."""
-    WEAK = auto()
+    WEAK_MASK = auto()
     """The mask of the active constraints that are weak."""
-    MARKS = auto()
+    COVERED_ACCEPTANCE = auto()
     """This and the next three fields summarise an SCC: the acceptance sets of its edges, the
     constraints that they take, and those enabled in all and in some of its states.
     """
     TAKEN = auto()
-    ALWAYS = auto()
-    EVER = auto()
-    FAULTS = auto()
+    ALWAYS_ENABLED = auto()
+    EVER_ENABLED = auto()
+    STEM_FAULTS = auto()
     """For each node on a shortest stem, the fewest remaining faults plus one; otherwise 0."""
     IS_FAULT = auto()
     """For each action, whether it is a fault."""
-    BEGIN = auto()
+    LEVEL_START = auto()
     """The range of nodes of the next BFS level, with `LEVEL_END`."""
-    END = auto()
+    LEVEL_END = auto()
     FAULT_EDGES = auto()
     """For each edge whether its action is a fault; null unless faults are in no fairness set."""
 

@@ -29,10 +29,10 @@ constraint, and set bit 63 to bail out:
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import ACTION
+from modelcheck.explicit.abi.search_context import ACTION_ID_BITS
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.llvm.dsl import declare
+from modelcheck.explicit.codegen.llvm.dsl import declare_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import define_find
 from modelcheck.explicit.liveness.native.product import (
@@ -61,12 +61,12 @@ from modelcheck.explicit.liveness.native.stems import define_stem_faults
 def liveness_module(words: int, id_format: StateIdFormat) -> LLVMObject:
     """Return the kernel for states of `words` words; the spec's functions are declared."""
     module = llvm.Module("lassos")
-    declare(module, "expand", (64, 64, ACTION, 0))
-    declare(module, "still", (64, 64))
-    declare(module, "moved", (64, 64, 64))
-    declare(module, "taken", (64, 64, 64))
-    declare(module, "rouses", (64,))
-    declare(module, "stirred", (64, 64))
+    declare_function(module, "expand", (64, 64, ACTION_ID_BITS, 0))
+    declare_function(module, "still", (64, 64))
+    declare_function(module, "moved", (64, 64, 64))
+    declare_function(module, "taken", (64, 64, 64))
+    declare_function(module, "rouses", (64,))
+    declare_function(module, "stirred", (64, 64))
     define_find(module, words, id_format)
     define_check_bailout(module)
     define_build_edges(module, words, id_format)

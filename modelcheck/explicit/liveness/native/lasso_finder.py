@@ -11,19 +11,19 @@ from modelcheck.explicit.liveness.automata.buchi import BuchiAutomaton
 from modelcheck.explicit.liveness.automata.fairness import fairness_masks
 from modelcheck.explicit.liveness.automata.nnf import negate
 from modelcheck.explicit.liveness.lasso_finder import LassoResult
-from modelcheck.explicit.liveness.native.buchi_tables import tabulate
+from modelcheck.explicit.liveness.native.buchi_tables import tabulate_automaton
 from modelcheck.explicit.liveness.native.context import LivenessField
 from modelcheck.explicit.liveness.native.emptiness import (
-    Call,
+    CsrStateGraph,
+    InterruptibleCall,
     NativeFairnessLabels,
     NativeProduct,
-    StateGraph,
 )
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import is_orbit_minimum
 from modelcheck.passes.premises import ANY_BEHAVIOUR, witness_claim
 from modelcheck.semantics.ltl.grounding import GroundFormula
-from modelcheck.semantics.ltl.grounding import ground as grounded
+from modelcheck.semantics.ltl.grounding import ground_claim as grounded
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.liveness.automata.fairness import FairnessMasks
     from modelcheck.explicit.liveness.automata.graph import StateLasso
     from modelcheck.explicit.liveness.automata.stems import StemDag
-    from modelcheck.explicit.liveness.native.emptiness import Functions
+    from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
     from modelcheck.explicit.liveness.native.predicates import CompiledPredicates
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.ir.module import Module
@@ -57,7 +57,7 @@ class _CachedProduct:
     name: str
     premise: int | None
     arguments: Arguments
-    nodes: NativeProduct
+    product: NativeProduct
 
 
 class NativeLassoFinder:
@@ -67,23 +67,23 @@ class NativeLassoFinder:
         self,
         module: Module,
         predicates: CompiledPredicates,
-        kernel: Functions,
+        kernel: LivenessKernel,
         result: SearchResult,
         starts: Sequence[int],
-        call: Call,
+        call: InterruptibleCall,
     ) -> None:
         """Build the edges of the state graph.
 
         Raises: `NeedsReferenceEngine` if compiled code bails out, as does every other method.
         """
-        self._module, self._judges, self._functions = module, predicates, kernel
+        self._module, self._predicates, self._kernel = module, predicates, kernel
         self._starts, self._call = starts, call
-        self._group = symmetry_group(module, of_runs=True)
-        self._links = StateGraph(result)
+        self._group = symmetry_group(module, for_liveness=True)
+        self._graph = CsrStateGraph(result)
         # Without `@fair` methods, dropping the fault actions is enough to exclude faults.
         is_fault = [each.fault for each in module.actions] if module.fair else []
-        self._links.write(kernel, call, is_fault)
-        self._now: _CachedProduct | None = None
+        self._graph.build_edges(kernel, call, is_fault)
+        self._cached: _CachedProduct | None = None
 
     def find(
         self,
@@ -92,11 +92,13 @@ class NativeLassoFinder:
         fairness: FairnessEvaluator,
     ) -> LassoResult:
         """Return a violating lasso, if there is one: see `LassoFinder`."""
-        product = self._nodes(instance)
-        lasso = product.find(self._heed(constraints, fairness), self._functions, self._call)
-        self._links.check()
-        blocking = self._links.web[LivenessField.BLOCKING] if lasso is None else 0
-        named = (name for n, name in enumerate(self._judges.names) if blocking >> n & 1)
+        product = self._product_for(instance)
+        lasso = product.find_fair_lasso(
+            self._activate_fairness(constraints, fairness), self._kernel, self._call
+        )
+        self._graph.raise_if_bailed_out()
+        blocking = self._graph.context[LivenessField.BLOCKING] if lasso is None else 0
+        named = (name for n, name in enumerate(self._predicates.names) if blocking >> n & 1)
         return LassoResult(lasso, frozenset(named))
 
     def fair_states(
@@ -107,85 +109,89 @@ class NativeLassoFinder:
         size: int,
     ) -> list[int] | None:
         """Return a sample of a fair accepting SCC: see `LassoFinder`."""
-        product = self._nodes(instance)
+        product = self._product_for(instance)
         states = product.fair_states(
-            self._heed(constraints, fairness), size, self._functions, self._call
+            self._activate_fairness(constraints, fairness), size, self._kernel, self._call
         )
-        self._links.check()
+        self._graph.raise_if_bailed_out()
         return states
 
-    def _heed(
+    def _activate_fairness(
         self, constraints: Sequence[FairnessConstraint], fairness: FairnessEvaluator
     ) -> FairnessMasks:
-        names = self._bits(fairness.kinds)
-        self._links.heed(
-            self._entries(constraints), names, excludes_faults=fairness.excludes_faults
+        names = self._names_mask(fairness.kinds)
+        self._graph.set_fairness(
+            self._table_entries(constraints), names, excludes_faults=fairness.excludes_faults
         )
         kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
-        return fairness_masks(kinds, NativeFairnessLabels(self._links, self._functions))
+        return fairness_masks(kinds, NativeFairnessLabels(self._graph, self._kernel))
 
     def bad_prefix(self, instance: TemporalInstance) -> list[int] | None:
         """Return a shortest bad prefix without its last step: see `LassoFinder`."""
-        return self._nodes(instance).bad_prefix(self._starts, self._functions, self._call)
+        return self._product_for(instance).bad_prefix(self._starts, self._kernel, self._call)
 
-    def way_in(self, lasso: StateLasso) -> StemDag:
+    def stem_dag(self, lasso: StateLasso) -> StemDag:
         """Return the DAG of the shortest stems of the most recently found lasso."""
-        if self._now is None:
+        if self._cached is None:
             message = "stems were requested before any lasso search"
             raise InternalError(message)
         is_fault = [each.fault for each in self._module.actions]
-        return self._now.nodes.way_in(lasso, is_fault, self._functions, self._call)
+        return self._cached.product.stem_dag(lasso, is_fault, self._kernel, self._call)
 
-    def seen(self, instance: TemporalInstance, _: GroundFormula) -> int:
+    def satisfiable_propositions(self, instance: TemporalInstance, _: GroundFormula) -> int:
         """Return the mask of the propositions that hold at some position."""
-        self._nodes(instance)
-        return self._links.seen(self._functions, self._call)
+        self._product_for(instance)
+        return self._graph.satisfiable_propositions(self._kernel, self._call)
 
-    def stepping(self, constraints: Sequence[FairnessConstraint]) -> list[FairnessConstraint]:
+    def nonempty_constraints(
+        self, constraints: Sequence[FairnessConstraint]
+    ) -> list[FairnessConstraint]:
         """Return those of the constraints that some step takes."""
         nonempty: list[FairnessConstraint] = []
         for begin in range(0, len(constraints), _MAX_FAIRNESS_SETS):
             batch = constraints[begin : begin + _MAX_FAIRNESS_SETS]
-            self._links.heed(self._entries(batch), 0)
-            taken = self._links.stepping(len(batch), self._functions, self._call)
-            self._links.check()
+            self._graph.set_fairness(self._table_entries(batch), 0)
+            taken = self._graph.nonempty_constraints(len(batch), self._kernel, self._call)
+            self._graph.raise_if_bailed_out()
             nonempty += [each for bit, each in enumerate(batch) if taken >> bit & 1]
         return nonempty
 
-    def is_needed(self, arguments: Arguments) -> bool:
+    def is_representative_binding(self, arguments: Arguments) -> bool:
         """Return whether the binding is the least of its orbit; the others are symmetric."""
         return is_orbit_minimum(tuple(map(to_value, arguments)), self._group)
 
-    def _bits(self, names: Iterable[str]) -> int:
+    def _names_mask(self, names: Iterable[str]) -> int:
         """Return the mask of these fair actions and methods."""
-        return sum(1 << self._judges.names.index(each) for each in names)
+        return sum(1 << self._predicates.names.index(each) for each in names)
 
-    def _entries(self, constraints: Sequence[FairnessConstraint]) -> list[list[int]]:
+    def _table_entries(self, constraints: Sequence[FairnessConstraint]) -> list[list[int]]:
         """Encode the constraints as entries of a claim table."""
         if len(constraints) > _MAX_FAIRNESS_SETS:
             message = f"{len(constraints)} fairness constraints are active at once"
             raise Unsupported(message)
-        return [self._judges.set_entry(each) for each in constraints]
+        return [self._predicates.fairness_entry(each) for each in constraints]
 
-    def _nodes(self, instance: TemporalInstance) -> NativeProduct:
+    def _product_for(self, instance: TemporalInstance) -> NativeProduct:
         """Return the product for a claim instance, building and labelling it if it is new."""
-        cached, key = self._now, (instance.name, instance.premise, instance.arguments)
+        cached, key = self._cached, (instance.name, instance.premise, instance.arguments)
         if cached is None or (cached.name, cached.premise, cached.arguments) != key:
-            cached = self._now = self._explored(instance)
-        return cached.nodes
+            cached = self._cached = self._build_product(instance)
+        return cached.product
 
-    def _explored(self, instance: TemporalInstance) -> _CachedProduct:
-        claims = {**self._judges.claims, ANY_BEHAVIOUR.name: ANY_BEHAVIOUR}
+    def _build_product(self, instance: TemporalInstance) -> _CachedProduct:
+        claims = {**self._predicates.claims, ANY_BEHAVIOUR.name: ANY_BEHAVIOUR}
         claim = witness_claim(claims[instance.name], instance.premise)
         names = (each.name for each in claim.parameters)
         binding = tuple(zip(names, map(to_value, instance.arguments), strict=True))
         ground = grounded(claim, binding)
-        tables = tabulate(BuchiAutomaton(negate(ground.formula)), len(ground.conditions))
-        self._links.ask([self._judges.condition_entry(each) for each in ground.conditions])
-        self._links.web[LivenessField.LOOKS_BACK] = any(
-            map(self._judges.looks_back, ground.conditions)
+        tables = tabulate_automaton(BuchiAutomaton(negate(ground.formula)), len(ground.conditions))
+        self._graph.set_propositions(
+            [self._predicates.proposition_entry(each) for each in ground.conditions]
         )
-        self._links.label(self._functions, self._call)
-        product = NativeProduct(self._links, tables, _MAX_SCC_DEPTH)
-        product.explore(self._starts, self._functions, self._call)
+        self._graph.context[LivenessField.IS_STEP_DEPENDENT] = any(
+            map(self._predicates.is_step_dependent, ground.conditions)
+        )
+        self._graph.label_positions(self._kernel, self._call)
+        product = NativeProduct(self._graph, tables, _MAX_SCC_DEPTH)
+        product.explore(self._starts, self._kernel, self._call)
         return _CachedProduct(instance.name, instance.premise, instance.arguments, product)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject, binding
 from modelcheck.explicit.jit.compiler import load_objects
-from modelcheck.explicit.liveness.native.emptiness import Functions
+from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -31,7 +31,7 @@ _ENTRY_POINTS: Final = {
 """The LLVM symbol and the number of arguments of each entry point."""
 
 
-def load_functions(objects: Iterable[bytes], spec: LLVMObject) -> Functions:
+def load_liveness_kernel(objects: Iterable[bytes], spec: LLVMObject) -> LivenessKernel:
     """Link the objects against `expand` of the engine `spec`.
 
     Calls release the GIL. Requires: `spec` outlives the result.
@@ -44,4 +44,4 @@ def load_functions(objects: Iterable[bytes], spec: LLVMObject) -> Functions:
         function_type = ctypes.CFUNCTYPE(ctypes.c_uint64, *[ctypes.c_uint64] * arity)
         return function_type(engine.get_function_address(symbol))
 
-    return Functions(engine=engine, **{name: function(name) for name in _ENTRY_POINTS})
+    return LivenessKernel(engine=engine, **{name: function(name) for name in _ENTRY_POINTS})

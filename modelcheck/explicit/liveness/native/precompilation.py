@@ -21,7 +21,7 @@ class LivenessPrecompiler:
         self._module, self._options, self._cache = module, options, cache
         self.code: LivenessCode | None = None
 
-    def write(self, words: int, id_format: StateIdFormat) -> Iterator[None]:
+    def generate(self, words: int, id_format: StateIdFormat) -> Iterator[None]:
         """Generate the code in two stages, yielding in between; the shared kernel is first."""
         names = self._options.properties
         if self._module.has_temporal_claims(names):
@@ -30,9 +30,9 @@ class LivenessPrecompiler:
 
             self.code = LivenessCode(self._cache, words, id_format)
             yield
-            self.code.write(self._module, self._options)
+            self.code.generate_predicates(self._module, self._options)
 
-    def begin(self) -> None:
+    def start_compiling(self) -> None:
         """Start compiling, in parallel with the search."""
         if self.code is not None:
-            self.code.begin()
+            self.code.start_compiling()

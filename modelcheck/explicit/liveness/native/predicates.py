@@ -42,24 +42,24 @@ class CompiledPredicates:
     _size: int
     """The number of words per entry of the proposition table."""
 
-    def set_entry(self, constraint: FairnessConstraint) -> list[int]:
+    def fairness_entry(self, constraint: FairnessConstraint) -> list[int]:
         """Encode a fairness constraint as a table entry."""
         index = self.names.index(constraint.name)
         arguments = [to_value(each) for each in constraint.arguments]
         return encode_entry(index, self._sets[index], arguments, entry_words(self._sets))
 
-    def condition_entry(self, atom: GroundAtom) -> list[int]:
+    def proposition_entry(self, atom: GroundAtom) -> list[int]:
         """Encode an atomic proposition as a table entry."""
         bindings = dict(atom.names)
         index, condition = self._conditions[abstract_free_variables(atom.condition, bindings)]
-        values = [bindings[each.name] for each in condition.moved.function.parameters]
-        return encode_entry(index, condition.moved, values, self._size)
+        values = [bindings[each.name] for each in condition.after_step.function.parameters]
+        return encode_entry(index, condition.after_step, values, self._size)
 
-    def looks_back(self, atom: GroundAtom) -> bool:
+    def is_step_dependent(self, atom: GroundAtom) -> bool:
         """Return whether a proposition depends on the last step or on the previous state."""
         return self._conditions[abstract_free_variables(atom.condition, dict(atom.names))][
             1
-        ].looks_back
+        ].is_step_dependent
 
 
 def compile_predicates(
@@ -71,16 +71,18 @@ def compile_predicates(
     """
     taken, propositions = taken_predicates(module, actions), parametric_propositions(claims)
     conditions = [*propositions.values()]
-    stutter_atoms = tuple(each.still for each in conditions)
-    step_atoms = tuple(each.moved for each in conditions)
+    stutter_atoms = tuple(each.on_stutter for each in conditions)
+    step_atoms = tuple(each.after_step for each in conditions)
     size = entry_words(step_atoms)
     predicates = LivenessPredicates(
         enabled_predicates(actions),
         taken,
-        TableLocation(LivenessField.TABLE, LivenessField.COUNT, entry_words(taken)),
+        TableLocation(
+            LivenessField.FAIRNESS_TABLE, LivenessField.FAIRNESS_COUNT, entry_words(taken)
+        ),
         stutter_atoms,
-        step_atoms if any(each.looks_back for each in conditions) else (),
-        TableLocation(LivenessField.ASKED, LivenessField.CONDITIONS, size),
+        step_atoms if any(each.is_step_dependent for each in conditions) else (),
+        TableLocation(LivenessField.ATOM_TABLE, LivenessField.ATOM_COUNT, size),
     )
     numbered = {each: (index, propositions[each]) for index, each in enumerate(propositions)}
     names = (*actions, *(each.name for each in module.fair))

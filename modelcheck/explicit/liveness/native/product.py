@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from modelcheck.explicit.abi.search_context import SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, Bool, FunctionBuilder, define
+from modelcheck.explicit.codegen.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
 from modelcheck.explicit.liveness.native.context import (
     BUCHI_STATE_BITS,
-    LETTER,
+    LETTER_BITS,
     NO_NODE,
-    NODE,
+    NODE_BITS,
     LivenessField,
 )
 
@@ -28,38 +28,38 @@ class ProductEdges:
     ) -> None:
         """Load the array addresses."""
         self._code = code
-        self.heads, self.ways = (
-            context.array(LivenessField.HEADS),
-            context.array(LivenessField.WAYS, id_format.bits),
+        self.edge_starts, self.edge_targets = (
+            context.load_array(LivenessField.EDGE_STARTS),
+            context.load_array(LivenessField.EDGE_TARGETS, id_format.bits),
         )
-        self.first, self.owes = (
-            context.array(LivenessField.FIRST, NODE),
-            context.array(LivenessField.OWES, BUCHI_STATE_BITS),
+        self.row_starts, self.buchi_targets = (
+            context.load_array(LivenessField.BUCHI_ROW_STARTS, NODE_BITS),
+            context.load_array(LivenessField.BUCHI_TARGETS, BUCHI_STATE_BITS),
         )
-        self._still, self._moved = (
-            context.array(LivenessField.STILL, LETTER),
-            context.array(LivenessField.MOVED, LETTER),
+        self._state_labels, self._edge_labels = (
+            context.load_array(LivenessField.STATE_LABELS, LETTER_BITS),
+            context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS),
         )
-        self._looks_back, self._conditions = (
-            context[LivenessField.LOOKS_BACK].differs(0),
-            context[LivenessField.CONDITIONS],
+        self._is_step_dependent, self._atom_count = (
+            context[LivenessField.IS_STEP_DEPENDENT].differs(0),
+            context[LivenessField.ATOM_COUNT],
         )
-        self._parents, self._outside = (
-            search.array(SearchField.PARENTS, id_format.bits),
-            id_format.outside,
+        self._parents, self._excluded_flag = (
+            search.load_array(SearchField.PARENTS, id_format.bits),
+            id_format.excluded_flag,
         )
-        self._expanded = context[LivenessField.EXPANDED]
+        self._expanded = context[LivenessField.EXPANDED_COUNT]
 
-    def is_within(self, state: U64) -> Bool:
+    def is_explored(self, state: U64) -> Bool:
         """Emit a test that a state is expanded and within the constraints."""
-        return (self._parents[state] < self._outside) & (state < self._expanded)
+        return (self._parents[state] < self._excluded_flag) & (state < self._expanded)
 
-    def row(self, buchi_state: U64, edge: U64, after: U64) -> U64:
+    def buchi_row(self, buchi_state: U64, edge: U64, after: U64) -> U64:
         """Emit the row of the Büchi table for an edge that leads to the state `after`."""
-        letter = self._code.variable(self._still[after])
-        with self._code.when(self._looks_back):
-            letter.set(self._moved[edge])
-        return (buchi_state << self._conditions) | letter.get()
+        letter = self._code.variable(self._state_labels[after])
+        with self._code.when(self._is_step_dependent):
+            letter.set(self._edge_labels[edge])
+        return (buchi_state << self._atom_count) | letter.get()
 
 
 def define_add_node(module: LLVMObject) -> None:
@@ -68,18 +68,20 @@ def define_add_node(module: LLVMObject) -> None:
     def emit_body(
         code: FunctionBuilder, context: Array, state: U64, buchi_state: U64, parent: U64
     ) -> None:
-        node_ids = context.array(LivenessField.NUMBERS, NODE)
-        slot = buchi_state * context[LivenessField.STATES] + state
+        node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
+        slot = buchi_state * context[LivenessField.STATE_COUNT] + state
         with code.when(node_ids[slot].equals(0)):
-            node = context[LivenessField.NODES]
-            context[LivenessField.NODES] = node + 1
+            node = context[LivenessField.NODE_COUNT]
+            context[LivenessField.NODE_COUNT] = node + 1
             node_ids[slot] = node + 1
-            context.array(LivenessField.STATE, NODE)[node] = state
-            context.array(LivenessField.OWING, BUCHI_STATE_BITS)[node] = buchi_state
-            context.array(LivenessField.PARENT, NODE)[node] = parent
-        code.give(0)
+            context.load_array(LivenessField.NODE_STATES, NODE_BITS)[node] = state
+            context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)[node] = (
+                buchi_state
+            )
+            context.load_array(LivenessField.NODE_PARENTS, NODE_BITS)[node] = parent
+        code.ret(0)
 
-    define(module, "enter", (64, 0, 0, 0), emit_body, is_public=True)
+    define_function(module, "enter", (64, 0, 0, 0), emit_body, is_public=True)
 
 
 def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
@@ -87,31 +89,33 @@ def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array) -> None:
         node_states, buchi_states = (
-            context.array(LivenessField.STATE, NODE),
-            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            context.load_array(LivenessField.NODE_STATES, NODE_BITS),
+            context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS),
         )
         edges, next_ = (
             ProductEdges(code, search, context, id_format),
-            code.variable(context[LivenessField.NEXT]),
+            code.variable(context[LivenessField.NEXT_NODE]),
         )
         with code.loop() as loop:
             node = next_.get()
-            is_over = (node >= context[LivenessField.NODES]) | (
+            is_over = (node >= context[LivenessField.NODE_COUNT]) | (
                 node >= context[LivenessField.PAUSE_AT]
             )
-            loop.leave_if(is_over | search.acquire(SearchField.HALT).differs(0))
+            loop.break_if(is_over | search.load_acquire(SearchField.HALT).differs(0))
             state, buchi_state = node_states[node], buchi_states[node]
-            with code.span(edges.heads[state], edges.heads[state + 1]) as edge:
-                after = edges.ways[edge]
-                with code.when(edges.is_within(after)):
-                    row = edges.row(buchi_state, edge, after)
-                    with code.span(edges.first[row], edges.first[row + 1]) as transition:
-                        code.call("enter", context, after, edges.owes[transition], node)
+            with code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge:
+                after = edges.edge_targets[edge]
+                with code.when(edges.is_explored(after)):
+                    row = edges.buchi_row(buchi_state, edge, after)
+                    with code.for_range(
+                        edges.row_starts[row], edges.row_starts[row + 1]
+                    ) as transition:
+                        code.call("enter", context, after, edges.buchi_targets[transition], node)
             next_.set(node + 1)
-        context[LivenessField.NEXT] = next_.get()
-        code.give(0)
+        context[LivenessField.NEXT_NODE] = next_.get()
+        code.ret(0)
 
-    define(module, "roam", (64, 64), emit_body, is_public=True)
+    define_function(module, "roam", (64, 64), emit_body, is_public=True)
 
 
 def define_predecessor(module: LLVMObject, id_format: StateIdFormat) -> None:
@@ -122,24 +126,24 @@ def define_predecessor(module: LLVMObject, id_format: StateIdFormat) -> None:
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, target: U64) -> None:
         node_states, buchi_states = (
-            context.array(LivenessField.STATE, NODE),
-            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            context.load_array(LivenessField.NODE_STATES, NODE_BITS),
+            context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS),
         )
         edges = ProductEdges(code, search, context, id_format)
-        with code.span(0, context[LivenessField.NODES]) as node:
-            with code.when(search.acquire(SearchField.HALT).differs(0)):
-                code.give(NOT_FOUND)
+        with code.for_range(0, context[LivenessField.NODE_COUNT]) as node:
+            with code.when(search.load_acquire(SearchField.HALT).differs(0)):
+                code.ret(NOT_FOUND)
             state = node_states[node]
-            with code.span(edges.heads[state], edges.heads[state + 1]) as edge:
-                row = edges.row(buchi_states[node], edge, edges.ways[edge])
+            with code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge:
+                row = edges.buchi_row(buchi_states[node], edge, edges.edge_targets[edge])
                 with (
-                    code.span(edges.first[row], edges.first[row + 1]) as transition,
-                    code.when(edges.owes[transition].equals(target)),
+                    code.for_range(edges.row_starts[row], edges.row_starts[row + 1]) as transition,
+                    code.when(edges.buchi_targets[transition].equals(target)),
                 ):
-                    code.give(node)
-        code.give(NOT_FOUND)
+                    code.ret(node)
+        code.ret(NOT_FOUND)
 
-    define(module, "predecessor", (64, 64, 0), emit_body, is_public=True)
+    define_function(module, "predecessor", (64, 64, 0), emit_body, is_public=True)
 
 
 def define_reset_sccs(module: LLVMObject) -> None:
@@ -147,21 +151,21 @@ def define_reset_sccs(module: LLVMObject) -> None:
 
     def emit_body(code: FunctionBuilder, context: Array) -> None:
         buchi_states, in_accepting_scc = (
-            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
-            context.array(LivenessField.HOPES, 8),
+            context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS),
+            context.load_array(LivenessField.IN_ACCEPTING_SCC, 8),
         )
         subgraphs, dfs_indexes = (
-            context.array(LivenessField.ZONE, NODE),
-            context.array(LivenessField.ORDER, NODE),
+            context.load_array(LivenessField.NODE_SUBGRAPHS, NODE_BITS),
+            context.load_array(LivenessField.DFS_INDEXES, NODE_BITS),
         )
-        with code.span(0, context[LivenessField.NODES]) as node:
-            subgraphs[node] = code.either(
+        with code.for_range(0, context[LivenessField.NODE_COUNT]) as node:
+            subgraphs[node] = code.select(
                 in_accepting_scc[buchi_states[node]].differs(0), 0, NO_NODE
             )
             dfs_indexes[node] = 0
-        code.give(0)
+        code.ret(0)
 
-    define(module, "begin", (64,), emit_body, is_public=True)
+    define_function(module, "begin", (64,), emit_body, is_public=True)
 
 
 def define_find_terminal_node(module: LLVMObject) -> None:
@@ -173,22 +177,22 @@ def define_find_terminal_node(module: LLVMObject) -> None:
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, start: U64) -> None:
         node_states, buchi_states = (
-            context.array(LivenessField.STATE, NODE),
-            context.array(LivenessField.OWING, BUCHI_STATE_BITS),
+            context.load_array(LivenessField.NODE_STATES, NODE_BITS),
+            context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS),
         )
         state_labels, accepts_stuttering = (
-            context.array(LivenessField.STILL, LETTER),
-            context.array(LivenessField.RESTS, 8),
+            context.load_array(LivenessField.STATE_LABELS, LETTER_BITS),
+            context.load_array(LivenessField.ACCEPTS_STUTTERING, 8),
         )
         names, atom_count, count = (
-            context[LivenessField.NAMES],
-            context[LivenessField.CONDITIONS],
-            context[LivenessField.NODES],
+            context[LivenessField.FAIR_NAMES],
+            context[LivenessField.ATOM_COUNT],
+            context[LivenessField.NODE_COUNT],
         )
         cursor, blocking = code.variable(start), code.variable(0)
         with code.loop() as loop:
             node = cursor.get()
-            loop.leave_if((node >= count) | search.acquire(SearchField.HALT).differs(0))
+            loop.break_if((node >= count) | search.load_acquire(SearchField.HALT).differs(0))
             state = node_states[node]
             with code.when(
                 accepts_stuttering[
@@ -199,11 +203,11 @@ def define_find_terminal_node(module: LLVMObject) -> None:
                 with code.when(names.differs(0)):
                     enabled.set(code.call("lassos.rouses", search, context, state))
                 with code.when(enabled.get().equals(0)):
-                    code.give(node)
-                first = enabled.get() & (code.number(0) - enabled.get())
+                    code.ret(node)
+                first = enabled.get() & (code.u64(0) - enabled.get())
                 blocking.set(blocking.get() | first)
             cursor.set(node + 1)
         context[LivenessField.BLOCKING] = blocking.get()
-        code.give(NOT_FOUND)
+        code.ret(NOT_FOUND)
 
-    define(module, "end", (64, 64, 0), emit_body, is_public=True)
+    define_function(module, "end", (64, 64, 0), emit_body, is_public=True)

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import ACTION, RAISED, SearchField
+from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, RAISED, SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
-from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define
+from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
 from modelcheck.explicit.kernel.state_vector import hash_state
-from modelcheck.explicit.liveness.native.context import LETTER, LivenessField
+from modelcheck.explicit.liveness.native.context import LETTER_BITS, LivenessField
 
-_LARGEST: Final = (1 << 63) - 1
+_INT64_MAX: Final = (1 << 63) - 1
 """A larger unsigned value is negative: `expand` bailed out or overflowed its buffer."""
 
 
@@ -27,48 +27,48 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
         store, parents = (
-            search.array(SearchField.STORE),
-            search.array(SearchField.PARENTS, id_format.bits),
+            search.load_array(SearchField.STORE),
+            search.load_array(SearchField.PARENTS, id_format.bits),
         )
-        table, buckets = search.array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
         edge_starts, edge_targets = (
-            context.array(LivenessField.HEADS),
-            context.array(LivenessField.WAYS, id_format.bits),
+            context.load_array(LivenessField.EDGE_STARTS),
+            context.load_array(LivenessField.EDGE_TARGETS, id_format.bits),
         )
         out, actions = (
-            context.array(LivenessField.OUT),
-            context.array(LivenessField.ACTIONS, ACTION),
+            context.load_array(LivenessField.SUCCESSORS),
+            context.load_array(LivenessField.ACTIONS, ACTION_ID_BITS),
         )
-        expanded = context[LivenessField.EXPANDED]
+        expanded = context[LivenessField.EXPANDED_COUNT]
         cursor, count = code.variable(start), code.variable(edge_starts[start])
-        free_bucket = code.scratch(1)
+        free_bucket = code.alloca_array(1)
         with code.loop() as loop:
             state = cursor.get()
-            loop.leave_if((state >= until) | search.acquire(SearchField.HALT).differs(0))
-            with code.when((parents[state] < id_format.outside) & (state < expanded)):
-                here = store.from_(state * words)
+            loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
+            with code.when((parents[state] < id_format.excluded_flag) & (state < expanded)):
+                here = store.offset(state * words)
                 successor_count = code.call(
-                    "expand", here, out, actions, context[LivenessField.ROOM]
+                    "expand", here, out, actions, context[LivenessField.SUCCESSOR_CAPACITY]
                 )
-                loop.leave_if(successor_count > _LARGEST)
-                with code.span(0, successor_count) as index:
-                    after = out.from_(index * words)
+                loop.break_if(successor_count > _INT64_MAX)
+                with code.for_range(0, successor_count) as index:
+                    after = out.offset(index * words)
                     hash_ = hash_state(code, words, after)
                     target = code.call(
                         "kernel.find", table, buckets, store, hash_, after, free_bucket
                     )
-                    loop.leave_if(target.equals(NOT_FOUND))
+                    loop.break_if(target.equals(NOT_FOUND))
                     with code.when(target.differs(state)):
                         edge_targets[count.get()] = target
                         with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
-                            is_fault = context.array(LivenessField.IS_FAULT, 8)[actions[index]]
-                            context.array(LivenessField.FAULT_EDGES, 8)[count.get()] = is_fault
+                            is_fault = context.load_array(LivenessField.IS_FAULT, 8)[actions[index]]
+                            context.load_array(LivenessField.FAULT_EDGES, 8)[count.get()] = is_fault
                         count.set(count.get() + 1)
             edge_starts[state + 1] = count.get()
             cursor.set(state + 1)
-        code.give(cursor.get())
+        code.ret(cursor.get())
 
-    define(module, "link", (64, 64, 0, 0), emit_body, is_public=True)
+    define_function(module, "link", (64, 64, 0, 0), emit_body, is_public=True)
 
 
 def define_label(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -80,33 +80,36 @@ def define_label(module: LLVMObject, words: int, id_format: StateIdFormat) -> No
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
-        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
-        edge_targets = context.array(LivenessField.WAYS, id_format.bits)
+        store, edge_starts = (
+            search.load_array(SearchField.STORE),
+            context.load_array(LivenessField.EDGE_STARTS),
+        )
+        edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
         state_labels, edge_labels = (
-            context.array(LivenessField.STILL, LETTER),
-            context.array(LivenessField.MOVED, LETTER),
+            context.load_array(LivenessField.STATE_LABELS, LETTER_BITS),
+            context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS),
         )
         cursor = code.variable(start)
         with code.loop() as loop:
             state = cursor.get()
-            loop.leave_if((state >= until) | search.acquire(SearchField.HALT).differs(0))
-            here = store.from_(state * words)
+            loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
+            here = store.offset(state * words)
             letter = code.call("still", context, here)
-            loop.leave_if((letter >> RAISED).differs(0))
+            loop.break_if((letter >> RAISED).differs(0))
             state_labels[state] = letter
-            end = code.either(
-                context[LivenessField.LOOKS_BACK].differs(0),
+            end = code.select(
+                context[LivenessField.IS_STEP_DEPENDENT].differs(0),
                 edge_starts[state + 1],
                 edge_starts[state],
             )
-            with code.span(edge_starts[state], end) as edge:
-                after = code.call("moved", context, here, store.from_(edge_targets[edge] * words))
-                loop.leave_if((after >> RAISED).differs(0))
+            with code.for_range(edge_starts[state], end) as edge:
+                after = code.call("moved", context, here, store.offset(edge_targets[edge] * words))
+                loop.break_if((after >> RAISED).differs(0))
                 edge_labels[edge] = after
             cursor.set(state + 1)
-        code.give(cursor.get())
+        code.ret(cursor.get())
 
-    define(module, "label", (64, 64, 0, 0), emit_body, is_public=True)
+    define_function(module, "label", (64, 64, 0, 0), emit_body, is_public=True)
 
 
 def define_check_bailout(module: LLVMObject) -> None:
@@ -114,10 +117,10 @@ def define_check_bailout(module: LLVMObject) -> None:
 
     def emit_body(code: FunctionBuilder, context: Array, bits: U64) -> None:
         with code.when((bits >> RAISED).differs(0)):
-            context[LivenessField.RAISED] = 1
-        code.give(bits)
+            context[LivenessField.BAILED_OUT] = 1
+        code.ret(bits)
 
-    define(module, "lassos.noted", (64, 0), emit_body)
+    define_function(module, "lassos.noted", (64, 0), emit_body)
 
 
 def check_bailout(code: FunctionBuilder, context: Array, bits: U64) -> U64:
@@ -130,8 +133,8 @@ def fair_bits(code: FunctionBuilder, context: Array, edge: U64, bits: U64) -> U6
     result = code.variable(check_bailout(code, context, bits))
     with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
         result.set(
-            code.either(
-                context.array(LivenessField.FAULT_EDGES, 8)[edge].differs(0), 0, result.get()
+            code.select(
+                context.load_array(LivenessField.FAULT_EDGES, 8)[edge].differs(0), 0, result.get()
             )
         )
     return result.get()
@@ -141,27 +144,30 @@ def define_enabled_sets(module: LLVMObject, words: int, id_format: StateIdFormat
     """Define `possible(search, ctx, state)`: the active constraints enabled in a state."""
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
-        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
+        store, edge_starts = (
+            search.load_array(SearchField.STORE),
+            context.load_array(LivenessField.EDGE_STARTS),
+        )
         edge_targets, active = (
-            context.array(LivenessField.WAYS, id_format.bits),
-            context[LivenessField.SETS],
+            context.load_array(LivenessField.EDGE_TARGETS, id_format.bits),
+            context[LivenessField.ACTIVE_MASK],
         )
         enabled, cursor, end = (
             code.variable(0),
             code.variable(edge_starts[state]),
             edge_starts[state + 1],
         )
-        here = store.from_(state * words)
+        here = store.offset(state * words)
         with code.loop() as loop:
             edge = cursor.get()
-            loop.leave_if((edge >= end) | enabled.get().equals(active))
-            after = store.from_(edge_targets[edge] * words)
+            loop.break_if((edge >= end) | enabled.get().equals(active))
+            after = store.offset(edge_targets[edge] * words)
             taken = fair_bits(code, context, edge, code.call("taken", context, here, after))
             enabled.set(enabled.get() | taken & active)
             cursor.set(edge + 1)
-        code.give(enabled.get())
+        code.ret(enabled.get())
 
-    define(module, "possible", (64, 64, 0), emit_body, is_public=True)
+    define_function(module, "possible", (64, 64, 0), emit_body, is_public=True)
 
 
 def define_enabled_actions(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -172,24 +178,27 @@ def define_enabled_actions(module: LLVMObject, words: int, id_format: StateIdFor
     """
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
-        store, edge_starts = search.array(SearchField.STORE), context.array(LivenessField.HEADS)
-        edge_targets, names = (
-            context.array(LivenessField.WAYS, id_format.bits),
-            context[LivenessField.NAMES],
+        store, edge_starts = (
+            search.load_array(SearchField.STORE),
+            context.load_array(LivenessField.EDGE_STARTS),
         )
-        here = store.from_(state * words)
+        edge_targets, names = (
+            context.load_array(LivenessField.EDGE_TARGETS, id_format.bits),
+            context[LivenessField.FAIR_NAMES],
+        )
+        here = store.offset(state * words)
         enabled = code.variable(check_bailout(code, context, code.call("rouses", here)) & names)
         cursor, end = code.variable(edge_starts[state]), edge_starts[state + 1]
         with code.loop() as loop:
             edge = cursor.get()
-            loop.leave_if((edge >= end) | enabled.get().differs(0))
-            after = store.from_(edge_targets[edge] * words)
+            loop.break_if((edge >= end) | enabled.get().differs(0))
+            after = store.offset(edge_targets[edge] * words)
             taken = fair_bits(code, context, edge, code.call("stirred", here, after))
             enabled.set(enabled.get() | taken & names)
             cursor.set(edge + 1)
-        code.give(enabled.get())
+        code.ret(enabled.get())
 
-    define(module, "lassos.rouses", (64, 64, 0), emit_body)
+    define_function(module, "lassos.rouses", (64, 64, 0), emit_body)
 
 
 def define_label_summary(module: LLVMObject) -> None:
@@ -202,24 +211,30 @@ def define_label_summary(module: LLVMObject) -> None:
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
-        edge_starts, active = context.array(LivenessField.HEADS), context[LivenessField.SETS]
+        edge_starts, active = (
+            context.load_array(LivenessField.EDGE_STARTS),
+            context[LivenessField.ACTIVE_MASK],
+        )
         state_labels, edge_labels = (
-            context.array(LivenessField.STILL, LETTER),
-            context.array(LivenessField.MOVED, LETTER),
+            context.load_array(LivenessField.STATE_LABELS, LETTER_BITS),
+            context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS),
         )
-        is_step_dependent = context[LivenessField.LOOKS_BACK].differs(0)
+        is_step_dependent = context[LivenessField.IS_STEP_DEPENDENT].differs(0)
         seen, ever = (
-            code.variable(context[LivenessField.SEEN]),
-            code.variable(context[LivenessField.EVER]),
+            code.variable(context[LivenessField.SATISFIED_ATOMS]),
+            code.variable(context[LivenessField.EVER_ENABLED]),
         )
-        with code.span(start, until) as state:
+        with code.for_range(start, until) as state:
             seen.set(seen.get() | state_labels[state])
-            end = code.either(is_step_dependent, edge_starts[state + 1], edge_starts[state])
-            with code.span(edge_starts[state], end) as edge:
+            end = code.select(is_step_dependent, edge_starts[state + 1], edge_starts[state])
+            with code.for_range(edge_starts[state], end) as edge:
                 seen.set(seen.get() | edge_labels[edge])
             with code.when((ever.get() & active).differs(active)):
                 ever.set(ever.get() | code.call("possible", search, context, state))
-        context[LivenessField.SEEN], context[LivenessField.EVER] = seen.get(), ever.get()
-        code.give(until)
+        context[LivenessField.SATISFIED_ATOMS], context[LivenessField.EVER_ENABLED] = (
+            seen.get(),
+            ever.get(),
+        )
+        code.ret(until)
 
-    define(module, "survey", (64, 64, 0, 0), emit_body, is_public=True)
+    define_function(module, "survey", (64, 64, 0, 0), emit_body, is_public=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.syntax.terms import Precedence, Term, infix, junction
+from modelcheck.export.tla.syntax.terms import Precedence, Term, infix_operation, junction
 from modelcheck.export.tla.total_maps import total_depth
 from modelcheck.ir.expr import (
     Compare,
@@ -26,18 +26,18 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
 
-def conjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
+def translate_and(operands: tuple[Expr, ...], scope: Scope) -> Term:
     """Translate a conjunction, assuming each operand in the later ones."""
     if any(negation(each) in operands for each in operands):
         return Term("FALSE")
     terms: list[Term] = []
     for each in operands:
         terms.append(scope(each))
-        scope = scope.given(each)
+        scope = scope.assuming(each)
     return junction("/\\", terms)
 
 
-def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
+def translate_or(operands: tuple[Expr, ...], scope: Scope) -> Term:
     """Translate a disjunction, as an implication if it starts with negations.
 
     An implication is also used if a later operand may be undefined when the first is true: in an
@@ -47,10 +47,10 @@ def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
         return scope(operands[0])
     last = operands[-1]
     premise_count = next(
-        (n for n, each in enumerate(operands) if not _is_negative(each)), len(operands)
+        (n for n, each in enumerate(operands) if not _is_negation(each)), len(operands)
     )
     premise_count = min(premise_count, len(operands) - 1)
-    if _is_negative(last):
+    if _is_negation(last):
         premise_count = 0
     if premise_count == 0 and any(_may_be_undefined(each, scope) for each in operands[1:]):
         premise_count = 1
@@ -58,11 +58,11 @@ def disjunction(operands: tuple[Expr, ...], scope: Scope) -> Term:
         terms: list[Term] = []
         for each in operands:
             terms.append(scope(each))
-            scope = scope.given(negation(each))
+            scope = scope.assuming(negation(each))
         return junction("\\/", terms)
     tests = tuple(map(negation, operands[:premise_count]))
-    rest = disjunction(operands[premise_count:], scope.given(*tests))
-    return infix(conjunction(tests, scope), "=>", rest, Precedence.IMPLIES)
+    rest = translate_or(operands[premise_count:], scope.assuming(*tests))
+    return infix_operation(translate_and(tests, scope), "=>", rest, Precedence.IMPLIES)
 
 
 def _may_be_undefined(expr: Expr, scope: Scope) -> bool:
@@ -71,7 +71,7 @@ def _may_be_undefined(expr: Expr, scope: Scope) -> bool:
         match node:
             case Narrow(operand) if isinstance(operand.type, UnionType):
                 return True
-            case Lookup(operand) if not total_depth(operand, scope.levels):
+            case Lookup(operand) if not total_depth(operand, scope.total_depths):
                 return True
             case Index() | IndexOf() | Removed() | UniqueElement(default=None):
                 return True
@@ -80,7 +80,7 @@ def _may_be_undefined(expr: Expr, scope: Scope) -> bool:
     return False
 
 
-def _is_negative(expr: Expr) -> bool:
+def _is_negation(expr: Expr) -> bool:
     match expr:
         case Not():
             return True

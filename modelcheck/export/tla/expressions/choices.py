@@ -13,26 +13,26 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.export.tla.expressions.comprehensions import (
+    as_set,
     bind_generator,
-    elements,
-    function,
-    image,
-    subset,
+    function_constructor,
+    set_filter,
+    set_map,
 )
-from modelcheck.export.tla.expressions.let_bindings import Loop, define, loop_operator
-from modelcheck.export.tla.syntax.identifiers import unique
+from modelcheck.export.tla.expressions.let_bindings import Loop, define_local, loop_operator
+from modelcheck.export.tla.syntax.identifiers import unique_name
 from modelcheck.export.tla.syntax.pretty_printer import concat
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     binder,
     braces,
     if_then_else,
-    indexed,
-    infix,
+    infix_operation,
     let_in,
-    prefixed,
+    prefix_operation,
 )
 from modelcheck.ir.expr import (
     And,
@@ -65,7 +65,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.traversal import is_expr, replace_children, walk
 from modelcheck.ir.types import BOOL, ListType, SetType, TupleType
-from modelcheck.passes.expr_properties import locals_in
+from modelcheck.passes.expr_properties import used_local_names
 from modelcheck.passes.simplify import FALSE, TRUE, conjunction, disjunction
 
 if TYPE_CHECKING:
@@ -85,26 +85,28 @@ def possible_values(expr: Expr, scope: Scope) -> Term:
     """Return the set of values that `expr` may have."""
     match expr:
         case OneOf(options) if not contains_choice(options):
-            return elements(options, scope)
+            return as_set(options, scope)
         case Narrow(operand) | Convert(operand, SetType()) if isinstance(operand.type, SetType):
             return possible_values(operand, scope)
         case MapComprehension(Local() as key, value, (generator,)) if (
             key.name,
-        ) == generator.targets and not _chooses_who(generator):
-            return _functions(key, value, generator, scope)
+        ) == generator.targets and not _has_nondeterministic_domain(generator):
+            return _function_set(key, value, generator, scope)
         case SetBinary() if (base := _powerset_base(expr)) is not None:
-            return prefixed("SUBSET ", elements(base, scope), Precedence.APPLIED)
+            return prefix_operation("SUBSET ", as_set(base, scope), Precedence.APPLIED)
         case _ if not contains_choice(expr):
             return braces(scope(expr).text)
         case SetComprehension() | ListComprehension() | MapComprehension() | Quantified():
-            return possible_values(_as_loop(expr, scope), scope)
+            return possible_values(_comprehension_as_fold(expr, scope), scope)
         case Fold() if not any(map(contains_choice, (*expr.initial, expr.iterable))):
-            return loop_operator(expr, scope, None, _round_outcomes)
+            return loop_operator(expr, scope, None, _iteration_outcomes)
         case _:
-            return _branches(expr, scope, possible_values) or _image(expr, scope, possible_values)
+            return _branch_outcomes(expr, scope, possible_values) or _map_over_first_choice(
+                expr, scope, possible_values
+            )
 
 
-def _branches(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | None:
+def _branch_outcomes(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | None:
     """Return the outcomes of an expression that evaluates only some operands, or `None`.
 
     A choice in an operand that is skipped must not be made: it could disable the step.
@@ -112,15 +114,20 @@ def _branches(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | None:
     match expr:
         case Conditional(test, then, otherwise) if not contains_choice(test):
             return if_then_else(
-                scope(test), outcomes(then, scope.given(test)), outcomes(otherwise, scope)
+                scope(test), outcomes(then, scope.assuming(test)), outcomes(otherwise, scope)
             )
         case Let(name, value, body) if not contains_choice(value):
-            definitions, inner_scope = define(name, value, [body], scope)
+            definitions, inner_scope = define_local(name, value, [body], scope)
             return let_in(definitions, outcomes(body, inner_scope))
         case Let(name, value, body):
             bound_name, inner_scope = scope.binding(name)
-            head = concat(rf"{bound_name} \in ", possible_values(value, scope).at(Precedence.MERGE))
-            return prefixed("UNION ", image(outcomes(body, inner_scope), head), Precedence.APPLIED)
+            head = concat(
+                rf"{bound_name} \in ",
+                possible_values(value, scope).parenthesized_for(Precedence.MERGE),
+            )
+            return prefix_operation(
+                "UNION ", set_map(outcomes(body, inner_scope), head), Precedence.APPLIED
+            )
         case And((first, *rest)):
             return outcomes(Conditional(first, conjunction(tuple(rest)), FALSE, BOOL), scope)
         case Or((first, *rest)):
@@ -129,21 +136,21 @@ def _branches(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | None:
             return None
 
 
-def _round_outcomes(loop: Loop, step: Expr, scope: Scope) -> Term:
+def _iteration_outcomes(loop: Loop, step: Expr, scope: Scope) -> Term:
     """Return the set of results that the loop may have from this iteration on."""
     if not contains_choice(step):
-        return loop.step(step, scope)
-    outcomes = partial(_round_outcomes, loop)
-    return _branches(step, scope, outcomes) or _image(step, scope, outcomes)
+        return loop.translate_iteration(step, scope)
+    outcomes = partial(_iteration_outcomes, loop)
+    return _branch_outcomes(step, scope, outcomes) or _map_over_first_choice(step, scope, outcomes)
 
 
-def _as_loop(
+def _comprehension_as_fold(
     expr: SetComprehension | ListComprehension | MapComprehension | Quantified, scope: Scope
 ) -> Expr:
     """Return a comprehension as a loop over its first generator, which accumulates the result."""
     first, *rest = expr.generators
     inner = replace(expr, generators=tuple(rest)) if rest else None
-    accumulator = Local(unique("so.far", scope.names), expr.type)
+    accumulator = Local(unique_name("so.far", scope.names), expr.type)
     start: Expr
     added: Expr
     match expr:
@@ -181,21 +188,21 @@ def _as_loop(
     return TupleItem(fold, 0, expr.type)
 
 
-def _chooses_who(generator: Generator) -> bool:
+def _has_nondeterministic_domain(generator: Generator) -> bool:
     return any(map(contains_choice, (generator.iterable, *generator.conditions)))
 
 
-def _functions(key: Local, value: Expr, generator: Generator, scope: Scope) -> Term:
+def _function_set(key: Local, value: Expr, generator: Generator, scope: Scope) -> Term:
     """Return the set of functions whose values are chosen independently."""
     variable = bind_generator(generator, scope)
-    inner_scope = variable.scope.given(*variable.conditions)
+    inner_scope = variable.scope.assuming(*variable.conditions)
     base = _powerset_base(value)
     if base is not None:
         return _subset_valued_functions(variable, base, value.type, scope)
     options = possible_values(value, inner_scope)
     if any(isinstance(node, Local) and node.name == key.name for node in walk(value)):
-        return applied("Product", function(variable.head, options))
-    return Term(concat("[", variable.within.text, " -> ", options.text, "]"))
+        return apply_operator("Product", function_constructor(variable.head, options))
+    return Term(concat("[", variable.filtered_domain.text, " -> ", options.text, "]"))
 
 
 def _powerset_base(value: Expr) -> Expr | None:
@@ -215,18 +222,26 @@ def _subset_valued_functions(
     variable: BoundVariable, base: Expr, type_: Type, scope: Scope
 ) -> Term:
     r"""Return `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq base}`."""
-    name, _ = variable.scope.free("f")
-    functions = concat("[", variable.within.text, " -> ", scope.world.set_of(type_).text, "]")
-    entry = indexed(Term(name), Term(variable.name))
-    inclusion = infix(entry, r"\subseteq", elements(base, variable.scope), Precedence.COMPARE)
-    head = concat(rf"\A {variable.name} \in ", variable.within.at(Precedence.MERGE), " :")
-    return subset(name, Term(functions), binder(head, inclusion))
+    name, _ = variable.scope.fresh_name("f")
+    functions = concat(
+        "[", variable.filtered_domain.text, " -> ", scope.values.type_set(type_).text, "]"
+    )
+    entry = apply_function(Term(name), Term(variable.name))
+    inclusion = infix_operation(
+        entry, r"\subseteq", as_set(base, variable.scope), Precedence.COMPARE
+    )
+    head = concat(
+        rf"\A {variable.name} \in ",
+        variable.filtered_domain.parenthesized_for(Precedence.MERGE),
+        " :",
+    )
+    return set_filter(name, Term(functions), binder(head, inclusion))
 
 
-def _image(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term:
+def _map_over_first_choice(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term:
     """Map `expr` over the outcomes of its first nondeterministic operand."""
     choices: list[Expr] = []
-    name = unique("chosen", scope.names, scope.aliases, set(locals_in(expr)))
+    name = unique_name("chosen", scope.names, scope.aliases, set(used_local_names(expr)))
 
     def replace_first_choice(node: Node) -> Node:
         if not choices and is_expr(node) and contains_choice(node):
@@ -236,7 +251,12 @@ def _image(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term:
 
     rest = replace_children(expr, replace_first_choice)
     bound_name, inner_scope = scope.binding(name)
-    heads = concat(rf"{bound_name} \in ", possible_values(choices[0], scope).at(Precedence.MERGE))
+    heads = concat(
+        rf"{bound_name} \in ",
+        possible_values(choices[0], scope).parenthesized_for(Precedence.MERGE),
+    )
     if contains_choice(rest) or outcomes is not possible_values:
-        return prefixed("UNION ", image(outcomes(rest, inner_scope), heads), Precedence.APPLIED)
-    return image(inner_scope(rest), heads)
+        return prefix_operation(
+            "UNION ", set_map(outcomes(rest, inner_scope), heads), Precedence.APPLIED
+        )
+    return set_map(inner_scope(rest), heads)

@@ -10,20 +10,20 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.export.tla.expressions.comprehensions import elements
-from modelcheck.export.tla.expressions.ordering import is_numeric, less
-from modelcheck.export.tla.syntax.identifiers import string
+from modelcheck.export.tla.expressions.comprehensions import as_set
+from modelcheck.export.tla.expressions.ordering import is_numeric, less_than
+from modelcheck.export.tla.syntax.identifiers import string_literal
 from modelcheck.export.tla.syntax.pretty_printer import concat
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     braces,
     if_then_else,
-    indexed,
-    infix,
+    infix_operation,
     junction,
-    prefixed,
+    prefix_operation,
 )
 from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.expr import (
@@ -64,7 +64,7 @@ from modelcheck.source.diagnostic import SpecError
 if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
 
-_SIGNS: Final = {
+_RELATION_SYMBOLS: Final = {
     Relation.EQ: "=",
     Relation.NE: "#",
     Relation.LT: "<",
@@ -84,38 +84,42 @@ def translate_comparison(expr: Compare, scope: Scope) -> Term:
     op, left, right = expr.op, expr.left, expr.right
     match left, right:
         case Size(operand), Literal(int() as number) if (op, number) in _EMPTY | _NONEMPTY:
-            return _empty(operand, scope, is_empty=(op, number) in _EMPTY)
+            return _emptiness_test(operand, scope, is_empty=(op, number) in _EMPTY)
         case IndexOf(first, x), IndexOf(second, y):
             positions = [
-                applied("Position", scope(s), scope(e)) for s, e in ((first, x), (second, y))
+                apply_operator("Position", scope(s), scope(e)) for s, e in ((first, x), (second, y))
             ]
-            return infix(positions[0], _SIGNS[op], positions[1], Precedence.COMPARE)
-        case GetOr(operand, key, Literal(None)), _ if _is_never_none(right) and op in _SAME:
+            return infix_operation(
+                positions[0], _RELATION_SYMBOLS[op], positions[1], Precedence.COMPARE
+            )
+        case GetOr(operand, key, Literal(None)), _ if (
+            _is_never_none(right) and op in _EQUALITY_RELATIONS
+        ):
             mapping = scope(operand)
-            has_key = infix(
+            has_key = infix_operation(
                 scope(key),
                 r"\in",
-                prefixed("DOMAIN ", mapping, Precedence.APPLIED),
+                prefix_operation("DOMAIN ", mapping, Precedence.APPLIED),
                 Precedence.COMPARE,
             )
 
-            has_value = infix(indexed(mapping, scope(key)), "=", scope(right), Precedence.COMPARE)
+            has_value = infix_operation(
+                apply_function(mapping, scope(key)), "=", scope(right), Precedence.COMPARE
+            )
             both = junction("/\\", [has_key, has_value])
-            return both if op is Relation.EQ else prefixed("~", both, Precedence.NOT)
+            return both if op is Relation.EQ else prefix_operation("~", both, Precedence.NOT)
         case _:
             pass
     if op is Relation.EQ and _is_prefix_test(left, right):
-        return applied("IsPrefix", scope(left), scope(_whole(right)))
-    if op in _SAME:
+        return apply_operator("IsPrefix", scope(left), scope(_sliced_operand(right)))
+    if op in _EQUALITY_RELATIONS:
         is_view = isinstance(left.type, IterableType) or isinstance(right.type, IterableType)
-        first, second = (
-            elements(each, scope) if is_view else scope(each) for each in (left, right)
-        )
-        return infix(first, _SIGNS[op], second, Precedence.COMPARE)
-    return _ordered(expr, scope)
+        first, second = (as_set(each, scope) if is_view else scope(each) for each in (left, right))
+        return infix_operation(first, _RELATION_SYMBOLS[op], second, Precedence.COMPARE)
+    return _translate_order_comparison(expr, scope)
 
 
-_SAME: Final = (Relation.EQ, Relation.NE)
+_EQUALITY_RELATIONS: Final = (Relation.EQ, Relation.NE)
 
 
 def _is_never_none(expr: Expr) -> bool:
@@ -131,57 +135,65 @@ def _is_prefix_test(left: Expr, right: Expr) -> bool:
             return False
 
 
-def _whole(right: Expr) -> Expr:
+def _sliced_operand(right: Expr) -> Expr:
     return right.operand if isinstance(right, Slice) else right
 
 
-def _empty(operand: Expr, scope: Scope, *, is_empty: bool) -> Term:
+def _emptiness_test(operand: Expr, scope: Scope, *, is_empty: bool) -> Term:
     operator = "=" if is_empty else "#"
     if isinstance(operand.type, ListType):
-        return infix(scope(operand), operator, Term("<<>>"), Precedence.COMPARE)
+        return infix_operation(scope(operand), operator, Term("<<>>"), Precedence.COMPARE)
     if isinstance(operand, Keys | MapValues):
         operand = operand.operand
-    return infix(elements(operand, scope), operator, Term("{}"), Precedence.COMPARE)
+    return infix_operation(as_set(operand, scope), operator, Term("{}"), Precedence.COMPARE)
 
 
-def _ordered(expr: Compare, scope: Scope) -> Term:
+def _translate_order_comparison(expr: Compare, scope: Scope) -> Term:
     op, left, right = expr.op, expr.left, expr.right
     match left.type:
         case SetType() | IterableType():
             if op in _MIRRORED:
                 op, left, right = _MIRRORED[op], right, left
-            sets = elements(left, scope), elements(right, scope)
-            inclusion = infix(sets[0], r"\subseteq", sets[1], Precedence.COMPARE)
+            sets = as_set(left, scope), as_set(right, scope)
+            inclusion = infix_operation(sets[0], r"\subseteq", sets[1], Precedence.COMPARE)
             if op is Relation.LE:
                 return inclusion
-            return junction("/\\", [inclusion, infix(sets[0], "#", sets[1], Precedence.COMPARE)])
+            return junction(
+                "/\\", [inclusion, infix_operation(sets[0], "#", sets[1], Precedence.COMPARE)]
+            )
         case type_ if is_numeric(type_, scope):
-            return infix(scope(left), _SIGNS[op], scope(right), Precedence.COMPARE)
+            return infix_operation(
+                scope(left), _RELATION_SYMBOLS[op], scope(right), Precedence.COMPARE
+            )
         case type_:
             first, second = scope(left), scope(right)
             if op in {Relation.GT, Relation.LE}:
                 first, second = second, first
-            is_less = less(interval_join(type_, right.type), first, second, scope, expr.span)
+            is_less = less_than(interval_join(type_, right.type), first, second, scope, expr.span)
             return (
                 is_less
                 if op in {Relation.LT, Relation.GT}
-                else prefixed("~", is_less, Precedence.APPLIED)
+                else prefix_operation("~", is_less, Precedence.APPLIED)
             )
 
 
-def member(expr: Membership, scope: Scope, *, holds: bool = True) -> Term:
+def translate_membership(expr: Membership, scope: Scope, *, holds: bool = True) -> Term:
     """Translate `element in container`, or `not in` if `holds` is false."""
     operator = r"\in" if holds else r"\notin"
-    return infix(scope(expr.element), operator, elements(expr.container, scope), Precedence.COMPARE)
+    return infix_operation(
+        scope(expr.element), operator, as_set(expr.container, scope), Precedence.COMPARE
+    )
 
 
-def instance(expr: IsInstance, scope: Scope) -> Term:
+def translate_isinstance(expr: IsInstance, scope: Scope) -> Term:
     """Translate `isinstance` to a test that distinguishes the members of a union."""
     match strip_casts(expr.operand):
         case GetOr(operand, key, Literal(None)) if NONE not in expr.options:
-            has_key = member(Membership(key, operand), scope)
+            has_key = translate_membership(Membership(key, operand), scope)
             lookup = Lookup(operand, key, _without_none(expr.operand.type))
-            return junction("/\\", [has_key, instance(replace(expr, operand=lookup), scope)])
+            return junction(
+                "/\\", [has_key, translate_isinstance(replace(expr, operand=lookup), scope)]
+            )
         case _:
             pass
     value = scope(expr.operand)
@@ -193,23 +205,31 @@ def instance(expr: IsInstance, scope: Scope) -> Term:
     ]
     if not others:
         return Term("TRUE")
-    records = [each for each in tested if not _has_test(each)]
-    tests = [_is_simple(each, value, scope, holds=False) for each in others if _has_test(each)]
-    simple = [_is_simple(each, value, scope, holds=True) for each in tested if _has_test(each)]
+    records = [each for each in tested if not _has_membership_test(each)]
+    tests = [
+        _type_membership_test(each, value, scope, holds=False)
+        for each in others
+        if _has_membership_test(each)
+    ]
+    simple = [
+        _type_membership_test(each, value, scope, holds=True)
+        for each in tested
+        if _has_membership_test(each)
+    ]
     if not records:
         return junction("\\/", simple)
-    if all(map(_has_test, others)):
+    if all(map(_has_membership_test, others)):
         return junction("/\\", tests)
-    rest = [each for each in union_members(expr.operand.type) if not _has_test(each)]
+    rest = [each for each in union_members(expr.operand.type) if not _has_membership_test(each)]
     if not all(isinstance(each, RecordType) and not is_tuple(each.name) for each in rest):
         names = ", ".join(map(show_type, tested))
         raise SpecError(unsupported_error(f"whether a value is of {names} here", expr.span))
-    tag = Term(concat(value.at(Precedence.APPLIED), f".{scope.world.encoding.tag}"))
-    tags = [string(each.name) for each in records if isinstance(each, RecordType)]
+    tag = Term(concat(value.parenthesized_for(Precedence.APPLIED), f".{scope.values.encoding.tag}"))
+    tags = [string_literal(each.name) for each in records if isinstance(each, RecordType)]
     if len(tags) == 1:
-        tests.append(infix(tag, "=", Term(tags[0]), Precedence.COMPARE))
+        tests.append(infix_operation(tag, "=", Term(tags[0]), Precedence.COMPARE))
     else:
-        tests.append(infix(tag, r"\in", braces(", ".join(tags)), Precedence.COMPARE))
+        tests.append(infix_operation(tag, r"\in", braces(", ".join(tags)), Precedence.COMPARE))
     tagged = junction("/\\", tests)
     return if_then_else(junction("\\/", simple), Term("TRUE"), tagged) if simple else tagged
 
@@ -219,15 +239,17 @@ def _without_none(type_: Type) -> Type:
     return options[0] if len(options) == 1 else UnionType(options)
 
 
-def _has_test(type_: Type) -> bool:
+def _has_membership_test(type_: Type) -> bool:
     return isinstance(type_, NoneType | EnumType | SortType)
 
 
-def _is_simple(type_: Type, value: Term, scope: Scope, *, holds: bool) -> Term:
+def _type_membership_test(type_: Type, value: Term, scope: Scope, *, holds: bool) -> Term:
     if isinstance(type_, NoneType):
-        return infix(value, "=" if holds else "#", applied("None"), Precedence.COMPARE)
-    return infix(
-        value, r"\in" if holds else r"\notin", scope.world.set_of(type_), Precedence.COMPARE
+        return infix_operation(
+            value, "=" if holds else "#", apply_operator("None"), Precedence.COMPARE
+        )
+    return infix_operation(
+        value, r"\in" if holds else r"\notin", scope.values.type_set(type_), Precedence.COMPARE
     )
 
 

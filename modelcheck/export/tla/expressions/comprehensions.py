@@ -11,21 +11,26 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.expressions.ordering import comparator
-from modelcheck.export.tla.syntax.pretty_printer import concat, group, hung, listed
+from modelcheck.export.tla.syntax.pretty_printer import (
+    bracketed_list,
+    concat,
+    group,
+    hanging_indent,
+)
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     binder,
     braces,
     if_then_else,
-    indexed,
-    infix,
+    infix_operation,
     junction,
     let_in,
-    prefixed,
+    prefix_operation,
 )
-from modelcheck.export.tla.value_encoding import sequence
+from modelcheck.export.tla.value_encoding import sequence_literal
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -72,7 +77,7 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.passes.range_analysis import bounds_of
+from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.passes.simplify import substitute
 
 if TYPE_CHECKING:
@@ -87,56 +92,64 @@ class BoundVariable:
     """A variable that ranges over a set, and the scope in which it is bound."""
 
     name: str
-    of: Term
+    domain: Term
     conditions: tuple[Expr, ...]
     scope: Scope
     target: str | None = None
     """The generator target that the variable represents, if any."""
 
     @property
-    def within(self) -> Term:
+    def filtered_domain(self) -> Term:
         r"""The domain filtered by the conditions: `{x \in S : condition}`."""
         if not self.conditions:
-            return self.of
-        return subset(
-            self.name, self.of, junction(r"/\ ".strip(), map(self.scope, self.conditions))
+            return self.domain
+        return set_filter(
+            self.name, self.domain, junction(r"/\ ".strip(), map(self.scope, self.conditions))
         )
 
     @property
     def head(self) -> Doc:
         r"""The binding `x \in S`."""
-        return concat(rf"{self.name} \in ", self.within.at(Precedence.MERGE))
+        return concat(
+            rf"{self.name} \in ", self.filtered_domain.parenthesized_for(Precedence.MERGE)
+        )
 
 
-def subset(name: str, domain: Term, test: Term) -> Term:
+def set_filter(name: str, domain: Term, test: Term) -> Term:
     r"""Return `{name \in domain : test}`."""
-    head = concat(rf"{name} \in ", domain.at(Precedence.MERGE), " :")
-    return braces(group(head, test.text, by=2))
+    head = concat(rf"{name} \in ", domain.parenthesized_for(Precedence.MERGE), " :")
+    return braces(group(head, test.text, indent=2))
 
 
-def image(value: Term, *heads: Doc) -> Term:
+def set_map(value: Term, *heads: Doc) -> Term:
     r"""Return `{value : name \in domain}`."""
     # `{x \in S : y \in T}` would be read as a subset of S.
-    text = value.text if value.level is Precedence.OPEN else value.at(Precedence.COMPARE)
-    return braces(hung(text, concat(": ", *_with_commas(heads)), by=1))
+    text = (
+        value.text
+        if value.level is Precedence.OPEN
+        else value.parenthesized_for(Precedence.COMPARE)
+    )
+    return braces(hanging_indent(text, concat(": ", *_with_commas(heads)), indent=1))
 
 
 def _with_commas(heads: tuple[Doc, ...]) -> list[Doc]:
     return [concat(", " if number else "", each) for number, each in enumerate(heads)]
 
 
-def bind_generator(generator: Generator, scope: Scope, *, apart: bool = False) -> BoundVariable:
+def bind_generator(
+    generator: Generator, scope: Scope, *, keep_duplicates: bool = False
+) -> BoundVariable:
     """Bind a generator's variable, with the bounds of its targets; see `_generator_variable`."""
-    generator = _picked(generator)
-    variable = _round_of(generator, scope, apart=apart)
-    item_type = element_type(bounds_of(generator.iterable, scope.bounds))
+    generator = _fuse_filter(generator)
+    variable = _generator_variable(generator, scope, keep_duplicates=keep_duplicates)
+    item_type = element_type(infer_bounds(generator.iterable, scope.bounds))
     inner_scope = variable.scope
     for name, type_ in target_types(generator.targets, item_type, unpack=generator.unpack).items():
-        inner_scope = inner_scope.within(name, type_)
+        inner_scope = inner_scope.with_bounds(name, type_)
     return replace(variable, scope=inner_scope)
 
 
-def _picked(generator: Generator) -> Generator:
+def _fuse_filter(generator: Generator) -> Generator:
     """Fuse a generator over `{x for x in s if c}` into one over `s` with more conditions."""
     match generator.iterable:
         case SetComprehension(Local(element), (Generator((inner,), False) as inner_generator,)) if (
@@ -152,88 +165,92 @@ def _picked(generator: Generator) -> Generator:
                 iterable=inner_generator.iterable,
                 conditions=(*tests, *generator.conditions),
             )
-            return _picked(fused)
+            return _fuse_filter(fused)
         case _:
             return generator
 
 
-def _round_of(generator: Generator, scope: Scope, *, apart: bool) -> BoundVariable:
+def _generator_variable(
+    generator: Generator, scope: Scope, *, keep_duplicates: bool
+) -> BoundVariable:
     """Return the bound variable for a generator.
 
     With `keep_duplicates`, it ranges over indexes or keys, so that equal elements stay distinct.
     """
-    iterable = unnarrowed(generator.iterable)
+    iterable = strip_collection_narrowing(generator.iterable)
     if isinstance(iterable, Items) and generator.unpack:
         key, value = generator.targets
         name, inner_scope = scope.binding(key)
-        inner_scope = inner_scope.aliasing(
-            value, _entry(partial(scope.write, iterable.operand), name), scope
+        inner_scope = inner_scope.with_alias(
+            value, _deferred_lookup(partial(scope.translator, iterable.operand), name), scope
         )
         return BoundVariable(
-            name, _domain(iterable.operand, scope), generator.conditions, inner_scope, key
+            name, _function_domain(iterable.operand, scope), generator.conditions, inner_scope, key
         )
-    if apart and isinstance(iterable, MapValues):
-        name, inner_scope = scope.free("k")
-        entry = _entry(partial(scope.write, iterable.operand), name)
+    if keep_duplicates and isinstance(iterable, MapValues):
+        name, inner_scope = scope.fresh_name("k")
+        entry = _deferred_lookup(partial(scope.translator, iterable.operand), name)
         inner_scope = bind_targets(generator, entry, inner_scope)
         return BoundVariable(
-            name, _domain(iterable.operand, scope), generator.conditions, inner_scope
+            name, _function_domain(iterable.operand, scope), generator.conditions, inner_scope
         )
-    if apart and not is_distinct(iterable):
-        name, inner_scope = scope.free("i")
+    if keep_duplicates and not is_duplicate_free(iterable):
+        name, inner_scope = scope.fresh_name("i")
         inner_scope = bind_targets(
-            generator, _entry(partial(as_sequence, iterable), name), inner_scope
+            generator, _deferred_lookup(partial(as_sequence, iterable), name), inner_scope
         )
-        indexes = prefixed("DOMAIN ", as_sequence(iterable, scope), Precedence.APPLIED)
+        indexes = prefix_operation("DOMAIN ", as_sequence(iterable, scope), Precedence.APPLIED)
         return BoundVariable(name, indexes, generator.conditions, inner_scope)
     name, inner_scope = bind_element(generator, scope)
     target = None if generator.unpack else generator.targets[0]
-    return BoundVariable(name, elements(iterable, scope), generator.conditions, inner_scope, target)
+    return BoundVariable(name, as_set(iterable, scope), generator.conditions, inner_scope, target)
 
 
-def unnarrowed(collection: Expr) -> Expr:
+def strip_collection_narrowing(collection: Expr) -> Expr:
     """Return `collection` without the `Narrow`s that do not say which kind of collection it is."""
     while isinstance(collection, Narrow) and not isinstance(collection.operand.type, UnionType):
         collection = collection.operand
     return collection
 
 
-def _entry(translate_container: Callable[[Scope], Term], key: str) -> Callable[[Scope], Term]:
-    return lambda scope: indexed(translate_container(scope), Term(key))
+def _deferred_lookup(
+    translate_container: Callable[[Scope], Term], key: str
+) -> Callable[[Scope], Term]:
+    return lambda scope: apply_function(translate_container(scope), Term(key))
 
 
 def bind_element(generator: Generator, scope: Scope) -> tuple[str, Scope]:
     """Return a variable for the elements of `generator`, and a scope with its targets."""
     if not generator.unpack:
         return scope.binding(generator.targets[0])
-    name, inner_scope = scope.free("_".join(generator.targets))
+    name, inner_scope = scope.fresh_name("_".join(generator.targets))
     return name, bind_targets(generator, lambda _: Term(name), inner_scope)
 
 
 def bind_targets(generator: Generator, element: Callable[[Scope], Term], scope: Scope) -> Scope:
     """Return the scope in which the targets stand for an element, or for its components."""
     if not generator.unpack:
-        return scope.aliasing(generator.targets[0], element, scope)
+        return scope.with_alias(generator.targets[0], element, scope)
 
     def component(field: str, use_scope: Scope) -> Term:
-        return scope.world.attribute(element(use_scope), field)
+        return scope.values.attribute(element(use_scope), field)
 
     type_, inner_scope = element_type(generator.iterable.type), scope
     for index, target in enumerate(generator.targets):
         field = type_.fields[index][0] if isinstance(type_, RecordType) else str(index)
-        inner_scope = inner_scope.aliasing(target, partial(component, field), scope)
+        inner_scope = inner_scope.with_alias(target, partial(component, field), scope)
     return inner_scope
 
 
-def is_distinct(iterable: Expr) -> bool:
+def is_duplicate_free(iterable: Expr) -> bool:
     """Check whether `iterable` evidently yields no element twice."""
-    match unnarrowed(iterable):
+    match strip_collection_narrowing(iterable):
         case Domain() | Keys() | Items() | Range() | Subsets():
             return True
         case Convert(operand, ListType()) | Reversed(operand) | Sorted(operand):
-            return is_distinct(operand)
+            return is_duplicate_free(operand)
         case ListComprehension(Local(name), (Generator((target,), False, source),)):
-            return name == target and is_distinct(source)
+            return name == target and is_duplicate_free(source)
         case _:
             return not _is_sequence(iterable.type)
 
@@ -247,95 +264,99 @@ def as_sequence(iterable: Expr, scope: Scope) -> Term:
 
     Unordered ones come in any order: the front end rejects a spec that could observe it.
     """
-    iterable = unnarrowed(iterable)
+    iterable = strip_collection_narrowing(iterable)
     match iterable:
         case Convert(operand, ListType()):
             return as_sequence(operand, scope)
         case Domain(EnumType(name, members)):
-            return sequence([scope.world.member(name, each) for each in members])
+            return sequence_literal([scope.values.member(name, each) for each in members])
         case Domain(SortType(symmetric=False) as sort):
             order = comparator(sort, scope, iterable.span)
-            return applied("Ascending", elements(iterable, scope), order)
+            return apply_operator("Ascending", as_set(iterable, scope), order)
         case Range(start, stop, step):
-            return applied("Stepped", scope(start), scope(stop), scope(step))
+            return apply_operator("Stepped", scope(start), scope(stop), scope(step))
         case Reversed(operand):
-            return applied("Reverse", as_sequence(operand, scope))
+            return apply_operator("Reverse", as_sequence(operand, scope))
         case ListComprehension():
-            return _sequence(iterable, scope)
+            return _translate_list_comprehension(iterable, scope)
         case MapValues(operand):
-            keys, inner_scope = scope.free("keys")
-            name, inner_scope = inner_scope.free("i")
-            value = indexed(inner_scope(operand), indexed(Term(keys), Term(name)))
-            listed_ = applied("AnyOrder", _domain(operand, scope))
-            values = function(rf"{name} \in DOMAIN {keys}", value)
-            return let_in([hung(f"{keys} ==", listed_.text)], values)
+            keys, inner_scope = scope.fresh_name("keys")
+            name, inner_scope = inner_scope.fresh_name("i")
+            value = apply_function(inner_scope(operand), apply_function(Term(keys), Term(name)))
+            listed_ = apply_operator("AnyOrder", _function_domain(operand, scope))
+            values = function_constructor(rf"{name} \in DOMAIN {keys}", value)
+            return let_in([hanging_indent(f"{keys} ==", listed_.text)], values)
         case _ if isinstance(iterable, Domain | Keys | Items | Subsets) or not _is_sequence(
             iterable.type
         ):
-            return applied("AnyOrder", elements(iterable, scope))
+            return apply_operator("AnyOrder", as_set(iterable, scope))
         case _:
             return scope(iterable)
 
 
-def _domain(operand: Expr, scope: Scope) -> Term:
-    return prefixed("DOMAIN ", scope(operand), Precedence.APPLIED)
+def _function_domain(operand: Expr, scope: Scope) -> Term:
+    return prefix_operation("DOMAIN ", scope(operand), Precedence.APPLIED)
 
 
-def elements(iterable: Expr, scope: Scope) -> Term:
+def as_set(iterable: Expr, scope: Scope) -> Term:
     """Translate any iterable to the set of its elements."""
-    iterable = unnarrowed(iterable)
+    iterable = strip_collection_narrowing(iterable)
     match iterable:
         case Keys(operand) | Reversed(operand) | Sorted(operand):
-            return elements(operand, scope)
+            return as_set(operand, scope)
         case Convert(operand, SetType() | ListType()):
-            return elements(operand, scope)
+            return as_set(operand, scope)
         case Domain(of):
-            return scope.world.reference(of.name)
+            return scope.values.reference(of.name)
         case Concat(left, right):
-            sets = elements(left, scope), elements(right, scope)
-            return infix(sets[0], r"\union", sets[1], Precedence.SET, chains=True)
+            sets = as_set(left, scope), as_set(right, scope)
+            return infix_operation(sets[0], r"\union", sets[1], Precedence.SET, chains=True)
         case MapValues(operand):
-            return applied("Range", scope(operand))
+            return apply_operator("Range", scope(operand))
         case Items(operand):
-            name, inner_scope = scope.free("k")
-            pair = concat(f"<<{name}, ", indexed(inner_scope(operand), Term(name)).text, ">>")
-            return image(Term(pair), concat(rf"{name} \in ", _domain(operand, scope).text))
+            name, inner_scope = scope.fresh_name("k")
+            pair = concat(
+                f"<<{name}, ", apply_function(inner_scope(operand), Term(name)).text, ">>"
+            )
+            return set_map(
+                Term(pair), concat(rf"{name} \in ", _function_domain(operand, scope).text)
+            )
         case ListLiteral((Literal(True), Literal(False))):
             return Term("BOOLEAN")
         case ListLiteral(items) | SetLiteral(items):
-            return _braced([scope(each) for each in items])
+            return _set_literal([scope(each) for each in items])
         case ListComprehension(element, generators) | SetComprehension(element, generators):
-            return _set_of(element, generators, scope)
+            return _translate_set_comprehension(element, generators, scope)
         case Range(start, stop, Literal(1)):
-            return infix(scope(start), "..", scope(minus_one(stop)), Precedence.RANGE)
+            return infix_operation(scope(start), "..", scope(minus_one(stop)), Precedence.RANGE)
         case Subsets():
-            return _subsets(iterable, scope)
+            return _translate_subsets(iterable, scope)
         case Conditional(test, then, otherwise):
-            return if_then_else(scope(test), elements(then, scope), elements(otherwise, scope))
+            return if_then_else(scope(test), as_set(then, scope), as_set(otherwise, scope))
         case _:
             pass
     # A name that is assigned on some paths only has the type `T | None`.
     match next((each for each in union_members(iterable.type) if each != NONE), NONE):
         case MapType():
-            return _domain(iterable, scope)
+            return _function_domain(iterable, scope)
         case ListType() | IterableType():
-            return applied("Range", as_sequence(iterable, scope))
+            return apply_operator("Range", as_sequence(iterable, scope))
         case BagType():
-            return applied("BagToSet", scope(iterable))
+            return apply_operator("BagToSet", scope(iterable))
         case _:
             return scope(iterable)
 
 
-def _braced(items: list[Term]) -> Term:
+def _set_literal(items: list[Term]) -> Term:
 
-    return Term(listed("{", [each.text for each in items], "}")) if items else Term("{}")
+    return Term(bracketed_list("{", [each.text for each in items], "}")) if items else Term("{}")
 
 
 def minus_one(expr: Expr) -> Expr:
-    return plus(expr, -1)
+    return add_constant(expr, -1)
 
 
-def plus(expr: Expr, offset: int) -> Expr:
+def add_constant(expr: Expr, offset: int) -> Expr:
     """Return `expr + offset`, folding constants."""
     match expr:
         case Literal(int() as value):
@@ -356,71 +377,77 @@ def one_based_index(operand: Expr, index: Expr, scope: Scope) -> Term:
     """Convert a Python list index, possibly negative, to a TLA+ sequence index."""
     match index:
         case IndexOf(searched, element):
-            return applied("Position", scope(searched), scope(element))
-        case _ if scope.is_from(0, index):
-            return scope(plus(index, 1))
+            return apply_operator("Position", scope(searched), scope(element))
+        case _ if scope.is_at_least(0, index):
+            return scope(add_constant(index, 1))
         case _:
-            return applied("FromStart", scope(operand), scope(index))
+            return apply_operator("FromStart", scope(operand), scope(index))
 
 
-def _subsets(expr: Subsets, scope: Scope) -> Term:
-    powerset = prefixed("SUBSET ", elements(expr.operand, scope), Precedence.APPLIED)
-    name, inner_scope = scope.free("s")
-    size = applied("Cardinality", Term(name))
+def _translate_subsets(expr: Subsets, scope: Scope) -> Term:
+    powerset = prefix_operation("SUBSET ", as_set(expr.operand, scope), Precedence.APPLIED)
+    name, inner_scope = scope.fresh_name("s")
+    size = apply_operator("Cardinality", Term(name))
     minimum, maximum = expr.minimum, expr.maximum
     if minimum == maximum:
-        return subset(name, powerset, infix(size, "=", inner_scope(minimum), Precedence.COMPARE))
+        return set_filter(
+            name, powerset, infix_operation(size, "=", inner_scope(minimum), Precedence.COMPARE)
+        )
     tests: list[Term] = []
     if minimum != Literal(0, minimum.type):
-        tests.append(infix(size, ">=", inner_scope(minimum), Precedence.COMPARE))
+        tests.append(infix_operation(size, ">=", inner_scope(minimum), Precedence.COMPARE))
     if maximum is not None:
-        tests.append(infix(size, "<=", inner_scope(maximum), Precedence.COMPARE))
-    return subset(name, powerset, junction("/\\", tests)) if tests else powerset
+        tests.append(infix_operation(size, "<=", inner_scope(maximum), Precedence.COMPARE))
+    return set_filter(name, powerset, junction("/\\", tests)) if tests else powerset
 
 
-def _set_of(element: Expr, generators: tuple[Generator, ...], scope: Scope) -> Term:
+def _translate_set_comprehension(
+    element: Expr, generators: tuple[Generator, ...], scope: Scope
+) -> Term:
     if len(generators) == 1:
         variable = bind_generator(generators[0], scope)
-        return _image(element, generators[0], variable)
+        return _map_element(element, generators[0], variable)
     first, *rest = generators
     variable = bind_generator(first, scope)
-    if not any(_mentions(each.iterable, other) for each in rest for other in generators):
+    if not any(_uses_targets(each.iterable, other) for each in rest for other in generators):
         variables = [variable]
         for each in rest:
             variables.append(bind_generator(each, variables[-1].scope))
         if not any(each.conditions for each in variables[1:]):
-            return image(variables[-1].scope(element), *(each.head for each in variables))
-    inner = _set_of(element, tuple(rest), variable.scope.given(*variable.conditions))
-    return prefixed("UNION ", image(inner, variable.head), Precedence.APPLIED)
+            return set_map(variables[-1].scope(element), *(each.head for each in variables))
+    inner = _translate_set_comprehension(
+        element, tuple(rest), variable.scope.assuming(*variable.conditions)
+    )
+    return prefix_operation("UNION ", set_map(inner, variable.head), Precedence.APPLIED)
 
 
-def _image(element: Expr, generator: Generator, variable: BoundVariable) -> Term:
+def _map_element(element: Expr, generator: Generator, variable: BoundVariable) -> Term:
     while isinstance(element, Narrow):
         element = element.operand
     if isinstance(element, Local) and (element.name,) == generator.targets and not generator.unpack:
-        return variable.within
-    return image(variable.scope.given(*variable.conditions)(element), variable.head)
+        return variable.filtered_domain
+    return set_map(variable.scope.assuming(*variable.conditions)(element), variable.head)
 
 
-def _mentions(expr: Expr, generator: Generator) -> bool:
+def _uses_targets(expr: Expr, generator: Generator) -> bool:
     return any(isinstance(each, Local) and each.name in generator.targets for each in walk(expr))
 
 
-def comprehension(
+def translate_comprehension(
     expr: SetComprehension | ListComprehension | MapComprehension | Quantified, scope: Scope
 ) -> Term:
     match expr:
         case SetComprehension(element, generators):
-            return _set_of(element, generators, scope)
+            return _translate_set_comprehension(element, generators, scope)
         case ListComprehension():
-            return _sequence(expr, scope)
+            return _translate_list_comprehension(expr, scope)
         case MapComprehension():
-            return _function(expr, scope)
+            return _translate_dict_comprehension(expr, scope)
         case Quantified(quantifier, body, generators):
-            return quantified(quantifier, body, generators, scope)
+            return translate_quantifier(quantifier, body, generators, scope)
 
 
-def quantified(
+def translate_quantifier(
     quantifier: Quantifier, body: Expr, generators: tuple[Generator, ...], scope: Scope
 ) -> Term:
     r"""Translate `all` to `\A` and `any` to `\E`."""
@@ -432,32 +459,41 @@ def quantified(
         scope = variable.scope
         if each.conditions:
             rest = generators[index + 1 :]
-            inner_scope = scope.given(*each.conditions)
-            inner = quantified(quantifier, body, rest, inner_scope) if rest else inner_scope(body)
-            inner = _under(quantifier, [scope(test) for test in each.conditions], inner)
-            return binder(_quantifier(operator, variables), inner)
+            inner_scope = scope.assuming(*each.conditions)
+            inner = (
+                translate_quantifier(quantifier, body, rest, inner_scope)
+                if rest
+                else inner_scope(body)
+            )
+            inner = _guard_quantifier_body(
+                quantifier, [scope(test) for test in each.conditions], inner
+            )
+            return binder(_quantifier_head(operator, variables), inner)
         if index + 1 < len(generators) and any(
-            _mentions(generators[index + 1].iterable, variable)
+            _uses_targets(generators[index + 1].iterable, variable)
             for variable in generators[: index + 1]
         ):
-            inner = quantified(quantifier, body, generators[index + 1 :], scope)
-            return binder(_quantifier(operator, variables), inner)
-    return binder(_quantifier(operator, variables), scope(body))
+            inner = translate_quantifier(quantifier, body, generators[index + 1 :], scope)
+            return binder(_quantifier_head(operator, variables), inner)
+    return binder(_quantifier_head(operator, variables), scope(body))
 
 
-def _quantifier(operator: str, variables: list[BoundVariable]) -> Doc:
-    heads = tuple(concat(rf"{each.name} \in ", each.of.at(Precedence.MERGE)) for each in variables)
+def _quantifier_head(operator: str, variables: list[BoundVariable]) -> Doc:
+    heads = tuple(
+        concat(rf"{each.name} \in ", each.domain.parenthesized_for(Precedence.MERGE))
+        for each in variables
+    )
     return concat(f"{operator} ", *_with_commas(heads), " :")
 
 
-def _under(quantifier: Quantifier, tests: list[Term], body: Term) -> Term:
+def _guard_quantifier_body(quantifier: Quantifier, tests: list[Term], body: Term) -> Term:
     """Restrict the body of a quantifier to the values that pass `tests`."""
     if quantifier is Quantifier.ANY:
         return junction("/\\", [*tests, body])
-    return infix(junction("/\\", tests), "=>", body, Precedence.IMPLIES)
+    return infix_operation(junction("/\\", tests), "=>", body, Precedence.IMPLIES)
 
 
-def _function(expr: MapComprehension, scope: Scope) -> Term:
+def _translate_dict_comprehension(expr: MapComprehension, scope: Scope) -> Term:
     r"""Translate a dict comprehension to `[x \in S |-> value]`."""
     variable = bind_generator(expr.generators[0], scope)
     if (
@@ -465,37 +501,42 @@ def _function(expr: MapComprehension, scope: Scope) -> Term:
         and isinstance(expr.key, Local)
         and expr.key.name == variable.target
     ):
-        return function(variable.head, variable.scope.given(*variable.conditions)(expr.value))
+        return function_constructor(
+            variable.head, variable.scope.assuming(*variable.conditions)(expr.value)
+        )
     pair = MakeTuple((expr.key, expr.value), TupleType((expr.key.type, expr.value.type)))
     pairs = ListComprehension(pair, expr.generators, ListType(pair.type), span=expr.span)
-    return applied("FromPairs", _sequence(pairs, scope))
+    return apply_operator("FromPairs", _translate_list_comprehension(pairs, scope))
 
 
-def function(head: Doc, value: Term) -> Term:
+def function_constructor(head: Doc, value: Term) -> Term:
     """Return `[head |-> value]`."""
-    return Term(concat("[", hung(concat(head, " |->"), value.text), "]"))
+    return Term(concat("[", hanging_indent(concat(head, " |->"), value.text), "]"))
 
 
-def _sequence(expr: ListComprehension, scope: Scope) -> Term:
+def _translate_list_comprehension(expr: ListComprehension, scope: Scope) -> Term:
     generator, *rest = expr.generators
     if rest:
         inner = replace(expr, generators=tuple(rest))
-        return applied(
-            "Flatten", _sequence(replace(expr, element=inner, generators=(generator,)), scope)
+        return apply_operator(
+            "Flatten",
+            _translate_list_comprehension(
+                replace(expr, element=inner, generators=(generator,)), scope
+            ),
         )
     match generator:
         case Generator((target,), False, Range(Literal(0), stop, Literal(1)), ()):
-            name, inner_scope = scope.free(target)
-            shifted = inner_scope.where(target, Term(f"{name} - 1", Precedence.SUM))
-            head = concat(rf"{name} \in 1..", scope(stop).at(Precedence.RANGE))
-            return function(head, shifted(expr.element))
+            name, inner_scope = scope.fresh_name(target)
+            shifted = inner_scope.with_term(target, Term(f"{name} - 1", Precedence.SUM))
+            head = concat(rf"{name} \in 1..", scope(stop).parenthesized_for(Precedence.RANGE))
+            return function_constructor(head, shifted(expr.element))
         case _:
             pass
     items = as_sequence(generator.iterable, scope)
     if generator.conditions:
         name, inner_scope = bind_element(generator, scope)
         test = junction("/\\", map(inner_scope, generator.conditions))
-        items = applied("SelectSeq", items, binder(f"LAMBDA {name} :", test))
+        items = apply_operator("SelectSeq", items, binder(f"LAMBDA {name} :", test))
     if (
         isinstance(expr.element, Local)
         and (expr.element.name,) == generator.targets
@@ -503,17 +544,20 @@ def _sequence(expr: ListComprehension, scope: Scope) -> Term:
     ):
         return items
     is_named = not generator.conditions and isinstance(generator.iterable, FieldRead)
-    items_name, inner_scope = scope.free("kept")
-    name, inner_scope = inner_scope.free("i")
+    items_name, inner_scope = scope.fresh_name("kept")
+    name, inner_scope = inner_scope.fresh_name("i")
     source = (
         items if is_named and isinstance(generator.iterable.type, ListType) else Term(items_name)
     )
-    inner_scope = bind_targets(generator, lambda _: indexed(source, Term(name)), inner_scope)
-    result = function(
-        concat(rf"{name} \in DOMAIN ", source.at(Precedence.APPLIED)), inner_scope(expr.element)
+    inner_scope = bind_targets(generator, lambda _: apply_function(source, Term(name)), inner_scope)
+    result = function_constructor(
+        concat(rf"{name} \in DOMAIN ", source.parenthesized_for(Precedence.APPLIED)),
+        inner_scope(expr.element),
     )
     return (
-        result if source is items else let_in([group(f"{items_name} ==", items.text, by=4)], result)
+        result
+        if source is items
+        else let_in([group(f"{items_name} ==", items.text, indent=4)], result)
     )
 
 
@@ -521,34 +565,39 @@ def index_set(expr: ListComprehension, scope: Scope) -> Term | None:
     """Return a set with the list's length as cardinality; `None` for several generators."""
     if len(expr.generators) != 1:
         return None
-    return bind_generator(expr.generators[0], scope, apart=True).within
+    return bind_generator(expr.generators[0], scope, keep_duplicates=True).filtered_domain
 
 
 def translate_sum(operand: Expr, scope: Scope) -> Term:
     match operand:
         case MapValues(inner):
-            return applied("Sum", scope(inner))
+            return apply_operator("Sum", scope(inner))
         case ListComprehension(Literal(1), (_,)) if (
             counted := index_set(operand, scope)
         ) is not None:
-            return applied("Cardinality", counted)
+            return apply_operator("Cardinality", counted)
         case ListComprehension(element, (generator,)):
-            variable = bind_generator(generator, scope, apart=True)
-            value = variable.scope.given(*variable.conditions)(element)
-            return applied("Sum", function(variable.head, value))
+            variable = bind_generator(generator, scope, keep_duplicates=True)
+            value = variable.scope.assuming(*variable.conditions)(element)
+            return apply_operator("Sum", function_constructor(variable.head, value))
         case ListComprehension(element, (first, *rest)):
-            variable = bind_generator(first, scope, apart=True)
+            variable = bind_generator(first, scope, keep_duplicates=True)
             inner = ListComprehension(element, tuple(rest), operand.type, span=operand.span)
-            return applied("Sum", function(variable.head, translate_sum(inner, variable.scope)))
+            return apply_operator(
+                "Sum", function_constructor(variable.head, translate_sum(inner, variable.scope))
+            )
         case ListLiteral(items) if items:
             total = scope(items[0])
             for each in items[1:]:
-                total = infix(total, "+", scope(each), Precedence.SUM, chains=True)
+                total = infix_operation(total, "+", scope(each), Precedence.SUM, chains=True)
             return total
-        case _ if not is_distinct(operand):
-            return applied("Sum", as_sequence(operand, scope))
+        case _ if not is_duplicate_free(operand):
+            return apply_operator("Sum", as_sequence(operand, scope))
         case _:
-            name, _ = scope.free("x")
-            return applied(
-                "Sum", function(concat(rf"{name} \in ", elements(operand, scope).text), Term(name))
+            name, _ = scope.fresh_name("x")
+            return apply_operator(
+                "Sum",
+                function_constructor(
+                    concat(rf"{name} \in ", as_set(operand, scope).text), Term(name)
+                ),
             )

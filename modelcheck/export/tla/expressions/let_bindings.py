@@ -16,29 +16,35 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.expressions.comprehensions import (
     as_sequence,
+    as_set,
     bind_targets,
-    elements,
-    is_distinct,
-    unnarrowed,
+    is_duplicate_free,
+    strip_collection_narrowing,
 )
 from modelcheck.export.tla.expressions.loop_rewrite import loop_as_function
 from modelcheck.export.tla.expressions.ordering import is_numeric
-from modelcheck.export.tla.syntax.identifiers import identifier, unique
+from modelcheck.export.tla.syntax.identifiers import to_identifier, unique_name
 from modelcheck.export.tla.syntax.prelude import KEYWORDS
-from modelcheck.export.tla.syntax.pretty_printer import Doc, concat, group, hung, listed
+from modelcheck.export.tla.syntax.pretty_printer import (
+    Doc,
+    bracketed_list,
+    concat,
+    group,
+    hanging_indent,
+)
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     braces,
     if_then_else,
-    indexed,
-    infix,
+    infix_operation,
     junction,
     let_in,
 )
-from modelcheck.export.tla.total_maps import carried_levels
-from modelcheck.export.tla.value_encoding import sequence, unsupported_error
+from modelcheck.export.tla.total_maps import carried_total_depths
+from modelcheck.export.tla.value_encoding import sequence_literal, unsupported_error
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -77,11 +83,11 @@ if TYPE_CHECKING:
 _LOOP: Final = "Loop"
 
 
-def let(expr: Let, scope: Scope) -> Term:
+def translate_let(expr: Let, scope: Scope) -> Term:
     """Translate nested `Let` nodes to a single `LET`."""
     definitions: list[Doc] = []
     body: Expr = expr
-    scope = scope.holding(None)
+    scope = scope.with_old_value(None)
     while isinstance(body, Let):
         if not use_count(body.body, body.name):
             body = body.body
@@ -89,30 +95,37 @@ def let(expr: Let, scope: Scope) -> Term:
         if isinstance(body.body, Local) and body.body.name == body.name:
             body = body.value
             break
-        added, scope = define(body.name, body.value, [body.body], scope)
+        added, scope = define_local(body.name, body.value, [body.body], scope)
         definitions += added
         body = body.body
     return let_in(definitions, scope(body))
 
 
-def define(name: str, value: Expr, rest: Sequence[Node], scope: Scope) -> tuple[list[Doc], Scope]:
+def define_local(
+    name: str, value: Expr, rest: Sequence[Node], scope: Scope
+) -> tuple[list[Doc], Scope]:
     """Return the definitions for a local used in `rest`, and the scope that has it.
 
     For a loop, the recursive operator is defined first.
     """
-    value = _where_used(name, value, rest)
-    outer_scope = scope.holding(None)
-    tla_name, inner_scope = outer_scope.defining(name, value)
-    inner_scope = inner_scope.given(*membership_facts(Local(name, value.type), value))
+    value = _drop_unused_none_branch(name, value, rest)
+    outer_scope = scope.with_old_value(None)
+    tla_name, inner_scope = outer_scope.bind_definition(name, value)
+    inner_scope = inner_scope.assuming(*membership_facts(Local(name, value.type), value))
     if not isinstance(value, Fold):
-        return [hung(f"{tla_name} ==", outer_scope(value).text)], inner_scope
+        return [hanging_indent(f"{tla_name} ==", outer_scope(value).text)], inner_scope
     used = _used_results(name, rest)
     term = loop_operator(value, outer_scope, used)
-    _, inner_scope = inner_scope.free(_LOOP)
+    _, inner_scope = inner_scope.fresh_name(_LOOP)
     for index in used or ():
-        reference = f"{tla_name}.{_field(value, index)}" if len(used or ()) > 1 else tla_name
-        inner_scope = inner_scope.where(f"{name}[{index}]", Term(reference))
-    return [*term.definitions, hung(f"{tla_name} ==", (term.body or term).text)], inner_scope
+        reference = (
+            f"{tla_name}.{_result_field_name(value, index)}" if len(used or ()) > 1 else tla_name
+        )
+        inner_scope = inner_scope.with_term(f"{name}[{index}]", Term(reference))
+    return [
+        *term.definitions,
+        hanging_indent(f"{tla_name} ==", (term.body or term).text),
+    ], inner_scope
 
 
 def membership_facts(name: Local, value: Expr) -> Iterator[Expr]:
@@ -121,7 +134,7 @@ def membership_facts(name: Local, value: Expr) -> Iterator[Expr]:
         case OneOf(options) | UniqueElement(options, None) | MinMax(_, options, None):
             yield Membership(name, options)
             if isinstance(options, ListComprehension | SetComprehension):
-                yield from _picked(name, options)
+                yield from _source_membership(name, options)
         case SetComprehension(Local(element), (Generator((target,), _, iterable),)) if (
             element == target
         ):
@@ -130,7 +143,9 @@ def membership_facts(name: Local, value: Expr) -> Iterator[Expr]:
             pass
 
 
-def _picked(name: Local, options: ListComprehension | SetComprehension) -> Iterator[Expr]:
+def _source_membership(
+    name: Local, options: ListComprehension | SetComprehension
+) -> Iterator[Expr]:
     match options.element, options.generators:
         case Local(element), (Generator((target,), _, iterable),) if element == target:
             yield Membership(name, iterable)
@@ -138,32 +153,42 @@ def _picked(name: Local, options: ListComprehension | SetComprehension) -> Itera
             pass
 
 
-def _where_used(name: str, value: Expr, rest: Iterable[Node]) -> Expr:
+def _drop_unused_none_branch(name: str, value: Expr, rest: Iterable[Node]) -> Expr:
     """Simplify `x if c else None` to `x` if every use narrows the `None` away."""
     match value:
         case Conditional(_, then, Literal(None)):
             nodes = [node for each in rest for node in walk(each)]
-            uses = sum(1 for node in nodes if _is(node, name))
+            uses = sum(1 for node in nodes if _is_local_named(node, name))
             narrowed = sum(
-                1 for node in nodes if isinstance(node, Narrow) and _is(node.operand, name)
+                1
+                for node in nodes
+                if isinstance(node, Narrow) and _is_local_named(node.operand, name)
             )
             return then if uses == narrowed else value
         case _:
             return value
 
 
-def _is(node: Node, name: str) -> bool:
+def _is_local_named(node: Node, name: str) -> bool:
     return isinstance(node, Local) and node.name == name
 
 
 def _used_results(name: str, rest: Sequence[Node]) -> list[int] | None:
     """Return the indexes of the loop results in use, or `None` if the whole tuple is."""
     nodes = [node for each in rest for node in walk(each)]
-    indexes = [n.index for n in nodes if isinstance(n, TupleItem) and _is(_bare(n.operand), name)]
-    return sorted(set(indexes)) if 0 < len(indexes) == sum(_is(n, name) for n in nodes) else None
+    indexes = [
+        n.index
+        for n in nodes
+        if isinstance(n, TupleItem) and _is_local_named(_strip_narrowing(n.operand), name)
+    ]
+    return (
+        sorted(set(indexes))
+        if 0 < len(indexes) == sum(_is_local_named(n, name) for n in nodes)
+        else None
+    )
 
 
-def _bare(expr: Expr) -> Expr:
+def _strip_narrowing(expr: Expr) -> Expr:
     while isinstance(expr, Narrow):
         expr = expr.operand
     return expr
@@ -171,7 +196,7 @@ def _bare(expr: Expr) -> Expr:
 
 def loop_result(expr: TupleItem, scope: Scope) -> Term:
     """Translate one of a loop's results."""
-    operand = _bare(expr.operand)
+    operand = _strip_narrowing(expr.operand)
     match operand:
         case Fold():
             simple = loop_as_function(operand, scope)
@@ -179,14 +204,14 @@ def loop_result(expr: TupleItem, scope: Scope) -> Term:
         case Local(name) if f"{name}[{expr.index}]" in scope.names:
             return scope.names[f"{name}[{expr.index}]"]
         case _:
-            return indexed(scope(operand), Term(str(expr.index + 1)))
+            return apply_function(scope(operand), Term(str(expr.index + 1)))
 
 
-def _field(fold: Fold, index: int) -> str:
+def _result_field_name(fold: Fold, index: int) -> str:
     """Return the record field for one of a loop's results."""
     fields: list[str] = []
     for each in fold.names[: index + 1]:
-        fields.append(unique(identifier(each), KEYWORDS, fields))
+        fields.append(unique_name(to_identifier(each), KEYWORDS, fields))
     return fields[-1]
 
 
@@ -200,49 +225,52 @@ class Loop:
     """The indexes of the loop-carried values, without the exit status."""
     used: Sequence[int] | None
     """The indexes of the results in use, or `None` for the whole tuple."""
-    is_set: bool
+    returns_set: bool
     """Whether the operator returns the set of possible results."""
-    onwards: Term
+    remaining: Term
     """The rest of the iterable after an iteration."""
 
-    def step(self, step: Expr, scope: Scope) -> Term:
+    def translate_iteration(self, step: Expr, scope: Scope) -> Term:
         """Translate a deterministic iteration to a recursive call or a final result."""
         match step:
             case Conditional(test, then, otherwise):
-                then_term = self.step(then, scope.given(test))
-                return if_then_else(scope(test), then_term, self.step(otherwise, scope))
+                then_term = self.translate_iteration(then, scope.assuming(test))
+                return if_then_else(
+                    scope(test), then_term, self.translate_iteration(otherwise, scope)
+                )
             case Let(name, value, body):
-                definitions, inner_scope = define(name, value, [body], scope)
-                return let_in(definitions, self.step(body, inner_scope))
+                definitions, inner_scope = define_local(name, value, [body], scope)
+                return let_in(definitions, self.translate_iteration(body, inner_scope))
             case MakeTuple(items):
-                if self._goes_on(items):
-                    return applied(
-                        self.name, self.onwards, *(scope(items[n]) for n in self.carried)
+                if self._continues(items):
+                    return apply_operator(
+                        self.name, self.remaining, *(scope(items[n]) for n in self.carried)
                     )
-                return self.result(items, scope)
+                return self.final_value(items, scope)
             case _:
                 raise SpecError(unsupported_error("a loop like this one", self.fold.span))
 
-    def result(self, values: Sequence[Expr], scope: Scope) -> Term:
+    def final_value(self, values: Sequence[Expr], scope: Scope) -> Term:
         """Return the operator's final value, restricted to the results in use."""
         if self.used is None:
-            term = sequence([scope(each) for each in values])
+            term = sequence_literal([scope(each) for each in values])
         elif len(self.used) == 1:
             term = scope(values[self.used[0]])
         else:
             fields = [
-                concat(f"{_field(self.fold, n)} |-> ", scope(values[n]).text) for n in self.used
+                concat(f"{_result_field_name(self.fold, n)} |-> ", scope(values[n]).text)
+                for n in self.used
             ]
-            term = Term(listed("[", fields, "]"))
-        return braces(term.text) if self.is_set else term
+            term = Term(bracketed_list("[", fields, "]"))
+        return braces(term.text) if self.returns_set else term
 
     def ends_with(self, step: Expr, values: Sequence[Expr]) -> bool:
         """Check whether `step` leaves the loop with these `values` as its used results."""
-        if not isinstance(step, MakeTuple) or self.used is None or self._goes_on(step.items):
+        if not isinstance(step, MakeTuple) or self.used is None or self._continues(step.items):
             return False
         return all(step.items[n] == values[n] for n in self.used)
 
-    def _goes_on(self, items: tuple[Expr, ...]) -> bool:
+    def _continues(self, items: tuple[Expr, ...]) -> bool:
         status = next((n for n in range(len(items)) if n not in self.carried), None)
         if status is not None and not isinstance(items[status], Literal):
             raise SpecError(unsupported_error("a loop that ends like this one", self.fold.span))
@@ -263,15 +291,15 @@ def loop_operator(
     """
     is_status = [fold.until is not None and use_count(fold.until, each) > 0 for each in fold.names]
     carried = tuple(n for n, each in enumerate(is_status) if not each)
-    name, scope = scope.holding(None).free(_LOOP)
-    inner_scope, parameters, depths = scope, list[str](), dict(scope.levels)
+    name, scope = scope.with_old_value(None).fresh_name(_LOOP)
+    inner_scope, parameters, depths = scope, list[str](), dict(scope.total_depths)
     for n in carried:
-        tla_name, inner_scope = inner_scope.free(fold.names[n])
-        inner_scope = inner_scope.where(fold.names[n], Term(tla_name))
+        tla_name, inner_scope = inner_scope.fresh_name(fold.names[n])
+        inner_scope = inner_scope.with_term(fold.names[n], Term(tla_name))
         parameters.append(tla_name)
-    depths |= zip(fold.names, carried_levels(fold, scope.levels), strict=True)
-    rest, end, head, next_, start, inner_scope = _iteration(
-        fold, scope, replace(inner_scope, levels=depths)
+    depths |= zip(fold.names, carried_total_depths(fold, scope.total_depths), strict=True)
+    rest, end, head, next_, start, inner_scope = _iteration_scheme(
+        fold, scope, replace(inner_scope, total_depths=depths)
     )
     loop = Loop(fold, name, carried, used, iteration_outcomes is not None, next_)
     final = [
@@ -285,18 +313,20 @@ def loop_operator(
         and loop.ends_with(step.then, final)
     ):
         end, step = junction("\\/", [end, inner_scope(step.test)]), step.otherwise
-    iteration = (iteration_outcomes or Loop.step)(loop, step, inner_scope)
-    body = if_then_else(end, loop.result(final, inner_scope), let_in(head, iteration))
+    iteration = (iteration_outcomes or Loop.translate_iteration)(loop, step, inner_scope)
+    body = if_then_else(end, loop.final_value(final, inner_scope), let_in(head, iteration))
     operator = f"{name}({', '.join([rest, *parameters])})"
     placeholders = ", ".join("_" * (1 + len(parameters)))
     declared = group(
-        f"RECURSIVE {name}({placeholders})", group(f"{operator} ==", body.text, by=4), always=True
+        f"RECURSIVE {name}({placeholders})",
+        group(f"{operator} ==", body.text, indent=4),
+        always=True,
     )
     initial = [scope(fold.initial[n]) for n in carried]
-    return let_in([declared], applied(name, start, *initial))
+    return let_in([declared], apply_operator(name, start, *initial))
 
 
-def _iteration(
+def _iteration_scheme(
     fold: Fold, scope: Scope, inner_scope: Scope
 ) -> tuple[str, Term, list[Doc], Term, Term, Scope]:
     """Return how the operator iterates over the loop's iterable.
@@ -304,25 +334,28 @@ def _iteration(
     The tuple has the parameter for the remaining elements, its exit test, the definition of the
     current element, the parameter's next and initial values, and the scope of the body.
     """
-    iterable = unnarrowed(fold.iterable)
+    iterable = strip_collection_narrowing(fold.iterable)
     generator = Generator(fold.targets, fold.unpack, iterable, ())
     if isinstance(iterable, Range) and iterable.step == Literal(1, iterable.step.type):
         (target,) = fold.targets
         if not use_count(fold.step, target):
-            name, inner_scope = inner_scope.free("n")
+            name, inner_scope = inner_scope.fresh_name("n")
             difference = Arith(ArithOp.SUB, iterable.stop, iterable.start)
             count = (
                 iterable.stop if iterable.start == Literal(0, iterable.start.type) else difference
             )
-            end = infix(
-                Term(name), "=" if scope.is_from(0, count) else "<=", Term("0"), Precedence.COMPARE
+            end = infix_operation(
+                Term(name),
+                "=" if scope.is_at_least(0, count) else "<=",
+                Term("0"),
+                Precedence.COMPARE,
             )
             return name, end, [], Term(f"{name} - 1", Precedence.SUM), scope(count), inner_scope
-        name, inner_scope = inner_scope.free(target)
+        name, inner_scope = inner_scope.fresh_name(target)
         stop = replace(scope, taken=inner_scope.taken)(iterable.stop)
         end, inner_scope = (
-            infix(Term(name), ">=", stop, Precedence.COMPARE),
-            inner_scope.where(target, Term(name)),
+            infix_operation(Term(name), ">=", stop, Precedence.COMPARE),
+            inner_scope.with_term(target, Term(name)),
         )
         return (
             name,
@@ -332,25 +365,25 @@ def _iteration(
             scope(iterable.start),
             inner_scope,
         )
-    rest, inner_scope = inner_scope.free("rest")
-    name, inner_scope = inner_scope.free("_".join(fold.targets))
+    rest, inner_scope = inner_scope.fresh_name("rest")
+    name, inner_scope = inner_scope.fresh_name("_".join(fold.targets))
     inner_scope = bind_targets(generator, lambda _: Term(name), inner_scope)
     remaining = Term(rest)
     if isinstance(iterable, Domain) and is_numeric(iterable.of, scope):
-        first = applied("Min", remaining).text
-    elif is_distinct(iterable) and not has_iteration_order(iterable.type):
-        first = rf"CHOOSE {inner_scope.free(f'{name}_')[0]} \in {rest} : TRUE"
+        first = apply_operator("Min", remaining).text
+    elif is_duplicate_free(iterable) and not has_iteration_order(iterable.type):
+        first = rf"CHOOSE {inner_scope.fresh_name(f'{name}_')[0]} \in {rest} : TRUE"
     else:
-        end = infix(remaining, "=", Term("<<>>"), Precedence.COMPARE)
-        head = [concat(f"{name} == ", applied("Head", remaining).text)]
+        end = infix_operation(remaining, "=", Term("<<>>"), Precedence.COMPARE)
+        head = [concat(f"{name} == ", apply_operator("Head", remaining).text)]
         return (
             rest,
             end,
             head,
-            applied("Tail", remaining),
+            apply_operator("Tail", remaining),
             as_sequence(iterable, scope),
             inner_scope,
         )
-    end = infix(remaining, "=", Term("{}"), Precedence.COMPARE)
+    end = infix_operation(remaining, "=", Term("{}"), Precedence.COMPARE)
     after = Term(rf"{rest} \ {{{name}}}", Precedence.SET)
-    return rest, end, [concat(f"{name} == ", first)], after, elements(iterable, scope), inner_scope
+    return rest, end, [concat(f"{name} == ", first)], after, as_set(iterable, scope), inner_scope

@@ -31,14 +31,14 @@ def loop_as_function(fold: Fold, scope: Scope) -> Expr | None:
     if fold.until is not None or len(fold.names) != 1:
         return None
     results = folds_to_comprehensions(fold)
-    return results[0] if results is not None else _within(fold, scope)
+    return results[0] if results is not None else _rewrite_single_entry_loop(fold, scope)
 
 
-def _within(fold: Fold, scope: Scope) -> Expr | None:
+def _rewrite_single_entry_loop(fold: Fold, scope: Scope) -> Expr | None:
     """Rewrite a loop that only updates the entry at one loop-invariant key."""
     (name,), (start,) = fold.names, fold.initial
     update = _iteration_update(fold.step, name)
-    if update is None or not total_depth(start, scope.levels):
+    if update is None or not total_depth(start, scope.total_depths):
         return None
     key, type_ = update.key, update.value.type
     if use_count(key, name) or any(_is_target(each, fold) for each in walk(key)):
@@ -54,7 +54,7 @@ def _within(fold: Fold, scope: Scope) -> Expr | None:
             case _:
                 return expr
 
-    step = _replaced_own(rewrite(fold.step, rule), name, entry)
+    step = _replace_unchanged_branches(rewrite(fold.step, rule), name, entry)
     if use_count(step, name):
         return None
     result_type = TupleType((type_,))
@@ -90,16 +90,16 @@ def _iteration_update(step: Expr, name: str) -> Store | None:
             return None
 
 
-def _replaced_own(step: Expr, name: str, entry: Local) -> Expr:
+def _replace_unchanged_branches(step: Expr, name: str, entry: Local) -> Expr:
     """Replace `name` by `entry` in the branches that leave the dict unchanged."""
     match step:
         case MakeTuple((item,)):
-            return replace(step, items=(_replaced_own(item, name, entry),))
+            return replace(step, items=(_replace_unchanged_branches(item, name, entry),))
         case Conditional(_, then, otherwise):
             return replace(
                 step,
-                then=_replaced_own(then, name, entry),
-                otherwise=_replaced_own(otherwise, name, entry),
+                then=_replace_unchanged_branches(then, name, entry),
+                otherwise=_replace_unchanged_branches(otherwise, name, entry),
                 type=entry.type,
             )
         case Local(variable) if variable == name:

@@ -6,7 +6,14 @@ from functools import reduce
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.syntax.pretty_printer import concat, symbol
-from modelcheck.export.tla.syntax.terms import Precedence, Term, applied, infix, junction, prefixed
+from modelcheck.export.tla.syntax.terms import (
+    Precedence,
+    Term,
+    apply_operator,
+    infix_operation,
+    junction,
+    prefix_operation,
+)
 from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.joins import interval_join
@@ -31,24 +38,24 @@ if TYPE_CHECKING:
 def is_numeric(type_: Type, scope: Scope) -> bool:
     """Check whether the values of `type_` are numbers in TLA+."""
     if isinstance(type_, SortType):
-        return type_.name not in scope.world.encoding.model_values
+        return type_.name not in scope.values.encoding.model_values
     return all(isinstance(each, IntType | NeverType) for each in union_members(type_))
 
 
-def less(type_: Type, a: Term, b: Term, scope: Scope, span: Span) -> Term:
+def less_than(type_: Type, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     """Return the condition `a < b`. Raises: `SpecError` (MC610) if the order is not total."""
     type_ = reduce(interval_join, union_members(type_))
     if is_numeric(type_, scope):
-        return infix(a, "<", b, Precedence.COMPARE)
+        return infix_operation(a, "<", b, Precedence.COMPARE)
     if (operator := _named_order(type_, scope)) is not None:
-        return applied(operator, a, b)
+        return apply_operator(operator, a, b)
     match type_:
         case BoolType():
-            return junction("/\\", [prefixed("~", a, Precedence.APPLIED), b])
+            return junction("/\\", [prefix_operation("~", a, Precedence.APPLIED), b])
         case RecordType() if is_tuple(type_.name):
-            return lexicographic(type_, a, b, scope, span)
+            return lexicographic_less_than(type_, a, b, scope, span)
         case ListType(element):
-            return applied("Precedes", a, b, comparator(element, scope, span))
+            return apply_operator("Precedes", a, b, comparator(element, scope, span))
         case _:
             raise SpecError(unsupported_error(f"which {show_type(type_)} comes first", span))
 
@@ -57,21 +64,21 @@ def comparator(type_: Type, scope: Scope, span: Span, *, descending: bool = Fals
     """Return the order of `type_` as an operator argument."""
     if not descending and (operator := _named_order(type_, scope)) is not None:
         return Term(symbol(operator))
-    a, scope = scope.free("a")
-    b, scope = scope.free("b")
+    a, scope = scope.fresh_name("a")
+    b, scope = scope.fresh_name("b")
     first, second = (b, a) if descending else (a, b)
-    body = less(type_, Term(first), Term(second), scope, span)
+    body = less_than(type_, Term(first), Term(second), scope, span)
     return Term(concat(f"LAMBDA {a}, {b} : ", body.text), Precedence.OPEN)
 
 
-def lexicographic(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span) -> Term:
+def lexicographic_less_than(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     """Return the condition `a < b` for records or tuples: the first differing field decides."""
     result: Term | None = None
     for name, field_type in reversed(type_.fields):
-        left, right = (scope.world.attribute(each, name) for each in (a, b))
-        is_less = less(field_type, left, right, scope, span)
+        left, right = (scope.values.attribute(each, name) for each in (a, b))
+        is_less = less_than(field_type, left, right, scope, span)
         if result is not None:
-            is_equal = infix(left, "=", right, Precedence.COMPARE)
+            is_equal = infix_operation(left, "=", right, Precedence.COMPARE)
             is_less = junction("\\/", [is_less, junction("/\\", [is_equal, result])])
         result = is_less
     return result or Term("FALSE")
@@ -79,5 +86,5 @@ def lexicographic(type_: RecordType, a: Term, b: Term, scope: Scope, span: Span)
 
 def _named_order(type_: Type, scope: Scope) -> str | None:
     if isinstance(type_, SortType | RecordType) and not is_numeric(type_, scope):
-        return scope.world.orders.get(type_.name)
+        return scope.values.orders.get(type_.name)
     return None

@@ -12,9 +12,9 @@ from functools import partial
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, assert_never
 
-from modelcheck.export.tla.expressions.comprehensions import BoundVariable, bind_generator, elements
+from modelcheck.export.tla.expressions.comprehensions import BoundVariable, as_set, bind_generator
 from modelcheck.export.tla.syntax.pretty_printer import concat, one_line
-from modelcheck.export.tla.syntax.terms import Precedence, Term, binder, infix, junction
+from modelcheck.export.tla.syntax.terms import Precedence, Term, binder, infix_operation, junction
 from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.expr import Expr, Happened, Quantifier
 from modelcheck.ir.free_variables import free_variables
@@ -54,7 +54,7 @@ def temporal_property(claim: Temporal, module: Typed, scope: Scope) -> Term:
     Raises: `SpecError` (MC610) for a step condition that TLC cannot check in its position.
     """
     actions: list[Term] = []
-    body = _formula(claim.formula, module, scope, actions)
+    body = _translate_formula(claim.formula, module, scope, actions)
     conjuncts = (
         []
         if body is _TRUE and actions
@@ -66,7 +66,9 @@ def temporal_property(claim: Temporal, module: Typed, scope: Scope) -> Term:
     return junction("/\\", conjuncts)
 
 
-def _formula(formula: Formula, module: Typed, scope: Scope, actions: list[Term] | None) -> Term:
+def _translate_formula(
+    formula: Formula, module: Typed, scope: Scope, actions: list[Term] | None
+) -> Term:
     """Return `formula` in TLA+.
 
     If it is a conjunct of the whole claim, each `[][A]_vars` in it is omitted and `A` is
@@ -74,41 +76,49 @@ def _formula(formula: Formula, module: Typed, scope: Scope, actions: list[Term] 
     """
 
     def operand(each: Formula) -> Term:
-        return _formula(each, module, scope, None)
+        return _translate_formula(each, module, scope, None)
 
     match formula:
         case StatePredicate(condition):
-            return _state_predicate(_without_step(condition, module), scope)
+            return _state_predicate(_condition_when_stuttering(condition, module), scope)
         case TemporalOp(outer, TemporalOp(inner, StatePredicate(condition) as predicate)) if (
-            outer is not inner and _is_about_steps(predicate)
+            outer is not inner and _has_step_condition(predicate)
         ):
             limit = _infinitely_often if outer is Quantifier.ALL else _eventually_always
             return limit(condition, module, scope)
-        case TemporalOp(outer, TemporalOp(inner) as rest) if _is_about_steps(rest) and (
+        case TemporalOp(outer, TemporalOp(inner) as rest) if _has_step_condition(rest) and (
             outer is inner or _is_prefix_independent(rest)
         ):
-            return _formula(rest, module, scope, actions)
+            return _translate_formula(rest, module, scope, actions)
         case TemporalOp(Quantifier.ALL, StatePredicate(condition) as predicate) if (
-            actions is not None and _is_about_steps(predicate)
+            actions is not None and _has_step_condition(predicate)
         ):
-            actions.append(Term(_action(condition, module, scope), Precedence.OPEN))
-            return _at_both_ends(_without_step(condition, module), scope)
-        case TemporalOp() if _is_about_steps(formula):
+            actions.append(Term(_as_action(condition, module, scope), Precedence.OPEN))
+            return _holds_in_first_and_last_state(
+                _condition_when_stuttering(condition, module), scope
+            )
+        case TemporalOp() if _has_step_condition(formula):
             what = "a condition on steps at this place in a temporal claim"
             advice = "record the step in a `Ghost` field, and state the claim about that field"
             raise SpecError(
                 unsupported_error(
-                    what, next(filter(_reads_step, _conditions(formula))).span, advice
+                    what, next(filter(_reads_step, _atomic_propositions(formula))).span, advice
                 )
             )
         case TemporalOp(Quantifier.ALL, Implies(first, TemporalOp(Quantifier.ANY, then))):
-            return infix(operand(_normal_form(first)), "~>", operand(then), Precedence.IMPLIES)
+            return infix_operation(
+                operand(_negation_normal_form(first)), "~>", operand(then), Precedence.IMPLIES
+            )
         case TemporalOp(quantifier, inner):
-            return _temporal("[]" if quantifier is Quantifier.ALL else "<>", operand(inner))
+            return _apply_temporal_operator(
+                "[]" if quantifier is Quantifier.ALL else "<>", operand(inner)
+            )
         case Implies(first, then):
-            return infix(operand(_normal_form(first)), "=>", operand(then), Precedence.IMPLIES)
+            return infix_operation(
+                operand(_negation_normal_form(first)), "=>", operand(then), Precedence.IMPLIES
+            )
         case Junction(Quantifier.ALL, operands):
-            terms = [_formula(each, module, scope, actions) for each in operands]
+            terms = [_translate_formula(each, module, scope, actions) for each in operands]
             return junction("/\\", terms) if terms else _TRUE
         case Junction(_, operands):
             return junction("\\/", map(operand, operands)) if operands else Term("FALSE")
@@ -121,7 +131,7 @@ def _formula(formula: Formula, module: Typed, scope: Scope, actions: list[Term] 
                 None if actions is None or quantifier is Quantifier.ANY else list[Term]()
             )
             terms = [
-                _formula(inner, module, variables[-1].scope, inner_actions),
+                _translate_formula(inner, module, variables[-1].scope, inner_actions),
                 *(inner_actions or ()),
             ]
             for each in reversed(variables):
@@ -132,18 +142,20 @@ def _formula(formula: Formula, module: Typed, scope: Scope, actions: list[Term] 
         case FormulaCall(_, parameters, arguments, inner):
             inside = scope
             for parameter, argument in zip(parameters, arguments, strict=True):
-                inside = inside.aliasing(parameter.name, partial(scope.write, argument), scope)
-            return _formula(inner, module, inside, actions)
+                inside = inside.with_alias(
+                    parameter.name, partial(scope.translator, argument), scope
+                )
+            return _translate_formula(inner, module, inside, actions)
         case _:
             assert_never(formula)
 
 
-def _normal_form(formula: Formula, *, is_negated: bool = False) -> Formula:
+def _negation_normal_form(formula: Formula, *, is_negated: bool = False) -> Formula:
     """Return `formula`, or its negation, in negation normal form: without implications.
 
     TLC 2.15 reports false violations if a premise has an implication between temporal formulas.
     """
-    recurse = partial(_normal_form, is_negated=is_negated)
+    recurse = partial(_negation_normal_form, is_negated=is_negated)
 
     def dual(quantifier: Quantifier) -> Quantifier:
         return Quantifier.ALL if (quantifier is Quantifier.ALL) != is_negated else Quantifier.ANY
@@ -152,7 +164,7 @@ def _normal_form(formula: Formula, *, is_negated: bool = False) -> Formula:
         case StatePredicate(condition):
             return StatePredicate(negation(condition)) if is_negated else formula
         case Implies(first, then):
-            premise = _normal_form(first, is_negated=not is_negated)
+            premise = _negation_normal_form(first, is_negated=not is_negated)
             return Junction(dual(Quantifier.ANY), (premise, recurse(then)))
         case Junction(quantifier, operands):
             return Junction(dual(quantifier), tuple(map(recurse, operands)))
@@ -164,14 +176,14 @@ def _normal_form(formula: Formula, *, is_negated: bool = False) -> Formula:
             assert_never(formula)
 
 
-def expressions_in(formula: Formula, module: Typed) -> Iterator[Expr]:
+def formula_expressions(formula: Formula, module: Typed) -> Iterator[Expr]:
     """Yield the normalised expressions that `temporal_property` may write for `formula`."""
     for each in _subformulas(formula):
         match each:
             case StatePredicate(condition):
-                yield _without_step(condition, module)
+                yield _condition_when_stuttering(condition, module)
                 if _reads_step(condition):
-                    yield _after_step(condition, module)
+                    yield _condition_after_step(condition, module)
             case QuantifiedFormula(generators=generators):
                 yield from (x for one in generators for x in (one.iterable, *one.conditions))
             case FormulaCall(arguments=arguments):
@@ -195,20 +207,20 @@ def _subformulas(formula: Formula) -> Iterator[Formula]:
         yield from _subformulas(each)
 
 
-def _conditions(formula: Formula) -> Iterator[Expr]:
+def _atomic_propositions(formula: Formula) -> Iterator[Expr]:
     return (each.condition for each in _subformulas(formula) if isinstance(each, StatePredicate))
 
 
-def _function(condition: Expr) -> Function:
+def _as_function(condition: Expr) -> Function:
     return abstract_free_variables(condition, {each.name for each in free_variables(condition)})
 
 
 def _reads_step(condition: Expr) -> bool:
-    return is_step_dependent(_function(condition))
+    return is_step_dependent(_as_function(condition))
 
 
-def _is_about_steps(formula: Formula) -> bool:
-    return any(map(_reads_step, _conditions(formula)))
+def _has_step_condition(formula: Formula) -> bool:
+    return any(map(_reads_step, _atomic_propositions(formula)))
 
 
 def _is_prefix_independent(formula: Formula) -> bool:
@@ -220,9 +232,9 @@ def _is_prefix_independent(formula: Formula) -> bool:
     )
 
 
-def _without_step(condition: Expr, module: Typed) -> Expr:
+def _condition_when_stuttering(condition: Expr, module: Typed) -> Expr:
     """Return the condition as evaluated in the initial state and in final stuttering."""
-    function = _function(condition)
+    function = _as_function(condition)
     return simplify(
         function_as_expression(
             module, specialise_to_stutter(function) if is_step_dependent(function) else function
@@ -230,8 +242,8 @@ def _without_step(condition: Expr, module: Typed) -> Expr:
     )
 
 
-def _after_step(condition: Expr, module: Typed) -> Expr:
-    return function_as_expression(module, _function(condition))
+def _condition_after_step(condition: Expr, module: Typed) -> Expr:
+    return function_as_expression(module, _as_function(condition))
 
 
 def _state_predicate(condition: Expr, scope: Scope) -> Term:
@@ -244,46 +256,64 @@ def _state_predicate(condition: Expr, scope: Scope) -> Term:
     return junction("/\\", [scope(condition), Term("vars = vars", Precedence.COMPARE)])
 
 
-def _action(condition: Expr, module: Typed, scope: Scope) -> Doc:
+def _as_action(condition: Expr, module: Typed, scope: Scope) -> Doc:
     """Return the condition as an action on the steps that change the state."""
 
     def rule(expr: Expr) -> Expr:
         return TRUE if isinstance(expr, Happened) and expr.action is None else expr
 
-    return replace(scope, primed=True)(simplify(rewrite(_after_step(condition, module), rule))).text
+    return replace(scope, primed=True)(
+        simplify(rewrite(_condition_after_step(condition, module), rule))
+    ).text
 
 
 def _infinitely_often(condition: Expr, module: Typed, scope: Scope) -> Term:
-    steps = Term(concat("[]<><<", _action(condition, module, scope), ">>_vars"), Precedence.NOT)
-    at_end = _without_step(condition, module)
+    steps = Term(concat("[]<><<", _as_action(condition, module, scope), ">>_vars"), Precedence.NOT)
+    at_end = _condition_when_stuttering(condition, module)
     if at_end == FALSE:
         return steps
-    final = [] if at_end == TRUE else [_temporal("<>[]", _state_predicate(at_end, scope))]
+    final = (
+        []
+        if at_end == TRUE
+        else [_apply_temporal_operator("<>[]", _state_predicate(at_end, scope))]
+    )
     return junction("\\/", [steps, junction("/\\", [_ENDS, *final])])
 
 
 def _eventually_always(condition: Expr, module: Typed, scope: Scope) -> Term:
-    steps = Term(concat("<>[][", _action(condition, module, scope), "]_vars"), Precedence.NOT)
-    return junction("/\\", [steps, *_if_it_ends(_without_step(condition, module), scope)])
+    steps = Term(concat("<>[][", _as_action(condition, module, scope), "]_vars"), Precedence.NOT)
+    return junction(
+        "/\\", [steps, *_holds_if_terminating(_condition_when_stuttering(condition, module), scope)]
+    )
 
 
-def _at_both_ends(condition: Expr, scope: Scope) -> Term:
+def _holds_in_first_and_last_state(condition: Expr, scope: Scope) -> Term:
     """Return that `condition` holds in the first state, and in the last if there is one."""
     if condition == TRUE:
         return _TRUE
-    return junction("/\\", [_state_predicate(condition, scope), *_if_it_ends(condition, scope)])
+    return junction(
+        "/\\", [_state_predicate(condition, scope), *_holds_if_terminating(condition, scope)]
+    )
 
 
-def _if_it_ends(at_end: Expr, scope: Scope) -> list[Term]:
+def _holds_if_terminating(at_end: Expr, scope: Scope) -> list[Term]:
     """Return the conjuncts for: a finite behaviour ends in a state where `at_end` holds."""
     if at_end == TRUE:
         return []
-    final = [] if at_end == FALSE else [_temporal("<>[]", _state_predicate(at_end, scope))]
+    final = (
+        []
+        if at_end == FALSE
+        else [_apply_temporal_operator("<>[]", _state_predicate(at_end, scope))]
+    )
     return [junction("\\/", [_NEVER_ENDS, *final])]
 
 
-def _temporal(operator: str, operand: Term) -> Term:
-    text = operand.text if operand.level is Precedence.NOT else operand.at(Precedence.APPLIED)
+def _apply_temporal_operator(operator: str, operand: Term) -> Term:
+    text = (
+        operand.text
+        if operand.level is Precedence.NOT
+        else operand.parenthesized_for(Precedence.APPLIED)
+    )
     return Term(concat(operator, text), Precedence.NOT)
 
 
@@ -294,18 +324,18 @@ def quantify_parameters(
     heads: list[Doc] = []
     for type_, same_type in groupby(parameters, key=lambda each: each.type):
         group = list(same_type)
-        names = ", ".join(scope.names[each.name].shown for each in group)
-        domain = scope.world.set_of(type_, group[0].span)
+        names = ", ".join(scope.names[each.name].flat_text for each in group)
+        domain = scope.values.type_set(type_, group[0].span)
         heads.append(concat(", " if heads else "", rf"{names} \in ", one_line(domain.text)))
     return binder(concat(f"{operator} ", *heads, " :"), body) if heads else body
 
 
-def for_some_step(parameters: tuple[Parameter, ...], scope: Scope, body: Term) -> Term:
+def exists_action_parameters(parameters: tuple[Parameter, ...], scope: Scope, body: Term) -> Term:
     """Return `body` for some values of an action's parameters, taken from their containers."""
     for index, parameter in enumerate(parameters):
         if parameter.domain is not None:
-            domain = elements(parameter.domain, scope).at(Precedence.MERGE)
+            domain = as_set(parameter.domain, scope).parenthesized_for(Precedence.MERGE)
             head = concat(r"\E ", scope.names[parameter.name].text, r" \in ", domain, " :")
-            inner = binder(head, for_some_step(parameters[index + 1 :], scope, body))
+            inner = binder(head, exists_action_parameters(parameters[index + 1 :], scope, body))
             return quantify_parameters(r"\E", parameters[:index], scope, inner)
     return quantify_parameters(r"\E", parameters, scope, body)

@@ -5,28 +5,32 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, assert_never
 
-from modelcheck.export.tla.expressions.boolean_ops import conjunction, disjunction
+from modelcheck.export.tla.expressions.boolean_ops import translate_and, translate_or
 from modelcheck.export.tla.expressions.collection_ops import (
-    convert_collection,
-    count,
-    index_into,
-    min_or_max,
-    set_operation,
-    size,
-    slice_of,
-    sorted_sequence,
+    translate_conversion,
+    translate_count,
+    translate_index,
+    translate_min_max,
+    translate_set_operation,
+    translate_size,
+    translate_slice,
+    translate_sorted,
 )
-from modelcheck.export.tla.expressions.comparisons import instance, member, translate_comparison
+from modelcheck.export.tla.expressions.comparisons import (
+    translate_comparison,
+    translate_isinstance,
+    translate_membership,
+)
 from modelcheck.export.tla.expressions.comprehensions import (
     as_sequence,
-    comprehension,
-    elements,
-    image,
+    as_set,
     one_based_index,
-    quantified,
+    set_map,
+    translate_comprehension,
+    translate_quantifier,
     translate_sum,
 )
-from modelcheck.export.tla.expressions.let_bindings import let, loop_operator, loop_result
+from modelcheck.export.tla.expressions.let_bindings import loop_operator, loop_result, translate_let
 from modelcheck.export.tla.expressions.temporal import quantify_parameters
 from modelcheck.export.tla.expressions.updates import (
     is_known_member,
@@ -34,20 +38,24 @@ from modelcheck.export.tla.expressions.updates import (
     translate_removal,
     translate_update,
 )
-from modelcheck.export.tla.syntax.pretty_printer import concat, listed
+from modelcheck.export.tla.syntax.pretty_printer import bracketed_list, concat
 from modelcheck.export.tla.syntax.terms import (
     EMPTY_SET,
     Precedence,
     Term,
-    applied,
+    apply_function,
+    apply_operator,
     braces,
     if_then_else,
-    indexed,
-    infix,
+    infix_operation,
     junction,
-    prefixed,
+    prefix_operation,
 )
-from modelcheck.export.tla.value_encoding import function_literal, sequence, unsupported_error
+from modelcheck.export.tla.value_encoding import (
+    function_literal,
+    sequence_literal,
+    unsupported_error,
+)
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -117,7 +125,7 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import RecordType, SetType
 from modelcheck.passes.inline_policy import transitive_nodes
-from modelcheck.passes.range_analysis import bounds_of
+from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.passes.simplify import negation
 from modelcheck.source.diagnostic import SpecError
 
@@ -128,7 +136,7 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.syntax.pretty_printer import Doc
     from modelcheck.ir.types import Type
 
-_BAGS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
+_BAG_OPERATORS: Final = {BagOp.SUM: "(+)", BagOp.UPDATE: "(+)", BagOp.DIFFERENCE: "(-)"}
 
 
 def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per node
@@ -136,111 +144,117 @@ def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per 
 
     Raises: `SpecError` (MC610) if TLA+ cannot express it.
     """
-    if scope.held is not None and expr == scope.held:
+    if scope.old_value is not None and expr == scope.old_value:
         return Term("@")
     match expr:
         # Names, records and tuples
         case Literal(value):
             if value == () and isinstance(expr.type, SetType):
                 return EMPTY_SET
-            return scope.world.literal(value, expr.span)
+            return scope.values.literal(value, expr.span)
         case Constant(name):
-            return scope.world.reference(name)
+            return scope.values.reference(name)
         case FieldRead(name, old):
             prime = "'" if scope.primed and not old else ""
-            return Term(scope.world.names[name] + prime)
+            return Term(scope.values.names[name] + prime)
         case Local(name):
             return scope.lookup(name)
         case MakeRecord(values, RecordType(name, fields)):
             names = [each for each, _ in fields]
-            return scope.world.record(name, names, [scope(each) for each in values])
+            return scope.values.record(name, names, [scope(each) for each in values])
         case Attribute(operand, name):
-            return scope.world.attribute(scope(operand), name)
+            return scope.values.attribute(scope(operand), name)
         case Narrow(operand) | CoverageProbe(operand):
             return scope(operand)
         case MakeTuple(items):
-            return sequence([scope(each) for each in items])
+            return sequence_literal([scope(each) for each in items])
         case TupleItem():
             return loop_result(expr, scope)
         case Let():
-            return let(expr, scope)
+            return translate_let(expr, scope)
         case Fold():
             return loop_operator(expr, scope)
         # Conditions
         case Not(Membership() as inner):
-            return member(inner, scope, holds=False)
+            return translate_membership(inner, scope, holds=False)
         case Not(Quantified(Quantifier.ANY, body, generators)):
-            return quantified(Quantifier.ALL, negation(body), generators, scope)
+            return translate_quantifier(Quantifier.ALL, negation(body), generators, scope)
         case Not(operand):
-            return prefixed("~", scope(operand), Precedence.APPLIED)
+            return prefix_operation("~", scope(operand), Precedence.APPLIED)
         case And(operands):
-            return conjunction(operands, scope)
+            return translate_and(operands, scope)
         case Or(operands):
-            return disjunction(operands, scope)
+            return translate_or(operands, scope)
         case Conditional(test, then, otherwise):
             return if_then_else(
-                scope(test), scope.given(test)(then), scope.given(negation(test))(otherwise)
+                scope(test), scope.assuming(test)(then), scope.assuming(negation(test))(otherwise)
             )
         case Compare():
             return translate_comparison(expr, scope)
         case Membership():
-            return member(expr, scope)
+            return translate_membership(expr, scope)
         case IsInstance():
-            return instance(expr, scope)
+            return translate_isinstance(expr, scope)
         case Quantified() | SetComprehension() | ListComprehension() | MapComprehension():
-            return comprehension(expr, scope)
+            return translate_comprehension(expr, scope)
         # Numbers
         case Arith():
-            return _arith(expr, scope)
+            return _translate_arithmetic(expr, scope)
         case Negate(operand):
-            return prefixed("-", scope(operand), Precedence.SUM)
+            return prefix_operation("-", scope(operand), Precedence.SUM)
         case Size(operand):
-            return size(operand, scope)
+            return translate_size(operand, scope)
         case Total(operand):
-            return applied("BagCardinality", scope(operand))
+            return apply_operator("BagCardinality", scope(operand))
         case Sum(operand):
             return translate_sum(operand, scope)
         case CountOf(operand, element):
-            return count(operand, element, scope)
+            return translate_count(operand, element, scope)
         case IndexOf():
-            return infix(one_based_index(expr.operand, expr, scope), "-", Term("1"), Precedence.SUM)
+            return infix_operation(
+                one_based_index(expr.operand, expr, scope), "-", Term("1"), Precedence.SUM
+            )
         case MinMax():
-            return min_or_max(expr, scope)
+            return translate_min_max(expr, scope)
         case UniqueElement(operand, default):
-            candidates = elements(operand, scope)
+            candidates = as_set(operand, scope)
             if default is None:
-                return applied("The", candidates)
-            return applied("TheOr", candidates, scope(default))
+                return apply_operator("The", candidates)
+            return apply_operator("TheOr", candidates, scope(default))
         # Element access
         case Lookup(operand, key):
-            return indexed(scope(operand), scope(key))
+            return apply_function(scope(operand), scope(key))
         case GetOr(operand, key) if is_known_member(key, operand, scope):
-            return indexed(scope(operand), scope(key))
+            return apply_function(scope(operand), scope(key))
         case GetOr(operand, key, default):
-            return applied("Given", scope(operand), scope(key), scope(default))
+            return apply_operator("Given", scope(operand), scope(key), scope(default))
         case Index(operand, index):
-            return index_into(operand, index, scope)
+            return translate_index(operand, index, scope)
         case Slice():
-            return slice_of(expr, scope)
+            return translate_slice(expr, scope)
         # Collections
         case SetBinary(op, left, right):
-            return set_operation(op, left, right, scope)
+            return translate_set_operation(op, left, right, scope)
         case BagBinary(op, left, right):
-            if op not in _BAGS:
+            if op not in _BAG_OPERATORS:
                 name = "BagMax" if op is BagOp.MAXIMUM else "BagMin"
-                return applied(name, scope(left), scope(right))
-            return infix(scope(left), _BAGS[op], scope(right), Precedence.SET, chains=True)
+                return apply_operator(name, scope(left), scope(right))
+            return infix_operation(
+                scope(left), _BAG_OPERATORS[op], scope(right), Precedence.SET, chains=True
+            )
         case Merge():
             return translate_merge(expr, scope)
         case Concat(left, ListLiteral((item,))):
-            return applied("Append", scope(left), scope(item))
+            return apply_operator("Append", scope(left), scope(item))
         case Concat(left, right):
-            return infix(scope(left), r"\o", scope(right), Precedence.PRODUCT, chains=True)
+            return infix_operation(
+                scope(left), r"\o", scope(right), Precedence.PRODUCT, chains=True
+            )
         case SetLiteral(items):
             parts = [scope(each).text for each in items]
-            return Term(listed("{", parts, "}")) if parts else EMPTY_SET
+            return Term(bracketed_list("{", parts, "}")) if parts else EMPTY_SET
         case ListLiteral(items):
-            return sequence([scope(each) for each in items])
+            return sequence_literal([scope(each) for each in items])
         case MapLiteral(items):
             # Of equal keys, Python keeps the last and `@@` the first.
             literals = {key.value for key, _ in items if isinstance(key, Literal)}
@@ -253,43 +267,43 @@ def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per 
         case Domain() | Keys() | MapValues() | Items() | Range() | Subsets() | Reversed():
             return as_sequence(expr, scope)
         case Convert(operand, type_):
-            return convert_collection(operand, type_, scope)
+            return translate_conversion(operand, type_, scope)
         case Sorted():
-            return sorted_sequence(expr, scope)
+            return translate_sorted(expr, scope)
         # Helpers and choices
         case Call():
-            return _call(expr, scope)
+            return _translate_call(expr, scope)
         case OneOf():
             raise SpecError(
                 unsupported_error("a choice in this place", expr.span, "give it a name first")
             )
         case Happened():
-            return _happened(expr, scope)
+            return _translate_happened(expr, scope)
         case Possible():
-            return _possible(expr, scope)
+            return _translate_possible(expr, scope)
         case _:
             assert_never(expr)
 
 
-def _happened(expr: Happened, scope: Scope) -> Term:
+def _translate_happened(expr: Happened, scope: Scope) -> Term:
     if expr.action is None:
-        return applied("Next")
-    return _some_step(expr.action, expr.arguments, scope, lambda step: step)
+        return apply_operator("Next")
+    return _exists_action_instance(expr.action, expr.arguments, scope, lambda step: step)
 
 
-def _possible(expr: Possible, scope: Scope) -> Term:
+def _translate_possible(expr: Possible, scope: Scope) -> Term:
     def enabled(step: Term) -> Term:
         return Term(concat("ENABLED <<", step.text, ">>_vars"), Precedence.NOT)
 
     def apply_to(arguments: tuple[Expr, ...], use_scope: Scope) -> Term:
-        return _some_step(expr.action, arguments, use_scope, enabled)
+        return _exists_action_instance(expr.action, arguments, use_scope, enabled)
 
     if not scope.primed:
         return apply_to(expr.arguments, scope)
-    return _in_one_state(apply_to, expr.arguments, scope, is_next=not expr.old)
+    return _apply_state_function(apply_to, expr.arguments, scope, is_next=not expr.old)
 
 
-def _some_step(
+def _exists_action_instance(
     action: str, arguments: tuple[Expr, ...], scope: Scope, wrap: Callable[[Term], Term]
 ) -> Term:
     """Return `wrap` of the action on `arguments`, for some values of its other parameters."""
@@ -299,28 +313,28 @@ def _some_step(
     inner_scope = scope.with_parameters(rest)
     outer = replace(scope, taken=inner_scope.taken)
     actuals = [outer(each) for each in arguments]
-    step = applied(
-        scope.world.names[action], *actuals, *(inner_scope.names[each.name] for each in rest)
+    step = apply_operator(
+        scope.values.names[action], *actuals, *(inner_scope.names[each.name] for each in rest)
     )
     in_range = [
-        infix(
+        infix_operation(
             scope(argument),
             r"\in",
-            scope.world.set_of(each.type, argument.span),
+            scope.values.type_set(each.type, argument.span),
             Precedence.COMPARE,
         )
         for each, argument in zip(parameters, arguments, strict=False)
-        if not _is_within(argument, each.type, scope)
+        if not _is_provably_in_type(argument, each.type, scope)
     ]
     return junction("/\\", [*in_range, quantify_parameters(r"\E", rest, inner_scope, wrap(step))])
 
 
-def _is_within(argument: Expr, type_: Type, scope: Scope) -> bool:
+def _is_provably_in_type(argument: Expr, type_: Type, scope: Scope) -> bool:
     """Check whether every value of `argument` is evidently of `type_`."""
-    return interval_join(type_, bounds_of(argument, scope.bounds)) == type_
+    return interval_join(type_, infer_bounds(argument, scope.bounds)) == type_
 
 
-def _in_one_state(
+def _apply_state_function(
     apply_to: Callable[[tuple[Expr, ...], Scope], Term],
     arguments: tuple[Expr, ...],
     scope: Scope,
@@ -336,7 +350,7 @@ def _in_one_state(
     actuals: list[Expr] = []
     inner_scope = scope
     for index, each in enumerate(arguments):
-        if _is_of_state(each, scope, is_next=is_next):
+        if _reads_single_state(each, scope, is_next=is_next):
             actuals.append(each)
             continue
         local = Local(f"argument.{index + 1}", each.type)
@@ -344,13 +358,13 @@ def _in_one_state(
         name, inner_scope = inner_scope.binding(local.name)
         heads.append(concat(rf"{name} \in ", value.text))
         actuals.append(local)
-    term = apply_to(tuple(actuals), replace(inner_scope, primed=False, held=None))
+    term = apply_to(tuple(actuals), replace(inner_scope, primed=False, old_value=None))
     if is_next:
-        term = Term(concat(term.at(Precedence.APPLIED), "'"))
-    return applied("The", image(term, *heads)) if heads else term
+        term = Term(concat(term.parenthesized_for(Precedence.APPLIED), "'"))
+    return apply_operator("The", set_map(term, *heads)) if heads else term
 
 
-def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
+def _reads_single_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
     """Check whether `expr` reads nothing but rigid names and the next (or the current) state."""
     return all(each.name in scope.rigid for each in free_variables(expr)) and not any(
         isinstance(node, Happened)
@@ -359,38 +373,38 @@ def _is_of_state(expr: Expr, scope: Scope, *, is_next: bool) -> bool:
     )
 
 
-def _arith(expr: Arith, scope: Scope) -> Term:
+def _translate_arithmetic(expr: Arith, scope: Scope) -> Term:
     left, right = scope(expr.left), scope(expr.right)
     match expr.op:
         case ArithOp.ADD:
-            return infix(left, "+", right, Precedence.SUM, chains=True)
+            return infix_operation(left, "+", right, Precedence.SUM, chains=True)
         case ArithOp.SUB:
-            return infix(left, "-", right, Precedence.SUM, chains=True)
+            return infix_operation(left, "-", right, Precedence.SUM, chains=True)
         case ArithOp.MUL:
-            return infix(left, "*", right, Precedence.PRODUCT, chains=True)
+            return infix_operation(left, "*", right, Precedence.PRODUCT, chains=True)
         case ArithOp.FLOORDIV:
-            if scope.is_from(1, expr.right):
-                return infix(left, r"\div", right, Precedence.PRODUCT)
-            return applied("Quotient", left, right)
+            if scope.is_at_least(1, expr.right):
+                return infix_operation(left, r"\div", right, Precedence.PRODUCT)
+            return apply_operator("Quotient", left, right)
         case ArithOp.MOD:
-            if scope.is_from(1, expr.right):
-                return infix(left, "%", right, Precedence.SUM)  # no tighter than `+`
-            return applied("Remainder", left, right)
+            if scope.is_at_least(1, expr.right):
+                return infix_operation(left, "%", right, Precedence.SUM)  # no tighter than `+`
+            return apply_operator("Remainder", left, right)
         case _:
             assert_never(expr.op)
 
 
-def _call(expr: Call, scope: Scope) -> Term:
+def _translate_call(expr: Call, scope: Scope) -> Term:
     """Translate a helper call, primed if it reads the next state."""
-    name = scope.helper(expr.function)
+    name = scope.helper_name(expr.function)
     if scope.primed and not expr.old and _reads_state(expr):
-        return _in_one_state(
-            lambda arguments, use_scope: applied(name, *map(use_scope, arguments)),
+        return _apply_state_function(
+            lambda arguments, use_scope: apply_operator(name, *map(use_scope, arguments)),
             expr.arguments,
             scope,
             is_next=True,
         )
-    return applied(name, *map(scope, expr.arguments))
+    return apply_operator(name, *map(scope, expr.arguments))
 
 
 def _reads_state(call: Call) -> bool:

@@ -18,42 +18,42 @@ _STANDARD_MODULES: Final = frozenset(
 _STRING_ESCAPES: Final = {"`": "'", "\\": "\\\\", '"': '\\"', "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
 
-def identifier(name: str) -> str:
+def to_identifier(name: str) -> str:
     """Return `name` in the ASCII syntax of TLA+ identifiers. The result may be a keyword."""
-    plain = re.sub(r"\W", "_", ascii_text(name)).lstrip("_")
+    plain = re.sub(r"\W", "_", escape_non_ascii(name)).lstrip("_")
     # The lexer reads `WF_x` as the operator `WF_` applied to `x`.
     is_valid = plain[:1].isalpha() and not plain.startswith(("WF_", "SF_"))
     return plain if is_valid else f"x{plain}"
 
 
-def unique(name: str, *taken: Container[str]) -> str:
+def unique_name(name: str, *taken: Container[str]) -> str:
     """Return `name`, or the first of `name_2`, `name_3`, ... that none of `taken` contains."""
     candidate, number = name, 1
     while any(candidate in each for each in taken):
         number += 1
-        candidate = identifier(f"{name}_{number}")
+        candidate = to_identifier(f"{name}_{number}")
     return candidate
 
 
 def module_name(class_name: str) -> str:
     """Return the name of the module for a class, which does not shadow a standard module."""
-    name = identifier(class_name)
+    name = to_identifier(class_name)
     # TLC finds modules by file name, and file systems may ignore case.
     is_standard = name.lower() in {each.lower() for each in _STANDARD_MODULES}
-    return f"{name}_2" if is_standard else unique(name, KEYWORDS)
+    return f"{name}_2" if is_standard else unique_name(name, KEYWORDS)
 
 
-def string(text: str) -> str:
+def string_literal(text: str) -> str:
     """Return a TLA+ string literal for `text`."""
     escaped = (_STRING_ESCAPES.get(each, each if each.isprintable() else " ") for each in text)
-    return f'"{ascii_text("".join(escaped))}"'
+    return f'"{escape_non_ascii("".join(escaped))}"'
 
 
-def comment_text(text: str) -> str:
+def escape_comment(text: str) -> str:
     """Return `text` with a space inside each comment delimiter, since comments nest in TLA+."""
     return re.sub(r"(?<=\()(?=\*)|(?<=\*)(?=\))", " ", text)
 
 
-def ascii_text(text: str) -> str:
+def escape_non_ascii(text: str) -> str:
     """Return `text` with other characters as code points: `u00E4` for `ä`."""
     return "".join(each if each.isascii() else f"u{ord(each):04X}" for each in text)

@@ -41,19 +41,19 @@ class Group:
 
     parts: tuple[Doc, ...]
     flat: str
-    by: int = field(default=0, kw_only=True)
-    always: bool = field(default=False, kw_only=True)
+    indent: int = field(default=0, kw_only=True)
+    always_breaks: bool = field(default=False, kw_only=True)
     """Whether the group always breaks."""
 
 
 @dataclass(frozen=True, slots=True)
-class Hung:
+class Hanging:
     """A body beside its head if all its lines fit there, else below it with a hanging indent."""
 
     head: Doc
     text: Doc
     flat: str
-    by: int
+    indent: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,16 +64,16 @@ class Filled:
     flat: str
 
 
-Doc: TypeAlias = str | Word | Concat | Group | Hung | Filled
+Doc: TypeAlias = str | Word | Concat | Group | Hanging | Filled
 
 
-def flat(text: Doc) -> str:
+def render_flat(text: Doc) -> str:
     """Render a document on one line."""
     return text if isinstance(text, str) else text.flat
 
 
 def concat(*parts: Doc) -> Doc:
-    flat_text = "".join(map(flat, parts))
+    flat_text = "".join(map(render_flat, parts))
     if all(isinstance(each, str | Word) for each in parts):
         return Word(flat_text, symbols_in(*parts))
     return Concat(parts, flat_text)
@@ -94,7 +94,7 @@ def symbols_in(*texts: Doc) -> frozenset[str]:
                 referenced |= symbols
             case Concat(parts) | Group(parts):
                 pending += parts
-            case Hung(head, inner):
+            case Hanging(head, inner):
                 pending += (head, inner)
             case str() | Filled():
                 pass
@@ -103,26 +103,26 @@ def symbols_in(*texts: Doc) -> frozenset[str]:
 
 def one_line(text: Doc) -> Word:
     """Return `text` made unbreakable."""
-    return Word(flat(text), symbols_in(text))
+    return Word(render_flat(text), symbols_in(text))
 
 
-def group(*parts: Doc, by: int = 0, always: bool = False) -> Doc:
+def group(*parts: Doc, indent: int = 0, always: bool = False) -> Doc:
     """Return a `Group`; if it breaks, all parts but the first are indented."""
     if len(parts) == 1:
         return parts[0]
-    return Group(parts, " ".join(map(flat, parts)), by=by, always=always)
+    return Group(parts, " ".join(map(render_flat, parts)), indent=indent, always_breaks=always)
 
 
-def hung(head: Doc, text: Doc, by: int = 4) -> Doc:
-    return Hung(head, text, f"{flat(head)} {flat(text)}", by)
+def hanging_indent(head: Doc, text: Doc, indent: int = 4) -> Doc:
+    return Hanging(head, text, f"{render_flat(head)} {render_flat(text)}", indent)
 
 
-def filled(words: Iterable[str]) -> Doc:
+def fill_words(words: Iterable[str]) -> Doc:
     word_tuple = tuple(words)
     return Filled(word_tuple, " ".join(word_tuple))
 
 
-def listed(left: Doc, items: Iterable[Doc], right: str) -> Doc:
+def bracketed_list(left: Doc, items: Iterable[Doc], right: str) -> Doc:
     """Return comma-separated items in brackets, one per line if they do not fit."""
     *others, last = items
     with_commas = [concat(each, ",") for each in others]
@@ -131,73 +131,75 @@ def listed(left: Doc, items: Iterable[Doc], right: str) -> Doc:
 
 def render_lines(text: Doc, width: int = WIDTH) -> list[str]:
     """Render a document, within `width` where possible."""
-    return _Layout().lines(text, width)
+    return _Layout().render(text, width)
 
 
 class _Layout:
     """Lays out documents, memoised by identity and width."""
 
     def __init__(self) -> None:
-        self._known: dict[tuple[int, int], list[str]] = {}
-        self._broken: dict[int, bool] = {}
+        self._cache: dict[tuple[int, int], list[str]] = {}
+        self._forced_breaks: dict[int, bool] = {}
 
-    def lines(self, text: Doc, width: int) -> list[str]:
+    def render(self, text: Doc, width: int) -> list[str]:
         if isinstance(text, str | Word):
-            return [flat(text)]
+            return [render_flat(text)]
         key = id(text), width
-        if key not in self._known:
-            fits = len(text.flat) <= width and not self._is_broken(text)
-            self._known[key] = [text.flat] if fits else self._apart(text, width)
-        return self._known[key]
+        if key not in self._cache:
+            fits = len(text.flat) <= width and not self._must_break(text)
+            self._cache[key] = [text.flat] if fits else self._render_broken(text, width)
+        return self._cache[key]
 
-    def _is_broken(self, text: Doc) -> bool:
+    def _must_break(self, text: Doc) -> bool:
         """Return whether the document contains a group that always breaks."""
         if isinstance(text, str | Word | Filled):
             return False
-        if id(text) not in self._broken:
-            parts = (text.head, text.text) if isinstance(text, Hung) else text.parts
-            always = isinstance(text, Group) and text.always
-            self._broken[id(text)] = always or any(map(self._is_broken, parts))
-        return self._broken[id(text)]
+        if id(text) not in self._forced_breaks:
+            parts = (text.head, text.text) if isinstance(text, Hanging) else text.parts
+            always = isinstance(text, Group) and text.always_breaks
+            self._forced_breaks[id(text)] = always or any(map(self._must_break, parts))
+        return self._forced_breaks[id(text)]
 
-    def _apart(self, text: Concat | Group | Hung | Filled, width: int) -> list[str]:
+    def _render_broken(self, text: Concat | Group | Hanging | Filled, width: int) -> list[str]:
         match text:
             case Filled(words):
-                return _filled(words, width)
-            case Hung(head, inner, by=indent):
-                beside = self._beside((head, " ", inner), width)
-                below = _indented(self.lines(inner, width - indent), indent)
+                return _wrap_words(words, width)
+            case Hanging(head, inner, indent=indent):
+                beside = self._render_side_by_side((head, " ", inner), width)
+                below = _indent_lines(self.render(inner, width - indent), indent)
                 fits = max(map(len, beside)) <= width
                 if fits and len(beside) <= len(below) + (1 if len(below) > 1 else 0):
                     return beside
-                return [*self.lines(head, width), *below]
-            case Group(parts, by=indent):
+                return [*self.render(head, width), *below]
+            case Group(parts, indent=indent):
                 first, *others = parts
-                lines = list(self.lines(first, width))
+                lines = list(self.render(first, width))
                 for part in others:
-                    lines += _indented(self.lines(part, width - indent), indent)
+                    lines += _indent_lines(self.render(part, width - indent), indent)
                 return lines
             case Concat(parts):
-                return self._beside(parts, width)
+                return self._render_side_by_side(parts, width)
 
-    def _beside(self, parts: tuple[Doc, ...], width: int) -> list[str]:
+    def _render_side_by_side(self, parts: tuple[Doc, ...], width: int) -> list[str]:
         lines = [""]
         for index, part in enumerate(parts):
             column = len(lines[-1])
             after = sum(
-                len(flat(each)) for each in parts[index + 1 :] if isinstance(each, str | Word)
+                len(render_flat(each))
+                for each in parts[index + 1 :]
+                if isinstance(each, str | Word)
             )
-            first, *others = self.lines(part, width - column - after)
+            first, *others = self.render(part, width - column - after)
             lines[-1] += first
-            lines += _indented(others, column)
+            lines += _indent_lines(others, column)
         return lines
 
 
-def _indented(lines: list[str], indent: int) -> list[str]:
+def _indent_lines(lines: list[str], indent: int) -> list[str]:
     return [f"{' ' * indent}{line}" for line in lines]
 
 
-def _filled(words: tuple[str, ...], width: int) -> list[str]:
+def _wrap_words(words: tuple[str, ...], width: int) -> list[str]:
     lines = [words[0]]
     for word in words[1:]:
         if len(lines[-1]) + 1 + len(word) <= width:

@@ -14,10 +14,10 @@ from modelcheck.export.tla.syntax.pretty_printer import (
     Doc,
     Group,
     Word,
+    bracketed_list,
     concat,
-    flat,
     group,
-    listed,
+    render_flat,
     symbol,
 )
 
@@ -43,7 +43,7 @@ class Precedence(IntEnum):
     ATOM = 11
 
 
-_SHORT = 4
+_MAX_SHORT_OPERAND = 4
 """A left operand up to this length is never left alone on a line."""
 
 
@@ -56,19 +56,19 @@ class Term:
 
     text: Doc
     level: Precedence = Precedence.ATOM
-    sign: str = ""
+    operator: str = ""
     definitions: tuple[Doc, ...] = ()
     body: Term | None = None
 
-    def at(self, level: Precedence, operator: str = "") -> Doc:
+    def parenthesized_for(self, level: Precedence, operator: str = "") -> Doc:
         """Return the text, parenthesized unless it binds tighter than `level` or chains with it."""
-        fits = self.level > level or (self.level == level and self.sign == operator != "")
+        fits = self.level > level or (self.level == level and self.operator == operator != "")
         return self.text if fits else concat("(", self.text, ")")
 
     @property
-    def shown(self) -> str:
+    def flat_text(self) -> str:
         """The text on one line."""
-        return flat(self.text)
+        return render_flat(self.text)
 
 
 def junction(operator: str, operands: Iterable[Term], *, always: bool = False) -> Term:
@@ -76,21 +76,26 @@ def junction(operator: str, operands: Iterable[Term], *, always: bool = False) -
     parts = tuple(operands)
     if len(parts) == 1:
         return parts[0]
-    flat_text = f" {operator} ".join(flat(each.at(Precedence.JUNCTION, operator)) for each in parts)
+    flat_text = f" {operator} ".join(
+        render_flat(each.parenthesized_for(Precedence.JUNCTION, operator)) for each in parts
+    )
     bullets = tuple(concat(f"{operator} ", each.text) for each in parts)
-    return Term(Group(bullets, flat_text, always=always), Precedence.JUNCTION, operator)
+    return Term(Group(bullets, flat_text, always_breaks=always), Precedence.JUNCTION, operator)
 
 
-def infix(
+def infix_operation(
     left: Term, operator: str, right: Term, level: Precedence, *, chains: bool = False
 ) -> Term:
     """Return a binary operation; with `chains`, it is left-associative."""
-    first, second = left.at(level, operator if chains else ""), right.at(level)
+    first, second = (
+        left.parenthesized_for(level, operator if chains else ""),
+        right.parenthesized_for(level),
+    )
     if level is Precedence.RANGE:
         return Term(concat(first, operator, second), level)
     if operator == ":>":
         return Term(concat(first, " ", symbol(operator), " ", second), level)
-    is_short = len(flat(first)) <= _SHORT and isinstance(first, str | Word)
+    is_short = len(render_flat(first)) <= _MAX_SHORT_OPERAND and isinstance(first, str | Word)
     doc = (
         concat(first, " ", symbol(operator), " ", second)
         if is_short
@@ -99,25 +104,25 @@ def infix(
     return Term(doc, level, operator if chains else "")
 
 
-def applied(name: str, *arguments: Term) -> Term:
+def apply_operator(name: str, *arguments: Term) -> Term:
     """Return `name(arguments)`, or just `name` if there are none."""
     if not arguments:
         return Term(symbol(name))
-    return Term(listed(concat(symbol(name), "("), [each.text for each in arguments], ")"))
+    return Term(bracketed_list(concat(symbol(name), "("), [each.text for each in arguments], ")"))
 
 
-def indexed(function: Term, index: Term) -> Term:
+def apply_function(function: Term, index: Term) -> Term:
     """Return `function[index]`."""
-    return Term(concat(function.at(Precedence.APPLIED), "[", index.text, "]"))
+    return Term(concat(function.parenthesized_for(Precedence.APPLIED), "[", index.text, "]"))
 
 
-def prefixed(operator: str, operand: Term, level: Precedence) -> Term:
-    return Term(concat(operator, operand.at(level)), level)
+def prefix_operation(operator: str, operand: Term, level: Precedence) -> Term:
+    return Term(concat(operator, operand.parenthesized_for(level)), level)
 
 
 def binder(head: Doc, body: Term) -> Term:
     r"""Return `\A x \in S : body` or another construct that extends to the right."""
-    return Term(group(head, body.text, by=4), Precedence.OPEN)
+    return Term(group(head, body.text, indent=4), Precedence.OPEN)
 
 
 def if_then_else(test: Term, then: Term, otherwise: Term) -> Term:

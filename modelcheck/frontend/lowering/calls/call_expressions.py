@@ -15,26 +15,29 @@ from modelcheck.frontend.errors.calls import (
 from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
-from modelcheck.frontend.lowering.calls.method_calls import lower_method
+from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import has_effect, may_mutate
 from modelcheck.frontend.lowering.core.instances import Instance
-from modelcheck.frontend.lowering.core.messages import element_by_number
+from modelcheck.frontend.lowering.core.messages import element_by_index_error
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.expressions.records import lower_constructor
+from modelcheck.frontend.lowering.expressions.records import lower_record_constructor
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
 from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
 from modelcheck.frontend.lowering.primitives.iterator_builtins import lower_fromkeys
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
-    is_domain,
+    is_sort_or_enum,
     lookup_qualified,
     lower_domain,
+    spelling_hint,
     suggest_self_member,
-    suggestion,
-    to_import,
 )
-from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_record
+from modelcheck.frontend.lowering.resolution.name_resolution import import_hint as to_import
+from modelcheck.frontend.lowering.resolution.type_analysis import (
+    analyse_annotation,
+    is_record_class,
+)
 from modelcheck.frontend.syntax.api_names import REPLACEMENTS
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.types import Type
@@ -53,9 +56,9 @@ def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
     Raises: `LoweringError` if the call is unsupported or has side effects.
     """
-    result = lower_call_or_helper(node, scope, expected)
+    result = lower_call_allowing_effects(node, scope, expected)
     if isinstance(result, Call):
-        check_result(result, node, scope)
+        check_returns_value(result, node, scope)
         if has_effect(result.function):
             effect = "changes the state" if may_mutate(result.function) else "has a `require`"
             raise LoweringError(
@@ -64,7 +67,7 @@ def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return result
 
 
-def check_result(call: Call, node: ast.Call, scope: Scope) -> None:
+def check_returns_value(call: Call, node: ast.Call, scope: Scope) -> None:
     """Check that a helper whose result is used returns a value.
 
     Raises: `LoweringError` (MC228) for an action or a helper annotated `-> None`.
@@ -72,22 +75,24 @@ def check_result(call: Call, node: ast.Call, scope: Scope) -> None:
     if call.function.result is not None:
         return
     name = ast.unparse(node.func)
-    is_decorated = getattr(call_target(node, scope), MARK, None) is not None
+    is_decorated = getattr(called_method(node, scope), MARK, None) is not None
     description = "an action" if is_decorated else "a helper annotated `-> None`"
     hint = f"{description} is called in a statement of its own: `{name}(...)`"
-    if is_decorated and scope.body in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
-        intrinsic = "happened" if scope.over_steps else "possible"
+    if is_decorated and scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
+        intrinsic = "happened" if scope.allows_old else "possible"
         hint = f"a claim takes no step: ask `{intrinsic}({name}, ...)`"
     raise LoweringError(VoidResultUsed(name, hint, span=scope.span(node)))
 
 
-def call_target(node: ast.Call, scope: Scope) -> object:
+def called_method(node: ast.Call, scope: Scope) -> object:
     """Return the spec or component method that a call names, or `None`."""
-    instance = scope.instance_of(node.func.value) if isinstance(node.func, ast.Attribute) else None
-    return getattr((instance or scope.part).cls, getattr(node.func, "attr", ""), None)
+    instance = (
+        scope.resolve_instance(node.func.value) if isinstance(node.func, ast.Attribute) else None
+    )
+    return getattr((instance or scope.instance).cls, getattr(node.func, "attr", ""), None)
 
 
-def lower_call_or_helper(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower a call, allowing helpers with side effects (see `CallStmt`)."""
     for argument in node.args:
         if isinstance(argument, ast.Starred):
@@ -96,17 +101,17 @@ def lower_call_or_helper(node: ast.Call, scope: Scope, expected: Type | None) ->
         if keyword.arg is None:
             raise LoweringError(StarredArgument(span=scope.span(keyword)))
     if isinstance(node.func, ast.Attribute):
-        instance = scope.instance_of(node.func.value)
+        instance = scope.resolve_instance(node.func.value)
         if instance is not None:
-            _check_method(node.func, instance, scope)
+            _check_method_exists(node.func, instance, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
-        return helper_calls.call_helper(helper, node, scope)
+        return helper_calls.lower_helper_call(helper, node, scope)
     callee = lookup_qualified(node.func, scope)
     return (
-        _call_on_value(node, scope, expected)
+        _lower_call_on_value(node, scope, expected)
         if callee is MISSING
-        else _call_on_global(node, callee, scope, expected)
+        else _lower_global_call(node, callee, scope, expected)
     )
 
 
@@ -115,40 +120,40 @@ def _not_a_record_error(cls: type, node: ast.Call, scope: Scope) -> LoweringErro
     try:
         analyse_annotation(cls, scope.context, scope.span(node.func), bounded=False)
     except LoweringError as error:
-        reported = [each for each in scope.context.findings if isinstance(each, UnsupportedType)]
+        reported = [each for each in scope.context.diagnostics if isinstance(each, UnsupportedType)]
         return LoweringError(None) if any(each.type == cls.__name__ for each in reported) else error
     return LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
 
 
-def _check_method(function: ast.Attribute, instance: Instance, scope: Scope) -> None:
+def _check_method_exists(function: ast.Attribute, instance: Instance, scope: Scope) -> None:
     spec = instance.cls
-    if function.attr in instance.broken:
+    if function.attr in instance.poisoned:
         raise LoweringError(None)
     if hasattr(spec, function.attr) or function.attr in {
         *instance.fields,
-        *instance.given,
-        *instance.parts,
+        *instance.arguments,
+        *instance.components,
     }:
         return
-    hint = suggestion(function.attr, [name for name in dir(spec) if not name.startswith("_")])
+    hint = spelling_hint(function.attr, [name for name in dir(spec) if not name.startswith("_")])
     if not hint.startswith("did you"):
         hint = f"define it in the class: `def {function.attr}(self, ...)`"
     span = scope.attribute_span(function)
     raise LoweringError(UnknownField(function.attr, spec.__name__, hint, span=span))
 
 
-def _call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     match node.func:
         case ast.Attribute(value=value) if isinstance(
             lookup_qualified(value, scope), type
-        ) and not is_domain(lookup_qualified(value, scope)):
+        ) and not is_sort_or_enum(lookup_qualified(value, scope)):
             if lookup_qualified(value, scope) is dict and node.func.attr == "fromkeys":
                 return lower_fromkeys(node, scope, expected)
             raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
         case ast.Attribute():
-            return lower_method(node, node.func, scope, expected)
+            return lower_method_call(node, node.func, scope, expected)
         case ast.Name(id=name) if name not in scope.locals:
-            hint = suggestion(name, [each for each in scope.unit.namespace if each[0] != "_"])
+            hint = spelling_hint(name, [each for each in scope.unit.namespace if each[0] != "_"])
             member = suggest_self_member(name, scope)
             if member is not None:
                 hint = f"write `{member}`"
@@ -162,20 +167,20 @@ def _call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
 
 
-def _call_on_global(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
+def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
     name = ast.unparse(node.func)
     for primitive, lower in (*INTRINSICS, *BUILTINS):
         if callee is primitive:
             return lower(node, scope, expected)
-    if is_domain(callee):
+    if is_sort_or_enum(callee):
         domain_type = lower_domain(callee, scope, scope.span(node.func)).of
-        raise LoweringError(element_by_number(domain_type, scope.span(node)))
-    if is_record(callee):
-        return lower_constructor(callee, node, scope)
+        raise LoweringError(element_by_index_error(domain_type, scope.span(node)))
+    if is_record_class(callee):
+        return lower_record_constructor(callee, node, scope)
     for builtin, hint in UNSUPPORTED_BUILTINS:
         if callee is builtin:
             raise LoweringError(UnsupportedBuiltin(name, hint, span=scope.span(node)))
-    if scope.context.loaded.source_of(getattr(callee, "__module__", "")):
+    if scope.context.loaded.local_module(getattr(callee, "__module__", "")):
         if isinstance(callee, type):
             raise _not_a_record_error(callee, node, scope)
         raise LoweringError(NotAFunction(name, span=scope.span(node)))

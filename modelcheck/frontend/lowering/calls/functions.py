@@ -9,8 +9,8 @@ from modelcheck.frontend.errors.statements import MissingReturn, ShadowedConstan
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import first_bindings, function_locals
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.resolution.name_resolution import constant_meaning
-from modelcheck.frontend.lowering.resolution.source_lookup import docstring_of
+from modelcheck.frontend.lowering.resolution.name_resolution import describe_global_constant
+from modelcheck.frontend.lowering.resolution.source_lookup import read_docstring
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import Type
@@ -20,7 +20,7 @@ from modelcheck.lang import Component
 def _shadowed_globals(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
     """Yield MC283 for the first binding of each local that shadows a module constant."""
     for name, node in first_bindings(definition):
-        meaning = constant_meaning(name, scope)
+        meaning = describe_global_constant(name, scope)
         if meaning is not None:
             yield ShadowedConstant(name, meaning, definition.name, span=scope.span(node))
 
@@ -29,14 +29,16 @@ def _has_diagnostic(node: ast.stmt, scope: Scope) -> bool:
     span = scope.span(node)
     return any(
         span.path == each.span.path and span.line <= each.span.line <= span.end_line
-        for each in scope.context.findings
+        for each in scope.context.diagnostics
     )
 
 
 def _qualified_name(definition: ast.FunctionDef, scope: Scope) -> str:
     """Return the function's name relative to the spec: `links.send` for a component's method."""
     is_component_method = scope.owner is not None and issubclass(scope.owner, Component)
-    return scope.part.path(definition.name) if is_component_method else definition.name
+    return (
+        scope.instance.qualified_name(definition.name) if is_component_method else definition.name
+    )
 
 
 def lower_function(
@@ -51,8 +53,8 @@ def lower_function(
     `result` is the return type, or `None`; `domains` bounds record parameters.
     """
     scope.parameters = frozenset(name for name, _ in parameters)
-    scope.result = result
-    scope.own = function_locals(definition) - scope.parameters
+    scope.return_type = result
+    scope.local_names = function_locals(definition) - scope.parameters
     scope.statements = definition.body
     for diagnostic in _shadowed_globals(definition, scope):
         scope.report(diagnostic)
@@ -72,6 +74,6 @@ def lower_function(
         ),
         body,
         result,
-        doc=docstring_of(definition),
+        doc=read_docstring(definition),
         span=scope.unit.source.name_span(definition),
     )

@@ -22,22 +22,22 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.instances import Callback, Instance
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.member_access import resolve_instance
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
-    constructor_of,
+    find_constructor,
 )
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     annotation_spans,
     check_positional_parameters,
-    definition_of,
+    find_definition,
     qualified_name,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
-from modelcheck.frontend.lowering.resolution.type_variables import is_abstract, unify
+from modelcheck.frontend.lowering.resolution.type_variables import is_abstract_collection, unify
 from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import CallStmt, Function, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -57,9 +57,9 @@ class Helper:
 
     function: Callable[..., object]
     owner: type | None
-    part: Instance
-    old: bool = False
-    first: Expr | None = None
+    instance: Instance
+    reads_pre_state: bool = False
+    receiver: Expr | None = None
 
 
 def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
@@ -69,58 +69,66 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
     """
     match node.func:
         case ast.Attribute(value=value, attr=name) if resolved := resolve_instance(value, scope):
-            return _method(name, *resolved)
+            return _resolve_method(name, *resolved)
         case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=super_args), attr=name):
-            mro = scope.part.cls.__mro__
+            mro = scope.instance.cls.__mro__
             bases = mro[mro.index(scope.owner) + 1 :] if scope.owner in mro else ()
-            owner = _owner(name, bases)
+            owner = _defining_class(name, bases)
             if super_args or owner is None or not issubclass(owner, Spec | Component):
-                raise LoweringError(_no_parent(name, node, scope))
-            return Helper(vars(owner)[name], owner, scope.part, old=scope.old)
+                raise LoweringError(_bad_super_diagnostic(name, node, scope))
+            return Helper(
+                vars(owner)[name], owner, scope.instance, reads_pre_state=scope.reads_pre_state
+            )
         case ast.Name(id="super") if lookup_qualified(node.func, scope) is super:
             problem = "`super()` is only for calling a method"
             hint = "call the method that this one overrides, as `super().name(...)`"
             raise LoweringError(UnsupportedSuper(problem, hint, span=scope.span(node)))
         case _:
             callee = lookup_qualified(node.func, scope)
-            if isinstance(callee, FunctionType) and scope.context.loaded.source_of(
+            if isinstance(callee, FunctionType) and scope.context.loaded.local_module(
                 callee.__module__
             ):
-                return Helper(callee, None, scope.part)
+                return Helper(callee, None, scope.instance)
             return None
 
 
-def _method(name: str, instance: Instance, old: bool) -> Helper | None:  # unpacked from a tuple
+def _resolve_method(
+    name: str, instance: Instance, old: bool
+) -> Helper | None:  # unpacked from a tuple
     """Look up a method of an instance; a callback resolves to the method that was passed."""
-    argument = instance.given.get(name)
+    argument = instance.arguments.get(name)
     if isinstance(argument, Callback):
-        instance, name = argument.of, argument.name
-    owner = _owner(name, instance.cls.__mro__)
-    return Helper(vars(owner)[name], owner, instance, old=old) if owner is not None else None
+        instance, name = argument.instance, argument.name
+    owner = _defining_class(name, instance.cls.__mro__)
+    return (
+        Helper(vars(owner)[name], owner, instance, reads_pre_state=old)
+        if owner is not None
+        else None
+    )
 
 
-def _no_parent(name: str, node: ast.Call, scope: Scope) -> UnsupportedSuper:
+def _bad_super_diagnostic(name: str, node: ast.Call, scope: Scope) -> UnsupportedSuper:
     has_arguments = (
         isinstance(node.func, ast.Attribute) and ast.unparse(node.func.value) != "super()"
     )
     if has_arguments:
         problem = "`super` takes no arguments here"
         return UnsupportedSuper(problem, f"write `super().{name}(...)`", span=scope.span(node))
-    owner = scope.owner.__name__ if scope.owner else scope.part.cls.__name__
+    owner = scope.owner.__name__ if scope.owner else scope.instance.cls.__name__
     problem = f"no parent spec of `{owner}` has a method `{name}`"
     hint = "leave it out, or call another method of this class, as `self.name(...)`"
     return UnsupportedSuper(problem, hint, span=scope.span(node))
 
 
-def record_helper(operand: Expr, cls: type, name: str, scope: Scope) -> Helper | None:
+def resolve_record_method(operand: Expr, cls: type, name: str, scope: Scope) -> Helper | None:
     """Return the user-defined method `name` of a record class, or `None`."""
     function = vars(cls).get(name)
     if not isinstance(function, FunctionType):
         return None
-    return Helper(function, cls, scope.part, first=operand)
+    return Helper(function, cls, scope.instance, receiver=operand)
 
 
-def _owner(name: str, mro: tuple[type, ...]) -> type | None:
+def _defining_class(name: str, mro: tuple[type, ...]) -> type | None:
     return next((cls for cls in mro if callable(vars(cls).get(name))), None)
 
 
@@ -139,40 +147,44 @@ def enter_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
 
     Raises: `LoweringError` if the arguments do not match or the helper is recursive.
     """
-    bound_call = _called(helper, node, scope)
-    call = helper.part.path(qualified_name(helper.function))
+    bound_call = _bind_call(helper, node, scope)
+    call = helper.instance.qualified_name(qualified_name(helper.function))
     unit, definition = bound_call.unit, bound_call.definition
-    callee_scope = scope.inside(
-        helper.part, unit, definition, helper.owner, old=helper.old, call=call
+    callee_scope = scope.callee_scope(
+        helper.instance, unit, definition, helper.owner, old=helper.reads_pre_state, call=call
     )
     for name, type_ in bound_call.parameters:
         callee_scope.declare(name, type_)
     return CallFrame(definition, bound_call.parameters, bound_call.arguments, callee_scope)
 
 
-def call_helper(helper: Helper, node: ast.Call, scope: Scope) -> Call:
+def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     """Lower a call, specialising the helper for the argument types.
 
     Raises: `LoweringError` if the arguments do not match or the helper is recursive.
     """
     span = scope.span(node)
-    bound_call = _called(helper, node, scope)
-    if bound_call.result is Formula:
+    bound_call = _bind_call(helper, node, scope)
+    if bound_call.return_annotation is Formula:
         raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
-    result = _result(
-        bound_call.result, bound_call.variables, scope, bound_call.definition, bound_call.unit
+    result = _return_type(
+        bound_call.return_annotation,
+        bound_call.type_arguments,
+        scope,
+        bound_call.definition,
+        bound_call.unit,
     )
-    function = _lowered(helper, bound_call, result, scope)
-    if helper.part not in {scope.part, scope.context.root}:
+    function = _specialise_helper(helper, bound_call, result, scope)
+    if helper.instance not in {scope.instance, scope.context.root}:
         reason = violated_precondition(function, bound_call.arguments)
         if reason is not None:
-            component = helper.part.cls.__name__
+            component = helper.instance.cls.__name__
             raise LoweringError(
                 PreconditionAlwaysFails(ast.unparse(node), component, reason, span=span)
             )
-    receiver = () if helper.first is None else (helper.first,)
+    receiver = () if helper.receiver is None else (helper.receiver,)
     arguments = (*receiver, *bound_call.arguments)
-    return Call(function, arguments, helper.old, function.result or NONE, span=span)
+    return Call(function, arguments, helper.reads_pre_state, function.result or NONE, span=span)
 
 
 @dataclass(frozen=True)
@@ -183,29 +195,29 @@ class _BoundCall:
     definition: ast.FunctionDef
     parameters: tuple[tuple[str, Type], ...]
     arguments: tuple[Expr, ...]
-    variables: dict[object, Type]
-    result: object
+    type_arguments: dict[object, Type]
+    return_annotation: object
 
 
-def _called(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
+def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     span = scope.span(node)
-    unit, definition = definition_of(helper.function, scope.context, span, ast.unparse(node.func))
-    names = _names(definition, unit, is_method=helper.owner is not None)
-    calls = (*scope.calls, helper.part.path(qualified_name(helper.function)))
-    if calls[-1] in scope.calls:
+    unit, definition = find_definition(helper.function, scope.context, span, ast.unparse(node.func))
+    names = _parameter_names(definition, unit, is_method=helper.owner is not None)
+    calls = (*scope.call_stack, helper.instance.qualified_name(qualified_name(helper.function)))
+    if calls[-1] in scope.call_stack:
         path = " -> ".join(each.rpartition(".")[2] for each in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
-    hints = _hints(helper.function, definition, names, unit, scope)
-    type_arguments = dict(helper.part.variables)
+    hints = _required_annotations(helper.function, definition, names, unit, scope)
+    type_arguments = dict(helper.instance.type_arguments)
     spans = annotation_spans(definition, unit)
-    arguments, types = _arguments(helper, node, scope, names, hints, type_arguments, spans)
+    arguments, types = _lower_arguments(helper, node, scope, names, hints, type_arguments, spans)
     parameters = tuple(zip(names, types, strict=True))
     return _BoundCall(
         unit, definition, parameters, tuple(arguments), type_arguments, hints["return"]
     )
 
 
-def _result(
+def _return_type(
     annotation: object,
     type_arguments: dict[object, Type],
     scope: Scope,
@@ -220,14 +232,16 @@ def _result(
     )
 
 
-def _names(definition: ast.FunctionDef, unit: SourceUnit, *, is_method: bool) -> list[str]:
+def _parameter_names(
+    definition: ast.FunctionDef, unit: SourceUnit, *, is_method: bool
+) -> list[str]:
     """Return the parameter names, without `self`."""
     parameters = check_positional_parameters(definition, unit, is_method=is_method)
     names = [each.arg for each in parameters.args]
     return names[1:] if is_method else names
 
 
-def _hints(
+def _required_annotations(
     function: Callable[..., object],
     definition: ast.FunctionDef,
     names: list[str],
@@ -235,7 +249,7 @@ def _hints(
     scope: Scope,
 ) -> dict[str, object]:
     span = unit.source.name_span(definition)
-    hints = annotations_of(function, scope.context)
+    hints = evaluated_annotations(function, scope.context)
     for name in (*names, "return"):
         if name not in hints:
             subject = "a result" if name == "return" else f"the parameter `{name}`"
@@ -246,7 +260,7 @@ def _hints(
     return hints
 
 
-def _arguments(
+def _lower_arguments(
     helper: Helper,
     node: ast.Call,
     scope: Scope,
@@ -274,11 +288,11 @@ def _arguments(
     arguments: list[Expr] = []
     types: list[Type] = []
     for parameter in names:
-        argument = _argument(helper, parameter, argument_nodes, scope, node)
+        argument = _lower_argument_or_default(helper, parameter, argument_nodes, scope, node)
         annotation = hints[parameter]
         unify(annotation, argument.type, type_arguments)
-        type_arguments |= helper.part.variables
-        if not is_abstract(annotation):
+        type_arguments |= helper.instance.type_arguments
+        if not is_abstract_collection(annotation):
             annotation_span = spans[parameter]
             declared = analyse_annotation(
                 annotation, scope.context, annotation_span, bounded=False, variables=type_arguments
@@ -294,7 +308,7 @@ def _arguments(
     return arguments, types
 
 
-def _argument(
+def _lower_argument_or_default(
     helper: Helper,
     parameter: str,
     argument_nodes: dict[str, ast.expr],
@@ -315,24 +329,39 @@ def _argument(
     return Literal(*default, span=span)
 
 
-def _lowered(helper: Helper, bound_call: _BoundCall, result: Type | None, scope: Scope) -> Function:
+def _specialise_helper(
+    helper: Helper, bound_call: _BoundCall, result: Type | None, scope: Scope
+) -> Function:
     definition, parameters = bound_call.definition, bound_call.parameters
-    receiver = () if helper.first is None else (_first(helper.first, definition),)
-    key = (helper.function, helper.part, receiver + parameters, helper.old, scope.over_steps)
+    receiver = (
+        () if helper.receiver is None else (_receiver_parameter(helper.receiver, definition),)
+    )
+    key = (
+        helper.function,
+        helper.instance,
+        receiver + parameters,
+        helper.reads_pre_state,
+        scope.allows_old,
+    )
     function = scope.context.functions.get(key)
     if function is None:
-        call = helper.part.path(qualified_name(helper.function))
-        callee_scope = scope.inside(
-            helper.part, bound_call.unit, definition, helper.owner, old=helper.old, call=call
+        call = helper.instance.qualified_name(qualified_name(helper.function))
+        callee_scope = scope.callee_scope(
+            helper.instance,
+            bound_call.unit,
+            definition,
+            helper.owner,
+            old=helper.reads_pre_state,
+            call=call,
         )
-        if helper.first is not None:
+        if helper.receiver is not None:
             callee_scope.self_name = None
         function = functions.lower_function(definition, receiver + parameters, result, callee_scope)
         scope.context.functions[key] = function
     return function
 
 
-def _variables(annotation: object) -> set[object]:
+def _type_variables(annotation: object) -> set[object]:
     if isinstance(annotation, TypeVar):
         return {annotation}
     return set(getattr(annotation, "__parameters__", ()))
@@ -345,39 +374,45 @@ def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[
     """
     if not isinstance(target, ast.Attribute) or not scope.is_self(target.value):
         return None
-    if scope.given and isinstance(node, ast.Assign) and target.attr in scope.part.given:
+    if (
+        scope.init_arguments
+        and isinstance(node, ast.Assign)
+        and target.attr in scope.instance.arguments
+    ):
         return [] if ast.unparse(node.value) == target.attr else None
-    instance = scope.part.parts.get(target.attr)
+    instance = scope.instance.components.get(target.attr)
     if instance is None:
         return None
     span = scope.span(node)
-    if instance.made_by is not node:
+    if instance.assignment is not node:
         problem = "another statement makes it"
         raise LoweringError(
-            ComponentNotInstantiated(target.attr, problem, _made_once(instance, scope), span=span)
+            ComponentNotInstantiated(
+                target.attr, problem, _duplicate_instantiation_hint(instance, scope), span=span
+            )
         )
-    owner, unit, definition = constructor_of(instance, scope.context, span)
-    call = instance.path(qualified_name(vars(owner)[CONSTRUCTOR]))
-    callee_scope = scope.inside(instance, unit, definition, owner, old=False, call=call)
-    callee_scope.given = instance.given
+    owner, unit, definition = find_constructor(instance, scope.context, span)
+    call = instance.qualified_name(qualified_name(vars(owner)[CONSTRUCTOR]))
+    callee_scope = scope.callee_scope(instance, unit, definition, owner, old=False, call=call)
+    callee_scope.init_arguments = instance.arguments
     initialiser = functions.lower_function(definition, (), None, callee_scope)
     return [CallStmt(Call(initialiser, (), False, NONE, span=span), None, span=span)]  # `old`
 
 
-def _made_once(instance: Instance, scope: Scope) -> str:
-    if instance.made_in is None or instance.made_in is scope.owner:
+def _duplicate_instantiation_hint(instance: Instance, scope: Scope) -> str:
+    if instance.declaring_class is None or instance.declaring_class is scope.owner:
         return "leave this out: a component is made once, and changed by its own methods"
     return (
-        f"`{instance.made_in.__name__}` makes another one: let it call no `super()` here, "
+        f"`{instance.declaring_class.__name__}` makes another one: let it call no `super()` here, "
         "and set the other fields in a helper that both call"
     )
 
 
-def _first(operand: Expr, definition: ast.FunctionDef) -> tuple[str, Type]:
+def _receiver_parameter(operand: Expr, definition: ast.FunctionDef) -> tuple[str, Type]:
     return definition.args.args[0].arg, operand.type
 
 
-def lower_uncalled(method: Method, context: LoweringContext) -> None:
+def check_uncalled_helper(method: Method, context: LoweringContext) -> None:
     """Lower an uncalled helper for its diagnostics only. Generic helpers are skipped.
 
     Raises: `LoweringError` if its signature is unsupported.
@@ -395,14 +430,17 @@ def standalone_signature(
 
     Return `None` for a generic helper, whose types depend on the call site.
     """
-    names = _names(method.definition, method.unit, is_method=True)
-    instance = method.part
+    names = _parameter_names(method.definition, method.unit, is_method=True)
+    instance = method.instance
     outer = Scope(
-        context, instance, method.unit, FunctionKind.HELPER, method.owner, None, over_steps=True
+        context, instance, method.unit, FunctionKind.HELPER, method.owner, None, allows_old=True
     )
-    hints = _hints(method.function, method.definition, names, method.unit, outer)
-    bound_variables = method.part.variables.keys()
-    if any(is_abstract(each) or not bound_variables >= _variables(each) for each in hints.values()):
+    hints = _required_annotations(method.function, method.definition, names, method.unit, outer)
+    bound_variables = method.instance.type_arguments.keys()
+    if any(
+        is_abstract_collection(each) or not bound_variables >= _type_variables(each)
+        for each in hints.values()
+    ):
         return None
     spans = annotation_spans(method.definition, method.unit)
     parameters = tuple(
@@ -410,16 +448,22 @@ def standalone_signature(
             name,
             erase_bounds(
                 analyse_annotation(
-                    hints[name], context, spans[name], bounded=False, variables=instance.variables
+                    hints[name],
+                    context,
+                    spans[name],
+                    bounded=False,
+                    variables=instance.type_arguments,
                 )
             ),
         )
         for name in names
     )
     annotation = None if hints["return"] is Formula else hints["return"]
-    result = _result(annotation, instance.variables, outer, method.definition, method.unit)
-    call = instance.path(qualified_name(method.function))
-    callee_scope = outer.inside(
+    result = _return_type(
+        annotation, instance.type_arguments, outer, method.definition, method.unit
+    )
+    call = instance.qualified_name(qualified_name(method.function))
+    callee_scope = outer.callee_scope(
         instance, method.unit, method.definition, method.owner, old=False, call=call
     )
     return parameters, result, callee_scope

@@ -19,13 +19,13 @@ from modelcheck.frontend.lowering.core.messages import (
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
 from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
-from modelcheck.frontend.lowering.resolution.name_resolution import suggestion
+from modelcheck.frontend.lowering.resolution.name_resolution import spelling_hint
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import BagType, ListType, MapType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import is_tuple
 
 
-def lower_method(
+def lower_method_call(
     node: ast.Call, function: ast.Attribute, scope: Scope, expected: Type | None
 ) -> Expr:
     """Lower `operand.method(...)` in expression position.
@@ -39,15 +39,15 @@ def lower_method(
         if name == "_replace" and not operand.type.by_class:
             return lower_record_update(operand, operand.type, node, scope)
         cls = scope.context.classes[operand.type.name]
-        helper = helper_calls.record_helper(operand, cls, name, scope)
+        helper = helper_calls.resolve_record_method(operand, cls, name, scope)
         if helper is not None:
-            return helper_calls.call_helper(helper, node, scope)
-    value = _value(name, operand, node, scope)
+            return helper_calls.lower_helper_call(helper, node, scope)
+    value = _lower_pure_method(name, operand, node, scope)
     if value is not None:
         return value
-    if name in mutating_methods(operand.type):
+    if name in mutating_method_names(operand.type):
         raise mutation_in_expression_error(node, scope)
-    raise unknown_method(operand.type, function, scope)
+    raise unknown_method_error(operand.type, function, scope)
 
 
 def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
@@ -65,7 +65,7 @@ def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
     return LoweringError(MutationInExpression(function.attr, receiver, hint, span=span))
 
 
-def mutating_methods(type_: Type) -> tuple[str, ...]:
+def mutating_method_names(type_: Type) -> tuple[str, ...]:
     """Return the names of the methods of `type_` that mutate in place."""
     match type_:
         case SetType(frozen=False):
@@ -80,7 +80,7 @@ def mutating_methods(type_: Type) -> tuple[str, ...]:
             return ()
 
 
-def _pure_methods(type_: Type) -> tuple[str, ...]:
+def _pure_method_names(type_: Type) -> tuple[str, ...]:
     match type_:
         case SetType():
             return tuple(sets.PURE_METHODS)
@@ -94,17 +94,17 @@ def _pure_methods(type_: Type) -> tuple[str, ...]:
             return ()
 
 
-def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> LoweringError:
+def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> LoweringError:
     span = scope.attribute_span(function)
     if isinstance(type_, UnionType):
         member = f"a method `{function.attr}`"
         return LoweringError(
             NotNarrowed(format_type(type_), member, span=scope.span(function.value))
         )
-    methods = [*_pure_methods(type_), *mutating_methods(type_)]
-    hint = _SPECIAL.get((collection_name(type_), function.attr))
+    methods = [*_pure_method_names(type_), *mutating_method_names(type_)]
+    hint = _METHOD_HINTS.get((collection_name(type_), function.attr))
     if hint is None:
-        hint = suggestion(function.attr, methods)
+        hint = spelling_hint(function.attr, methods)
         if not hint.startswith("did you"):
             hint = f"it has {', '.join(methods)}" if methods else "it has no methods"
     return LoweringError(
@@ -112,7 +112,7 @@ def unknown_method(type_: Type, function: ast.Attribute, scope: Scope) -> Loweri
     )
 
 
-_SPECIAL: Final[Mapping[tuple[str, str], str]] = {
+_METHOD_HINTS: Final[Mapping[tuple[str, str], str]] = {
     ("set", "pop"): "sets have no order: choose with `oneof(...)`, then `remove` it",
     ("dict", "popitem"): "dicts have no order: choose a key with `oneof(...)`, then `pop` it",
     ("Counter", "elements"): "loop over the elements, and count with `bag[x]`",
@@ -125,7 +125,7 @@ _SPECIAL: Final[Mapping[tuple[str, str], str]] = {
 }
 
 
-def _value(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | None:
+def _lower_pure_method(name: str, operand: Expr, node: ast.Call, scope: Scope) -> Expr | None:
     """Lower a call of a non-mutating method; return `None` if the type has no such method."""
     match operand.type:
         case SetType() as type_ if name in sets.PURE_METHODS:

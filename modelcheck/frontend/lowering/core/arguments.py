@@ -18,9 +18,9 @@ def match_arguments(
     scope: Scope,
     usage: str,
     *,
-    least: int,
-    most: int | None = None,
-    named: tuple[str, ...] = (),
+    min_args: int,
+    max_args: int | None = None,
+    keywords: tuple[str, ...] = (),
 ) -> tuple[list[ast.expr], dict[str, ast.expr]]:
     """Check the arity of a call and return its positional and keyword arguments.
 
@@ -29,9 +29,9 @@ def match_arguments(
     """
     keyword_args = {each.arg: each.value for each in node.keywords if each.arg is not None}
     count = len(node.args)
-    if not least <= count <= (least if most is None else most) or not keyword_args.keys() <= set(
-        named
-    ):
+    if not min_args <= count <= (
+        min_args if max_args is None else max_args
+    ) or not keyword_args.keys() <= set(keywords):
         raise signature_error(node, scope, usage)
     return node.args, keyword_args
 

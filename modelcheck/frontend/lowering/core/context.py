@@ -63,22 +63,22 @@ class LoweringContext:
     spec_class: type[Spec]
     root: Instance
     """The spec itself, at the root of the component tree."""
-    kinds: Visitors
-    named: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
+    visitors: Visitors
+    named_types: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
     classes: dict[str, type] = field(default_factory=dict[str, type])
-    findings: list[Diagnostic] = field(default_factory=list[Diagnostic])
+    diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
     functions: dict[SpecialisationKey, Function] = field(
         default_factory=dict["SpecialisationKey", Function]
     )
     """Cache of lowered helpers."""
-    open_records: tuple[type, ...] = ()
+    records_in_progress: tuple[type, ...] = ()
 
     def report(self, diagnostic: Diagnostic) -> None:
         """Record a diagnostic, dropping duplicates from a body that is lowered twice."""
-        if diagnostic not in self.findings:
-            self.findings.append(diagnostic)
+        if diagnostic not in self.diagnostics:
+            self.diagnostics.append(diagnostic)
 
-    def keep(self, error: LoweringError) -> None:
+    def report_error(self, error: LoweringError) -> None:
         """Record the diagnostic of `error`, if it has one."""
         if error.diagnostic is not None:
             self.report(error.diagnostic)

@@ -10,7 +10,7 @@ import ast
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.messages import format_type, mismatch
+from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
@@ -45,7 +45,7 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     `expected` is only a hint, for empty collection literals; `lower_as` enforces a type.
     Raises: `LoweringError` at the first unsupported construct.
     """
-    return scope.context.kinds.expression(node, scope, expected)
+    return scope.context.visitors.expression(node, scope, expected)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
@@ -53,7 +53,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], 
 
     Diagnostics are reported to the scope's context.
     """
-    return scope.context.kinds.block(nodes, scope)
+    return scope.context.visitors.block(nodes, scope)
 
 
 def lower_as(node: ast.expr, scope: Scope, type_: Type) -> Expr:
@@ -76,10 +76,10 @@ def lower_condition(node: ast.expr, scope: Scope) -> Expr:
     if isinstance(node, ast.BoolOp):
         return lower_bool_op(node, scope, is_test=True)
     value = lower_expr(node, scope, BOOL)
-    condition = truthiness(value)
+    condition = truth_test(value)
     if condition is not None:
         return condition
-    raise _no_condition(value, node)
+    raise _not_a_condition_error(value, node)
 
 
 def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
@@ -90,32 +90,32 @@ def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
     """
     operands: list[Expr] = []
     is_and = isinstance(node.op, ast.And)
-    with scope.bound({}):
+    with scope.nested_bindings({}):
         for value in node.values:
             operand = lower_condition(value, scope) if is_test else lower_expr(value, scope, BOOL)
             if not isinstance(operand.type, BoolType):
                 if operands:
-                    raise _no_condition(operand, value)
-                return _lower_coalescing_or(node, operand, scope)
+                    raise _not_a_condition_error(operand, value)
+                return _lower_non_boolean_and_or(node, operand, scope)
             operands.append(operand)
             when_true, when_false = narrowing_maps(operand)
-            scope.facts = {**scope.facts, **(when_true if is_and else when_false)}
+            scope.narrowed = {**scope.narrowed, **(when_true if is_and else when_false)}
     return (And if is_and else Or)(tuple(operands), span=scope.span(node))
 
 
-def _lower_coalescing_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
+def _lower_non_boolean_and_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
     """Lower `a or b` or `a and b` with a non-Boolean `a` to a conditional expression."""
-    test = truthiness(first)
+    test = truth_test(first)
     if test is None or is_nondeterministic(first):
-        raise _no_condition(first, node.values[0])
+        raise _not_a_condition_error(first, node.values[0])
     others = node.values[1:]
     rest = others[0] if len(others) == 1 else ast.copy_location(ast.BoolOp(node.op, others), node)
     if_short_circuits, if_continues = narrowing_maps(test)
     if isinstance(node.op, ast.And):
         if_short_circuits, if_continues = if_continues, if_short_circuits
-    with scope.bound({}, if_short_circuits):
+    with scope.nested_bindings({}, if_short_circuits):
         narrowed_first = apply_narrowing(first, scope)
-    with scope.bound({}, if_continues):
+    with scope.nested_bindings({}, if_continues):
         other = lower_expr(rest, scope, narrowed_first.type)
     then, otherwise = (
         (other, narrowed_first) if isinstance(node.op, ast.And) else (narrowed_first, other)
@@ -124,12 +124,12 @@ def _lower_coalescing_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Expr:
     return Conditional(test, then, otherwise, type_, span=scope.span(node))
 
 
-def _no_condition(value: Expr, node: ast.expr) -> LoweringError:
-    text = _comparison(node, value.type)
+def _not_a_condition_error(value: Expr, node: ast.expr) -> LoweringError:
+    text = _suggest_explicit_test(node, value.type)
     return LoweringError(NotACondition(format_type(value.type), text, span=value.span))
 
 
-def truthiness(value: Expr) -> Expr | None:
+def truth_test(value: Expr) -> Expr | None:
     """Return the truth test of `value`, or `None` if it is unsupported or ambiguous.
 
     A collection is true if non-empty, and an integer if non-zero. An optional is true if not
@@ -157,7 +157,7 @@ def _is_always_truthy(type_: Type) -> bool:
     return isinstance(type_, RecordType) and (type_.by_class or bool(type_.fields))
 
 
-def _comparison(node: ast.expr, type_: Type) -> str:
+def _suggest_explicit_test(node: ast.expr, type_: Type) -> str:
     text = ast.unparse(node)
     match type_:
         case IntType():
@@ -188,12 +188,12 @@ def check_type(expr: Expr, type_: Type) -> Expr:
         raise LoweringError(
             NotNarrowed(format_type(expr.type), f"type {format_type(type_)}", span=expr.span)
         )
-    raise LoweringError(mismatch(type_, expr.type, expr.span))
+    raise LoweringError(type_mismatch_error(type_, expr.type, expr.span))
 
 
 def apply_narrowing(expr: Expr, scope: Scope) -> Expr:
     """Wrap `expr` in `Narrow` if preceding tests have narrowed its type."""
-    narrowed_type = scope.facts.get(expr)
+    narrowed_type = scope.narrowed.get(expr)
     if narrowed_type is None or narrowed_type == expr.type:
         return expr
     return Narrow(expr, narrowed_type, span=expr.span)

@@ -30,39 +30,47 @@ def is_nondeterministic(node: Expr | Stmt) -> bool:
     return False
 
 
-def root_of(place: Place) -> FieldPlace | LocalPlace:
+def root_place(place: Place) -> FieldPlace | LocalPlace:
     """Return the field or local at the base of an lvalue."""
-    return root_of(place.base) if isinstance(place, KeyPlace) else place
+    return root_place(place.base) if isinstance(place, KeyPlace) else place
 
 
 def has_effect(function: Function) -> bool:
     """Return whether a helper may mutate the state or its arguments, or disable the step."""
-    return _any_statement(function, guards=True)
+    return _body_has_effect(function, count_guards=True)
 
 
 def may_mutate(function: Function) -> bool:
     """Return whether a helper or its callees may mutate the state or its arguments."""
-    return _any_statement(function, guards=False)
+    return _body_has_effect(function, count_guards=False)
 
 
-def _any_statement(function: Function, *, guards: bool) -> bool:
+def _body_has_effect(function: Function, *, count_guards: bool) -> bool:
     parameters = {parameter.name for parameter in function.parameters}
-    return any(_effect(statement, parameters, guards=guards) for statement in function.body)
+    return any(
+        _statement_has_effect(statement, parameters, count_guards=count_guards)
+        for statement in function.body
+    )
 
 
-def _effect(statement: Stmt, parameters: set[str], *, guards: bool) -> bool:
+def _statement_has_effect(statement: Stmt, parameters: set[str], *, count_guards: bool) -> bool:
     match statement:
         case Assign(place=place, in_place=in_place):
-            root = root_of(place)
+            root = root_place(place)
             changed = in_place or isinstance(place, KeyPlace)
             return isinstance(root, FieldPlace) or (changed and root.name in parameters)
         case Require():
-            return guards
+            return count_guards
         case CallStmt(call=call):
-            return guards or may_mutate(call.function)
+            return count_guards or may_mutate(call.function)
         case If(then=then, otherwise=otherwise):
-            return any(_effect(each, parameters, guards=guards) for each in (*then, *otherwise))
+            return any(
+                _statement_has_effect(each, parameters, count_guards=count_guards)
+                for each in (*then, *otherwise)
+            )
         case For(body=body):
-            return any(_effect(each, parameters, guards=guards) for each in body)
+            return any(
+                _statement_has_effect(each, parameters, count_guards=count_guards) for each in body
+            )
         case _:
             return False

@@ -18,7 +18,7 @@ from modelcheck.lang.components import Wiring
 class Callback:
     """A bound method passed to a component's constructor."""
 
-    of: Instance
+    instance: Instance
     name: str
 
 
@@ -29,30 +29,30 @@ class Instance:
     cls: type
     wiring: Wiring | None = None
     """How the component is instantiated; `None` for the spec."""
-    variables: dict[object, Type] = field(default_factory=dict[object, Type])
+    type_arguments: dict[object, Type] = field(default_factory=dict[object, Type])
     """Type arguments of a generic component."""
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
     """The instance's own fields, by unqualified name."""
-    broken: set[str] = field(default_factory=set[str])
+    poisoned: set[str] = field(default_factory=set[str])
     """Members that already have a diagnostic; their uses are not reported again."""
-    given: dict[str, object] = field(default_factory=dict[str, object])
+    arguments: dict[str, object] = field(default_factory=dict[str, object])
     """Constructor arguments; a method is stored as a `Callback`."""
-    names: dict[str, str] = field(default_factory=dict[str, str])
+    constant_names: dict[str, str] = field(default_factory=dict[str, str])
     """The name in the spec of each constant argument."""
-    named_in: dict[str, str] = field(default_factory=dict[str, str])
+    constant_files: dict[str, str] = field(default_factory=dict[str, str])
     """The file that defines each of those names."""
-    parts: dict[str, Instance] = field(default_factory=dict[str, "Instance"])
-    made_by: ast.Assign | None = None
+    components: dict[str, Instance] = field(default_factory=dict[str, "Instance"])
+    assignment: ast.Assign | None = None
     """The statement that instantiates the component."""
-    made_in: type | None = None
+    declaring_class: type | None = None
     """The class that contains that statement."""
 
-    def path(self, name: str) -> str:
+    def qualified_name(self, name: str) -> str:
         """Return the dotted name of the member `name`, relative to the spec."""
         return f"{self.wiring.path}.{name}" if self.wiring else name
 
-    def child(self) -> Iterator[Instance]:
+    def descendants(self) -> Iterator[Instance]:
         """Yield all nested components in pre-order."""
-        for component in self.parts.values():
+        for component in self.components.values():
             yield component
-            yield from component.child()
+            yield from component.descendants()

@@ -5,12 +5,12 @@ from __future__ import annotations
 from modelcheck.frontend.errors.typing import (
     ElementByNumber,
     LocalChangesType,
-    Mismatch,
     NeedsAnnotation,
     NotIndexable,
-    OperandTypes,
     OverlappingRecords,
     OverlappingUnion,
+    TypeMismatch,
+    UnsupportedOperandTypes,
 )
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -58,11 +58,13 @@ def collection_name(type_: Type) -> str:
     return show_type(type_).split("[")[0]
 
 
-def mismatch(expected: Type, actual: Type, span: Span) -> Mismatch:
-    return Mismatch(format_type(expected), format_type(actual), _hint(expected, actual), span=span)
+def type_mismatch_error(expected: Type, actual: Type, span: Span) -> TypeMismatch:
+    return TypeMismatch(
+        format_type(expected), format_type(actual), _mismatch_hint(expected, actual), span=span
+    )
 
 
-def not_indexable(type_: Type, text: str, span: Span) -> NotIndexable:
+def not_indexable_error(type_: Type, text: str, span: Span) -> NotIndexable:
     """Build the diagnostic for subscripting `text`, whose type has no indexes or keys."""
     match type_:
         case SetType():
@@ -85,7 +87,7 @@ def redefinition_error(name: str, before: Type, after: Type, span: Span) -> Loca
     return LocalChangesType(name, format_type(before), format_type(after), union_text, span=span)
 
 
-def needs_annotation(type_: Type, name: str, span: Span) -> NeedsAnnotation:
+def missing_annotation_error(type_: Type, name: str, span: Span) -> NeedsAnnotation:
     """Build the diagnostic for an empty collection whose element type cannot be inferred."""
     kind = collection_name(type_)
     inner = "Key, Value" if isinstance(type_, MapType) else "Type"
@@ -93,7 +95,7 @@ def needs_annotation(type_: Type, name: str, span: Span) -> NeedsAnnotation:
     return NeedsAnnotation(kind, f"{name}: {kind}[{inner}] = {empty}", span=span)
 
 
-def element_by_number(type_: SortType | EnumType, span: Span) -> ElementByNumber:
+def element_by_index_error(type_: SortType | EnumType, span: Span) -> ElementByNumber:
     """Build the diagnostic for calling or subscripting a sort or enum to get an element."""
     match type_:
         case EnumType(name=name, members=members):
@@ -109,7 +111,9 @@ def element_by_number(type_: SortType | EnumType, span: Span) -> ElementByNumber
             return ElementByNumber("the elements", name, hint, span=span)
 
 
-def operand_types(symbol: str, left: Type, right: Type, span: Span) -> OperandTypes:
+def operand_types_error(
+    symbol: str, left: Type, right: Type, span: Span
+) -> UnsupportedOperandTypes:
     """Build the diagnostic for unsupported operand types of a binary operator."""
     match [symbol, left, right]:
         case "+", SetType(), SetType():
@@ -136,10 +140,10 @@ def operand_types(symbol: str, left: Type, right: Type, span: Span) -> OperandTy
             hint = f"a {format_type(left)} is not a number: compare it with `==`"
         case _:
             hint = "give it two integers, two sets, two lists or two Counters"
-    return OperandTypes(symbol, format_type(left), format_type(right), hint, span=span)
+    return UnsupportedOperandTypes(symbol, format_type(left), format_type(right), hint, span=span)
 
 
-def _hint(expected: Type, actual: Type) -> str:
+def _mismatch_hint(expected: Type, actual: Type) -> str:
     wanted = next(
         (each for each in union_members(expected) if not isinstance(each, NoneType)), NONE
     )

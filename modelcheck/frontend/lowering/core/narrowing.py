@@ -33,41 +33,41 @@ def narrowing_maps(condition: Expr) -> tuple[TypeMap, TypeMap]:
             when_true, when_false = narrowing_maps(operand)
             return when_false, when_true
         case And(operands=operands):
-            return _and_maps([narrowing_maps(operand)[0] for operand in operands]), {}
+            return _merge_type_maps([narrowing_maps(operand)[0] for operand in operands]), {}
         case Or(operands=operands):
-            return {}, _and_maps([narrowing_maps(operand)[1] for operand in operands])
+            return {}, _merge_type_maps([narrowing_maps(operand)[1] for operand in operands])
         case IsInstance(operand=operand, options=options):
-            return _split(operand, options)
+            return _partition_union(operand, options)
         case Compare(op=Relation.EQ, left=left, right=Literal(value=None)):
-            return _split(left, (NONE,))
+            return _partition_union(left, (NONE,))
         case Compare(op=Relation.NE, left=left, right=Literal(value=None)):
-            when_none, otherwise = _split(left, (NONE,))
+            when_none, otherwise = _partition_union(left, (NONE,))
             return otherwise, when_none
         case _:
             return {}, {}
 
 
-def _and_maps(maps: list[TypeMap]) -> TypeMap:
+def _merge_type_maps(maps: list[TypeMap]) -> TypeMap:
     merged: TypeMap = {}
     for type_map in maps:
         merged.update(type_map)
     return merged
 
 
-def _split(operand: Expr, options: tuple[Type, ...]) -> tuple[TypeMap, TypeMap]:
+def _partition_union(operand: Expr, options: tuple[Type, ...]) -> tuple[TypeMap, TypeMap]:
     inner = operand
     while isinstance(inner, Narrow):
         inner = inner.operand
-    if not is_place(inner):
+    if not is_narrowable(inner):
         return {}, {}
     members = union_members(operand.type)
     return (
-        {inner: _union(tuple(each for each in members if each in options))},
-        {inner: _union(tuple(each for each in members if each not in options))},
+        {inner: _make_union(tuple(each for each in members if each in options))},
+        {inner: _make_union(tuple(each for each in members if each not in options))},
     )
 
 
-def _union(options: tuple[Type, ...]) -> Type:
+def _make_union(options: tuple[Type, ...]) -> Type:
     match options:
         case ():
             return NEVER
@@ -77,20 +77,20 @@ def _union(options: tuple[Type, ...]) -> Type:
             return UnionType(options)
 
 
-def is_place(expr: Expr) -> bool:
+def is_narrowable(expr: Expr) -> bool:
     """Return whether `expr` is a reference whose value only an assignment can change."""
     match expr:
         case FieldRead() | Local():
             return True
         case Attribute(operand=operand) | Narrow(operand=operand):
-            return is_place(operand)
+            return is_narrowable(operand)
         case Lookup(operand=operand, key=key):
-            return is_place(operand) and (is_place(key) or isinstance(key, Literal))
+            return is_narrowable(operand) and (is_narrowable(key) or isinstance(key, Literal))
         case _:
             return False
 
 
-def roots_of(place: Expr) -> frozenset[tuple[str, str]]:
+def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:
     """Return the variables that a reference depends on, as ("field" or "local", name)."""
     match place:
         case FieldRead(name=name):
@@ -98,8 +98,8 @@ def roots_of(place: Expr) -> frozenset[tuple[str, str]]:
         case Local(name=name):
             return frozenset({("local", name)})
         case Attribute(operand=operand) | Narrow(operand=operand):
-            return roots_of(operand)
+            return referenced_variables(operand)
         case Lookup(operand=operand, key=key):
-            return roots_of(operand) | roots_of(key)
+            return referenced_variables(operand) | referenced_variables(key)
         case _:
             return frozenset()

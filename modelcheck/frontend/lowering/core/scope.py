@@ -10,7 +10,7 @@ from enum import Enum
 
 from modelcheck.frontend.lowering.core.context import LoweringContext, SourceUnit
 from modelcheck.frontend.lowering.core.instances import Instance
-from modelcheck.frontend.lowering.core.narrowing import TypeMap, roots_of
+from modelcheck.frontend.lowering.core.narrowing import TypeMap, referenced_variables
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import Type
 from modelcheck.source.diagnostic import Diagnostic
@@ -35,7 +35,7 @@ class RefinementTarget:
     spec: str
     fields: Mapping[str, Type]
 
-    def local(self, field_name: str) -> str:
+    def local_name(self, field_name: str) -> str:
         """Return the local that represents an abstract field. The dot avoids name clashes."""
         return f"{self.name}.{field_name}"
 
@@ -45,36 +45,36 @@ class Scope:
     """The symbol table and flow state of the function body being lowered."""
 
     context: LoweringContext
-    part: Instance
+    instance: Instance
     """The instance that `self` refers to."""
     unit: SourceUnit
-    body: FunctionKind
+    function_kind: FunctionKind
     owner: type | None
     """The class that defines the method; `None` for a module-level function."""
     self_name: str | None
-    old: bool = False
+    reads_pre_state: bool = False
     """Whether field reads refer to the pre-state."""
-    over_steps: bool = False
+    allows_old: bool = False
     """Whether `old(self)` is allowed."""
-    result: Type | None = None
+    return_type: Type | None = None
     """The declared return type; `None` if the function returns nothing."""
     parameters: frozenset[str] = frozenset()
-    own: frozenset[str] = frozenset()
+    local_names: frozenset[str] = frozenset()
     """Names assigned anywhere in the body, which Python treats as local throughout."""
     statements: Sequence[ast.stmt] = ()
     locals: dict[str, Type] = field(default_factory=dict[str, Type])
     assigned: set[str] = field(default_factory=set[str])
     poisoned: set[str] = field(default_factory=set[str])
-    facts: TypeMap = field(default_factory=dict[Expr, Type])
-    wider: dict[str, Type] = field(default_factory=dict[str, Type])
+    narrowed: TypeMap = field(default_factory=dict[Expr, Type])
+    unnarrowed_types: dict[str, Type] = field(default_factory=dict[str, Type])
     """The unnarrowed type of each local initialised from a narrowed value. Type checkers may not
     track the narrowing and require the test again.
     """
-    calls: tuple[str, ...] = ()
+    call_stack: tuple[str, ...] = ()
     """The helpers being lowered, outermost first."""
-    given: Mapping[str, object] = field(default_factory=dict[str, object])
+    init_arguments: Mapping[str, object] = field(default_factory=dict[str, object])
     """In a component's `__init__`, the values of its parameters."""
-    mapped: RefinementTarget | None = None
+    refinement_target: RefinementTarget | None = None
     """In a refinement mapping, the abstract state that it assigns."""
 
     def span(self, node: HasLocation) -> Span:
@@ -98,7 +98,9 @@ class Scope:
 
     def is_abstract_state(self, node: ast.expr) -> bool:
         return (
-            isinstance(node, ast.Name) and self.mapped is not None and node.id == self.mapped.name
+            isinstance(node, ast.Name)
+            and self.refinement_target is not None
+            and node.id == self.refinement_target.name
         )
 
     def declare(self, name: str, type_: Type) -> None:
@@ -107,43 +109,43 @@ class Scope:
         self.assigned.add(name)
         self.poisoned.discard(name)
 
-    def invalidate(self, kind: str, name: str) -> None:
+    def invalidate_narrowing(self, kind: str, name: str) -> None:
         """Discard narrowed types that depend on the given field or local."""
         still_valid = {
             place: type_
-            for place, type_ in self.facts.items()
-            if (kind, name) not in roots_of(place)
+            for place, type_ in self.narrowed.items()
+            if (kind, name) not in referenced_variables(place)
         }
-        self.facts = still_valid
+        self.narrowed = still_valid
 
-    def forget_fields(self) -> None:
+    def invalidate_field_narrowing(self) -> None:
         """Discard narrowed types that depend on the state, which a helper may have mutated."""
-        self.facts = {
+        self.narrowed = {
             place: type_
-            for place, type_ in self.facts.items()
-            if all(kind != "field" for kind, _ in roots_of(place))
+            for place, type_ in self.narrowed.items()
+            if all(kind != "field" for kind, _ in referenced_variables(place))
         }
 
-    def instance_of(self, node: ast.expr) -> Instance | None:
+    def resolve_instance(self, node: ast.expr) -> Instance | None:
         """Return the instance that `node` refers to: `self`, or a component like `self.links`."""
         if self.is_self(node):
-            return self.part
+            return self.instance
         match node:
             case ast.Attribute(value=value, attr=name):
-                owner = self.instance_of(value)
-                return owner.parts.get(name) if owner is not None else None
+                owner = self.resolve_instance(value)
+                return owner.components.get(name) if owner is not None else None
             case _:
                 return None
 
-    def has_helpers(self, node: ast.expr) -> bool:
+    def is_helper_receiver(self, node: ast.expr) -> bool:
         """Return whether `node` is an instance or `super()`, whose methods are helpers."""
         match node:
             case ast.Call(func=ast.Name(id="super")):
                 return True
             case _:
-                return self.instance_of(node) is not None
+                return self.resolve_instance(node) is not None
 
-    def inside(
+    def callee_scope(
         self,
         instance: Instance,
         unit: SourceUnit,
@@ -161,25 +163,29 @@ class Scope:
             FunctionKind.HELPER,
             owner,
             definition.args.args[0].arg if owner is not None else None,
-            old=old,
-            over_steps=self.over_steps,
-            calls=(*self.calls, call),
+            reads_pre_state=old,
+            allows_old=self.allows_old,
+            call_stack=(*self.call_stack, call),
         )
 
     @contextmanager
-    def bound(self, names: dict[str, Type], narrowed: TypeMap | None = None) -> Generator[None]:
+    def nested_bindings(
+        self, names: dict[str, Type], narrowed: TypeMap | None = None
+    ) -> Generator[None]:
         """Temporarily bind comprehension variables or add narrowed types."""
-        outer = (self.locals, self.assigned, self.poisoned, self.facts, self.parameters)
+        outer = (self.locals, self.assigned, self.poisoned, self.narrowed, self.parameters)
         self.locals = {**self.locals, **names}
         self.assigned = self.assigned | names.keys()
         self.poisoned = self.poisoned - names.keys()
         unshadowed = {
             place: type_
-            for place, type_ in self.facts.items()
-            if not any(kind == "local" and name in names for kind, name in roots_of(place))
+            for place, type_ in self.narrowed.items()
+            if not any(
+                kind == "local" and name in names for kind, name in referenced_variables(place)
+            )
         }
-        self.facts = {**unshadowed, **(narrowed or {})}
+        self.narrowed = {**unshadowed, **(narrowed or {})}
         try:
             yield
         finally:
-            self.locals, self.assigned, self.poisoned, self.facts, self.parameters = outer
+            self.locals, self.assigned, self.poisoned, self.narrowed, self.parameters = outer

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from modelcheck.frontend.errors.typing import Mismatch
+from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.messages import format_type
 from modelcheck.ir.expr import Conditional, Constant, Expr, Slice
@@ -29,5 +29,5 @@ def reject_tuple_constant(expr: Expr) -> Expr:
     """
     if is_tuple_constant(expr):
         hint = "write `list(...)` around it"
-        raise LoweringError(Mismatch(format_type(expr.type), "a tuple", hint, span=expr.span))
+        raise LoweringError(TypeMismatch(format_type(expr.type), "a tuple", hint, span=expr.span))
     return expr

@@ -22,10 +22,10 @@ from modelcheck.frontend.errors.typing import UnsupportedParameter
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.messages import format_type, mismatch
+from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.source_lookup import (
@@ -63,7 +63,7 @@ PyDomain = Callable[..., Iterable[object]]
 _MAX_POWERSET_BASE: Final = 12
 """Maximum size of a set whose subsets are enumerated as the values of a parameter."""
 
-_WITHOUT_PARAMETERS: Final = {ClaimKind.FINAL, ClaimKind.ASSUME, ClaimKind.CONSTRAINT}
+_PARAMETERLESS_KINDS: Final = {ClaimKind.FINAL, ClaimKind.ASSUME, ClaimKind.CONSTRAINT}
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,7 @@ class LoweredAction:
     domains: dict[tuple[str, str], PyDomain]
 
 
-def scope_of(
+def create_method_scope(
     method: Method, context: LoweringContext, kind: FunctionKind, *, over_steps: bool = False
 ) -> Scope:
     """Create the scope for the body of a decorated method.
@@ -90,13 +90,13 @@ def scope_of(
         )
     return Scope(
         context,
-        method.part,
+        method.instance,
         method.unit,
         kind,
         method.owner,
         parameters.args[0].arg,
-        over_steps=over_steps,
-        calls=(method.part.path(qualified_name(method.function)),),
+        allows_old=over_steps,
+        call_stack=(method.instance.qualified_name(qualified_name(method.function)),),
     )
 
 
@@ -105,8 +105,8 @@ def lower_init(method: Method, context: LoweringContext) -> Function:
 
     Raises: `LoweringError` if it takes parameters.
     """
-    scope = scope_of(method, context, FunctionKind.INIT)
-    parameters = parameters_of(method, context, None)
+    scope = create_method_scope(method, context, FunctionKind.INIT)
+    parameters = typed_parameters(method, context, None)
     if parameters:
         problem = f"`{method.name}` is marked @init and takes parameters"
         hint = "choose inside of it: `x = oneof(...)`"
@@ -119,12 +119,12 @@ def lower_action(method: Method, mark: Mark, context: LoweringContext) -> Lowere
 
     Raises: `LoweringError` if a parameter is unbounded.
     """
-    scope = scope_of(method, context, FunctionKind.STEP)
-    parameters = parameters_of(method, context, None)
+    scope = create_method_scope(method, context, FunctionKind.STEP)
+    parameters = typed_parameters(method, context, None)
     guard_domains = _domains_from_guards(method, dict(parameters), scope)
     for name, type_ in parameters:
         if name not in guard_domains:
-            check_enumerable(name, type_, method, records=True)
+            check_enumerable(name, type_, method, allows_records=True)
     domains = {name: expr for name, (_, expr) in guard_domains.items()}
     function = functions.lower_function(method.definition, parameters, None, scope, domains)
     sorts = [name for name, type_ in parameters if isinstance(type_, SortType)]
@@ -135,10 +135,10 @@ def lower_action(method: Method, mark: Mark, context: LoweringContext) -> Lowere
         span = decorator_argument_span(decorators, by, method.unit.source) or method.span
         context.report(UnknownActor(by, method.name, span=span))
     _check_fairness(mark.fair, method, context)
-    qualified = replace(function, name=method.path)
+    qualified = replace(function, name=method.qualified_name)
     actor_parameter = None if actor else by or (sorts[0] if sorts else None)
     action = Action(qualified, mark.fair, actor_parameter, mark.fault, actor, mark.hears)
-    return LoweredAction(action, _compiled(method, guard_domains))
+    return LoweredAction(action, _compile_domains(method, guard_domains))
 
 
 def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:
@@ -171,7 +171,7 @@ def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Cl
     Raises: `LoweringError` if a parameter is not enumerable, or if the claim has the name of an
     implicit claim (MC165): results identify claims by name.
     """
-    if method.path in IMPLICIT_CLAIMS:
+    if method.qualified_name in IMPLICIT_CLAIMS:
         problem = "what results call something that every spec is asked"
         hint = "give the claim another name: `mc` tells claims by theirs"
         raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
@@ -179,29 +179,29 @@ def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Cl
     function_kind = (
         FunctionKind.STEP_CLAIM if kind is ClaimKind.STEP_INVARIANT else FunctionKind.CLAIM
     )
-    scope = scope_of(method, context, function_kind, over_steps=allows_old)
-    parameters = parameters_of(method, context, bool)
-    if parameters and kind in _WITHOUT_PARAMETERS:
+    scope = create_method_scope(method, context, function_kind, over_steps=allows_old)
+    parameters = typed_parameters(method, context, bool)
+    if parameters and kind in _PARAMETERLESS_KINDS:
         problem = f"`{method.name}` is marked @{kind.value} and takes parameters"
         hint = "quantify inside of it: `all(... for p in Process)`"
         raise LoweringError(WrongSignature(problem, hint, span=method.span))
     for name, type_ in parameters:
-        check_enumerable(name, type_, method, records=False)
+        check_enumerable(name, type_, method, allows_records=False)
     function = functions.lower_function(method.definition, parameters, BOOL, scope)
     over_steps = kind is ClaimKind.STEP_INVARIANT or is_step_dependent(function)
     lemma = method.mark is not None and method.mark.lemma
     within = method.mark is not None and method.mark.within
-    return Claim(kind, replace(function, name=method.path), over_steps, lemma, within)
+    return Claim(kind, replace(function, name=method.qualified_name), over_steps, lemma, within)
 
 
-def parameters_of(
+def typed_parameters(
     method: Method, context: LoweringContext, returns: type | None
 ) -> tuple[tuple[str, Type], ...]:
     """Return the typed parameters of a decorated method.
 
     Raises: `LoweringError` unless all are annotated and the return annotation is `returns`.
     """
-    annotations = annotations_of(method.function, context)
+    annotations = evaluated_annotations(method.function, context)
     if annotations.get("return", ...) is not returns:
         result = "None" if returns is None else returns.__name__
         problem = f"`{method.name}` must be annotated to return `{result}`"
@@ -215,7 +215,7 @@ def parameters_of(
             hint = f"write `{parameter.arg}: Type`: its values are all that the type has"
             raise LoweringError(WrongSignature(problem, hint, span=span))
         annotation_span = method.unit.span(parameter.annotation)
-        annotation, type_arguments = annotations[parameter.arg], method.part.variables
+        annotation, type_arguments = annotations[parameter.arg], method.instance.type_arguments
         type_ = analyse_annotation(
             annotation, context, annotation_span, bounded=True, variables=type_arguments
         )
@@ -223,7 +223,7 @@ def parameters_of(
     return tuple(parameters)
 
 
-def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -> None:
+def check_enumerable(name: str, type_: Type, method: Method, *, allows_records: bool) -> None:
     """Check that a parameter's values can be enumerated.
 
     `allows_records` selects the diagnostic for a record: unbounded rather than unsupported.
@@ -236,7 +236,7 @@ def check_enumerable(name: str, type_: Type, method: Method, *, records: bool) -
                 pass
             case SetType(element, frozen=True) if _is_powerset_enumerable(element):
                 pass
-            case RecordType() if records:
+            case RecordType() if allows_records:
                 raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
             case RecordType():
                 hint = (
@@ -265,7 +265,7 @@ def _domains_from_guards(
     method: Method, parameters: dict[str, Type], scope: Scope
 ) -> dict[str, tuple[ast.expr, Expr]]:
     """Infer the domains of record parameters from leading `require(m in ...)` guards."""
-    with scope.bound({}):
+    with scope.nested_bindings({}):
         domains: dict[str, tuple[ast.expr, Expr]] = {}
         names = list(parameters)
         for member, container in _membership_guards(method.definition.body, scope):
@@ -283,7 +283,7 @@ def _domains_from_guards(
             element = try_element_type(lowered.type) or NEVER
             if not set(union_members(parameters[name])) <= set(union_members(element)):
                 span = scope.span(member)
-                raise LoweringError(mismatch(element, parameters[name], span))
+                raise LoweringError(type_mismatch_error(element, parameters[name], span))
             # A choice made during the step cannot bound a parameter of the step.
             if not is_nondeterministic(lowered):
                 domains[name] = (container, lowered)
@@ -314,7 +314,7 @@ def _membership_guards(body: list[ast.stmt], scope: Scope) -> Iterator[tuple[ast
                 return
 
 
-def _compiled(
+def _compile_domains(
     method: Method, guard_domains: dict[str, tuple[ast.expr, Expr]]
 ) -> dict[tuple[str, str], PyDomain]:
     names = [each.arg for each in method.definition.args.args]
@@ -326,18 +326,18 @@ def _compiled(
             ast.Expression(ast.Lambda(arguments, deepcopy(container)))
         )
         code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
-        domains[method.path, name] = _function(code, method)
+        domains[method.qualified_name, name] = _evaluate_domain_lambda(code, method)
     return domains
 
 
-def _function(code: CodeType, method: Method) -> PyDomain:
+def _evaluate_domain_lambda(code: CodeType, method: Method) -> PyDomain:
     namespace = dict(method.unit.namespace)
     function = cast("PyDomain", eval(code, namespace))  # noqa: S307  # the user's own expression
-    wiring = method.part.wiring
-    return function if wiring is None else _of_component(wiring.path, function)
+    wiring = method.instance.wiring
+    return function if wiring is None else _lift_to_spec_instance(wiring.path, function)
 
 
-def _of_component(path: str, function: PyDomain) -> PyDomain:
+def _lift_to_spec_instance(path: str, function: PyDomain) -> PyDomain:
     """Adapt a domain function that takes a component to take the spec instance."""
     component = attrgetter(path)
 

@@ -11,8 +11,8 @@ from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.scope import FunctionKind, RefinementTarget, Scope
-from modelcheck.frontend.lowering.declarations.decorated_methods import scope_of
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
+from modelcheck.frontend.lowering.declarations.decorated_methods import create_method_scope
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Local
@@ -23,7 +23,7 @@ from modelcheck.lang.marks import Mark
 from modelcheck.source.span import Span
 
 
-def decorator_span(method: Method) -> Span:
+def refines_argument_span(method: Method) -> Span:
     """Return the span of the argument of `@refines`."""
     match method.definition.decorator_list:
         case [ast.Call(args=[argument])]:
@@ -39,7 +39,7 @@ def resolve_abstract_spec(
 
     Raises: `LoweringError` (MC270) if it is not a spec that this one can refine.
     """
-    abstract_class, span = mark.abstract, decorator_span(method)
+    abstract_class, span = mark.abstract, refines_argument_span(method)
     if (
         not isinstance(abstract_class, type)
         or not issubclass(abstract_class, Spec)
@@ -50,7 +50,7 @@ def resolve_abstract_spec(
         raise LoweringError(
             InvalidRefinementTarget(name, "not a class that derives from `Spec`", span=span)
         )
-    module = context.loaded.source_of(abstract_class.__module__)
+    module = context.loaded.local_module(abstract_class.__module__)
     if module is None:
         problem, hint = "defined outside of the spec's folder", "put its file beside this one"
         raise LoweringError(
@@ -73,22 +73,24 @@ def lower_refinement_mapping(
     """
     if any("." in each.name for each in abstract.fields):
         hint = "refine a spec whose fields are all its own"
-        span = decorator_span(method)
+        span = refines_argument_span(method)
         raise LoweringError(
             InvalidRefinementTarget(abstract_class.__name__, "made of components", hint, span=span)
         )
-    scope = scope_of(method, context, FunctionKind.CLAIM)
+    scope = create_method_scope(method, context, FunctionKind.CLAIM)
     fields = {each.name: each.type for each in abstract.fields}
-    scope.mapped = RefinementTarget(
-        _parameter(method, abstract_class, context), abstract_class.__name__, fields
+    scope.refinement_target = RefinementTarget(
+        _abstract_parameter_name(method, abstract_class, context), abstract_class.__name__, fields
     )
     function = functions.lower_function(method.definition, (), None, scope)
-    _check_all_set(method, scope.mapped, scope)
-    return Refinement(function, abstract, scope.mapped.name, mark.compares_fairness)
+    _check_all_fields_assigned(method, scope.refinement_target, scope)
+    return Refinement(function, abstract, scope.refinement_target.name, mark.compares_fairness)
 
 
-def _parameter(method: Method, abstract_class: type[Spec], context: LoweringContext) -> str:
-    annotations = annotations_of(method.function, context)
+def _abstract_parameter_name(
+    method: Method, abstract_class: type[Spec], context: LoweringContext
+) -> str:
+    annotations = evaluated_annotations(method.function, context)
     parameters = method.definition.args.args[1:]
     is_valid = len(parameters) == 1 and annotations.get(parameters[0].arg) is abstract_class
     if not is_valid or annotations.get("return", ...) is not None:
@@ -98,10 +100,10 @@ def _parameter(method: Method, abstract_class: type[Spec], context: LoweringCont
     return parameters[0].arg
 
 
-def _check_all_set(method: Method, target: RefinementTarget, scope: Scope) -> None:
-    unset = [each for each in target.fields if target.local(each) not in scope.assigned]
+def _check_all_fields_assigned(method: Method, target: RefinementTarget, scope: Scope) -> None:
+    unset = [each for each in target.fields if target.local_name(each) not in scope.assigned]
     if unset and not _has_diagnostic(method, scope.context):
-        names = ", ".join(f"`{target.local(each)}`" for each in unset)
+        names = ", ".join(f"`{target.local_name(each)}`" for each in unset)
         scope.report(AbstractFieldsUnset(method.name, names, target.spec, span=method.span))
 
 
@@ -109,11 +111,11 @@ def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
     """Return whether the mapping has a diagnostic; that statement may have set the field."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path
-    spans = [each.span for each in context.findings]
+    spans = [each.span for each in context.diagnostics]
     return any(span.path == path and first <= span.line <= last for span in spans)
 
 
-def as_claim(refinement: Refinement) -> Claim:
+def mapping_as_claim(refinement: Refinement) -> Claim:
     """Wrap the mapping as an invariant, so that the checks on claims apply to it.
 
     The body ends by reading every abstract field.

@@ -30,14 +30,14 @@ from modelcheck.ir.stmt import Function
 from modelcheck.ir.temporal import FairnessConstraint, Temporal
 from modelcheck.lang.marks import Mark, Role
 
-_KINDS: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
+_CLAIM_KIND_BY_ROLE: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
 
 
 def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext) -> Function | None:
     """Lower the spec's `@init`, reporting a diagnostic unless there is exactly one."""
     inits = members.with_role(Role.INIT)
     if not inits:
-        if not context.root.broken:
+        if not context.root.poisoned:
             context.report(NoInit(spec.name, span=spec.span))
         return None
     (first, _), *others = inits
@@ -47,7 +47,7 @@ def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext)
     try:
         return lower_init(first, context)
     except LoweringError as error:
-        context.keep(error)
+        context.report_error(error)
         return None
 
 
@@ -58,13 +58,13 @@ def lower_actions(
     actions: list[Action] = []
     domains: dict[tuple[str, str], PyDomain] = {}
     methods = members.with_role(Role.ACTION)
-    if not methods and not context.root.broken:
+    if not methods and not context.root.poisoned:
         context.report(NoActions(spec.name, span=spec.span))
     for method, mark in methods:
         try:
             lowered = lower_action(method, mark, context)
         except LoweringError as error:
-            context.keep(error)
+            context.report_error(error)
             continue
         actions.append(lowered.action)
         domains |= lowered.domains
@@ -75,13 +75,13 @@ def lower_claims(members: Members, context: LoweringContext) -> tuple[Claim, ...
     """Lower the non-temporal claims, in source order."""
     claims: list[Claim] = []
     for method in members.methods:
-        kind = _KINDS.get(method.mark.role) if method.mark else None
+        kind = _CLAIM_KIND_BY_ROLE.get(method.mark.role) if method.mark else None
         if kind is None:
             continue
         try:
             claims.append(lower_claim(method, kind, context))
         except LoweringError as error:
-            context.keep(error)
+            context.report_error(error)
     return tuple(claims)
 
 
@@ -101,7 +101,7 @@ def lower_temporal_claims(
                 case _:
                     pass
         except LoweringError as error:
-            context.keep(error)
+            context.report_error(error)
     return tuple(claims), tuple(constraints)
 
 
@@ -114,6 +114,6 @@ def check_unused_helpers(members: Members, context: LoweringContext) -> None:
                 if returns_formula(method.function, context):
                     check_formula_helper(method, context)
                 else:
-                    helper_calls.lower_uncalled(method, context)
+                    helper_calls.check_uncalled_helper(method, context)
             except LoweringError as error:
-                context.keep(error)
+                context.report_error(error)

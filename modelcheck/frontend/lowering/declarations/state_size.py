@@ -21,11 +21,16 @@ def check_state_size(fields: Sequence[Field], spec: SpecClass, context: Lowering
     total = min(sum(size for size, _ in sizes), SATURATION_LIMIT)
     if total > STATE_LIMIT_BITS:
         largest_bits, largest = max(sizes, key=lambda pair: pair[0])
-        details = (_size(total), largest.name, _size(largest_bits), _size(STATE_LIMIT_BITS))
+        details = (
+            _format_bits(total),
+            largest.name,
+            _format_bits(largest_bits),
+            _format_bits(STATE_LIMIT_BITS),
+        )
         context.report(StateTooLarge(spec.name, *details, span=largest.span))
 
 
-def _size(count: int) -> str:
+def _format_bits(count: int) -> str:
     if count >= SATURATION_LIMIT:
         return f"more than {SATURATION_LIMIT:,} bits"
     units = [("GiB", 33), ("MiB", 23), ("KiB", 13)]

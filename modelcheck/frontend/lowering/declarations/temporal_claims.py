@@ -13,14 +13,14 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.scope import FunctionKind
 from modelcheck.frontend.lowering.declarations.decorated_methods import (
     check_enumerable,
-    parameters_of,
-    scope_of,
+    create_method_scope,
+    typed_parameters,
 )
 from modelcheck.frontend.lowering.declarations.temporal_formulas import lower_formula
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     decorator_argument_span,
-    docstring_of,
+    read_docstring,
 )
 from modelcheck.ir.claims import IMPLICIT_CLAIMS
 from modelcheck.ir.stmt import Function, Parameter
@@ -30,7 +30,7 @@ from modelcheck.ir.types import BOOL, RecordType, Type
 from modelcheck.lang.formulas import Formula
 from modelcheck.lang.marks import Mark
 
-_KINDS: Final = ("weak", "strong")
+_FAIRNESS_KINDS: Final = ("weak", "strong")
 
 
 def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
@@ -38,23 +38,23 @@ def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
 
     Raises: `LoweringError` if a parameter is not enumerable or it does not return a formula.
     """
-    if method.path in IMPLICIT_CLAIMS:
+    if method.qualified_name in IMPLICIT_CLAIMS:
         problem = "what results call something that every spec is asked"
         hint = "give the claim another name: `mc` tells claims by theirs"
         raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
-    scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
-    parameters = parameters_of(method, context, Formula)
+    scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
+    parameters = typed_parameters(method, context, Formula)
     for name, type_ in parameters:
-        check_enumerable(name, type_, method, records=False)
+        check_enumerable(name, type_, method, allows_records=False)
         scope.declare(name, type_)
     conditions: list[Function] = []
     formula = lower_formula(method.definition, scope, conditions.append)
     return Temporal(
-        method.path,
+        method.qualified_name,
         tuple(Parameter(name, type_) for name, type_ in parameters),
         formula,
         tuple(conditions),
-        doc=docstring_of(method.definition),
+        doc=read_docstring(method.definition),
         span=method.span,
     )
 
@@ -78,22 +78,22 @@ def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> Fair
     Raises: `LoweringError` if a parameter is not enumerable or the fairness kind is unknown.
     """
     kind = mark.fair
-    if kind is None or kind not in _KINDS:
+    if kind is None or kind not in _FAIRNESS_KINDS:
         span = decorator_argument_span(
             method.definition.decorator_list, str(kind), method.unit.source
         )
         problem = f"`@fair` takes `{kind}`, and a run is fair to nothing in such a way"
         hint = 'write `@fair("weak")` or `@fair("strong")`'
         raise LoweringError(InvalidDecoratorArguments(problem, hint, span=span or method.span))
-    scope = scope_of(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
-    parameters = parameters_of(method, context, bool)
+    scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
+    parameters = typed_parameters(method, context, bool)
     for name, type_ in parameters:
-        _check_enumerable(name, type_, method)
+        _check_enumerable_recursively(name, type_, method)
     function = functions.lower_function(method.definition, parameters, BOOL, scope)
-    return FairnessConstraint(kind, replace(function, name=method.path))
+    return FairnessConstraint(kind, replace(function, name=method.qualified_name))
 
 
-def _check_enumerable(name: str, type_: Type, method: Method) -> None:
+def _check_enumerable_recursively(name: str, type_: Type, method: Method) -> None:
     """Check that a parameter is enumerable; a record is if all its fields are.
 
     Raises: `LoweringError` otherwise.
@@ -101,6 +101,6 @@ def _check_enumerable(name: str, type_: Type, method: Method) -> None:
     for member in union_members(type_):
         if isinstance(member, RecordType):
             for _, field_type in member.fields:
-                _check_enumerable(name, field_type, method)
+                _check_enumerable_recursively(name, field_type, method)
         else:
-            check_enumerable(name, member, method, records=False)
+            check_enumerable(name, member, method, allows_records=False)

@@ -16,15 +16,15 @@ from modelcheck.frontend.lowering.resolution.name_resolution import lookup_quali
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
 from modelcheck.lang.marks import MARK, Mark, Role
 
-_WORDS: Final = (all_of, always, any_of, eventually, implies, leads_to)
-_JOINED: Final = ((all, "all_of"), (any, "any_of"))
+_TEMPORAL_INTRINSICS: Final = (all_of, always, any_of, eventually, implies, leads_to)
+_CONNECTIVE_BY_BUILTIN: Final = ((all, "all_of"), (any, "any_of"))
 
 
 def is_formula(node: ast.expr, scope: Scope) -> bool:
     """Return whether `node` calls a temporal intrinsic or a helper that returns a formula."""
     if not isinstance(node, ast.Call):
         return False
-    if any(lookup_qualified(node.func, scope) is each for each in _WORDS):
+    if any(lookup_qualified(node.func, scope) is each for each in _TEMPORAL_INTRINSICS):
         return True
     helper = helper_calls.resolve_helper(node, scope)
     return helper is not None and returns_formula(helper.function, scope.context)
@@ -32,14 +32,14 @@ def is_formula(node: ast.expr, scope: Scope) -> bool:
 
 def is_predicate(node: ast.expr, scope: Scope) -> bool:
     """Return whether `node` is a lambda or an uncalled method."""
-    return isinstance(node, ast.Lambda) or method_of(node, scope) is not None
+    return isinstance(node, ast.Lambda) or referenced_method(node, scope) is not None
 
 
-def method_of(node: ast.expr, scope: Scope) -> Callable[..., object] | None:
+def referenced_method(node: ast.expr, scope: Scope) -> Callable[..., object] | None:
     """Return the method that an expression like `self.name` refers to, or `None`."""
     if not isinstance(node, ast.Attribute):
         return None
-    instance = scope.instance_of(node.value)
+    instance = scope.resolve_instance(node.value)
     method: object = None if instance is None else getattr(instance.cls, node.attr, None)
     return method if callable(method) else None
 
@@ -56,13 +56,13 @@ def boolean_operator_error(
             hint = f"lambda: not {_predicate_call_text(node.operand, scope)}"
         return BooleanOperatorOnFormula("not", hint, span=span)
     operator, connective = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
-    operands = ", ".join(_as_claim(each, scope) for each in node.values)
+    operands = ", ".join(_formula_operand_text(each, scope) for each in node.values)
     return BooleanOperatorOnFormula(operator, f"{connective}({operands})", span=span)
 
 
 def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
     """Return why an uncalled method cannot be a state predicate, or `None` if it can."""
-    method = method_of(node, scope)
+    method = referenced_method(node, scope)
     if method is None:
         return None
     text = ast.unparse(node)
@@ -92,7 +92,7 @@ def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
         case ast.Call(
             func=function, args=[ast.GeneratorExp(elt=element) | ast.ListComp(elt=element)]
         ):
-            for builtin, connective in _JOINED:
+            for builtin, connective in _CONNECTIVE_BY_BUILTIN:
                 if lookup_qualified(function, scope) is builtin and is_formula(element, scope):
                     problem = "joins conditions, and these are formulas"
                     hint = f"write `{connective}(*{ast.unparse(node.args[0])})`"
@@ -101,13 +101,13 @@ def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
             pass
     dispatch.lower_expr(node, scope)
     hint = f"write `lambda: {text}`"
-    if isinstance(node, ast.Call) and not node.args and method_of(node.func, scope):
+    if isinstance(node, ast.Call) and not node.args and referenced_method(node.func, scope):
         hint = f"leave out the call, as `{ast.unparse(node.func)}`, or write `lambda: {text}`"
     problem = "is evaluated at once, before there is a moment"
     return NotAFormula(text, problem, hint, span=span)
 
 
-def _as_claim(node: ast.expr, scope: Scope) -> str:
+def _formula_operand_text(node: ast.expr, scope: Scope) -> str:
     text = ast.unparse(node)
     is_valid_operand = is_formula(node, scope) or is_predicate(node, scope)
     return text if is_valid_operand else f"lambda: {text}"
@@ -117,4 +117,4 @@ def _predicate_call_text(node: ast.expr, scope: Scope) -> str:
     """Return source text that evaluates the predicate `node`."""
     if isinstance(node, ast.Lambda):
         return f"({ast.unparse(node.body)})"
-    return f"{ast.unparse(node)}()" if method_of(node, scope) else ast.unparse(node)
+    return f"{ast.unparse(node)}()" if referenced_method(node, scope) else ast.unparse(node)

@@ -27,8 +27,8 @@ from modelcheck.frontend.lowering.declarations.temporal_diagnostics import (
     formula_expected_error,
     is_formula,
     is_predicate,
-    method_of,
     predicate_expected_error,
+    referenced_method,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_generators
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import returns_formula
@@ -60,15 +60,15 @@ _CONNECTIVES: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))
 
 
 @dataclass(frozen=True)
-class _Body:
+class _FormulaContext:
     """The scope of a formula and the variables of the enclosing comprehensions.
 
     `on_function` receives each embedded expression, wrapped as a function.
     """
 
     scope: Scope
-    keep: Callable[[Function], None]
-    rounds: frozenset[str] = frozenset()
+    on_function: Callable[[Function], None]
+    loop_variables: frozenset[str] = frozenset()
 
 
 def lower_formula(
@@ -79,38 +79,40 @@ def lower_formula(
     `on_function` receives each embedded expression, wrapped as a function.
     Raises: `LoweringError` at the first construct that is not allowed in a formula.
     """
-    return _returned(definition.body, _Body(scope, on_function), definition)
+    return _lower_formula_block(definition.body, _FormulaContext(scope, on_function), definition)
 
 
-def _returned(statements: list[ast.stmt], body: _Body, definition: ast.FunctionDef) -> Formula:
+def _lower_formula_block(
+    statements: list[ast.stmt], body: _FormulaContext, definition: ast.FunctionDef
+) -> Formula:
     scope = body.scope
     for index, statement in enumerate(statements):
         match statement:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
                 continue
             case ast.Return(value=value) if value is not None:
-                _check_returned(value, scope)
-                return _formula(value, body)
+                _reject_bare_predicate(value, scope)
+                return _lower_formula_expr(value, body)
             case ast.If(test=test, body=then, orelse=otherwise):
                 condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
                 rest = statements[index + 1 :]
-                return _either(
+                return _if_then_else_formula(
                     condition,
-                    _returned([*then, *rest], body, definition),
-                    _returned([*otherwise, *rest], body, definition),
+                    _lower_formula_block([*then, *rest], body, definition),
+                    _lower_formula_block([*otherwise, *rest], body, definition),
                 )
             case _:
-                raise _beside_formula(statement, scope)
+                raise _statement_in_formula_error(statement, scope)
     problem, hint = "returns no formula on some way", "end every way with `return`"
     span = scope.unit.source.name_span(definition)
     raise LoweringError(NotAFormula(definition.name, problem, hint, span=span))
 
 
-def _check_returned(node: ast.expr, scope: Scope) -> None:
+def _reject_bare_predicate(node: ast.expr, scope: Scope) -> None:
     """Reject a bare predicate as the result: no operator says when it must hold."""
     if isinstance(node, ast.IfExp):
-        _check_returned(node.body, scope)
-        _check_returned(node.orelse, scope)
+        _reject_bare_predicate(node.body, scope)
+        _reject_bare_predicate(node.orelse, scope)
     elif is_predicate(node, scope):
         problem = "is a condition, and nothing says at which moments it is true"
         text = ast.unparse(node)
@@ -118,7 +120,7 @@ def _check_returned(node: ast.expr, scope: Scope) -> None:
         raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
 
 
-def _beside_formula(statement: ast.stmt, scope: Scope) -> LoweringError:
+def _statement_in_formula_error(statement: ast.stmt, scope: Scope) -> LoweringError:
     """Build the error for a statement that is not allowed in a formula's body."""
     text = ast.unparse(statement).split("\n")[0]
     match statement:
@@ -135,7 +137,7 @@ def _beside_formula(statement: ast.stmt, scope: Scope) -> LoweringError:
     return LoweringError(NotAFormula(text, problem, hint, span=scope.span(statement)))
 
 
-def _either(condition: Expr, then: Formula, otherwise: Formula) -> Formula:
+def _if_then_else_formula(condition: Expr, then: Formula, otherwise: Formula) -> Formula:
     negated = Not(condition, span=condition.span)
     implications = (
         Implies(StatePredicate(condition), then),
@@ -144,7 +146,7 @@ def _either(condition: Expr, then: Formula, otherwise: Formula) -> Formula:
     return Junction(Quantifier.ALL, implications)
 
 
-def _formula(node: ast.expr, body: _Body) -> Formula:
+def _lower_formula_expr(node: ast.expr, body: _FormulaContext) -> Formula:
     scope = body.scope
     match node:
         case ast.Lambda(args=arguments, body=condition):
@@ -155,53 +157,55 @@ def _formula(node: ast.expr, body: _Body) -> Formula:
             return _atomic_proposition(dispatch.lower_condition(condition, scope), body)
         case ast.IfExp(test=test, body=then, orelse=otherwise):
             condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
-            return _either(condition, _formula(then, body), _formula(otherwise, body))
-        case ast.Attribute() if method_of(node, scope) is not None:
+            return _if_then_else_formula(
+                condition, _lower_formula_expr(then, body), _lower_formula_expr(otherwise, body)
+            )
+        case ast.Attribute() if referenced_method(node, scope) is not None:
             wrong_method = predicate_expected_error(node, scope)
             if wrong_method is not None:
                 raise LoweringError(wrong_method)
             call = ast.copy_location(ast.Call(node, [], []), node)
             return _atomic_proposition(dispatch.lower_condition(call, scope), body)
         case ast.Call():
-            return _call(node, body)
+            return _lower_formula_call(node, body)
         case ast.BoolOp() | ast.UnaryOp(op=ast.Not()):
             raise LoweringError(boolean_operator_error(node, scope))
         case _:
             raise LoweringError(formula_expected_error(node, scope))
 
 
-def _call(node: ast.Call, body: _Body) -> Formula:
+def _lower_formula_call(node: ast.Call, body: _FormulaContext) -> Formula:
     scope = body.scope
     callee = lookup_qualified(node.func, scope)
     for intrinsic, quantifier in _TEMPORAL_OPERATORS:
         if callee is intrinsic:
-            (operand,) = _claims(node, body, 1)
+            (operand,) = _lower_formula_operands(node, body, 1)
             return TemporalOp(quantifier, operand)
     for intrinsic, quantifier in _CONNECTIVES:
         if callee is intrinsic:
-            return _joined(node, quantifier, body)
+            return _lower_junction(node, quantifier, body)
     if callee is implies:
-        antecedent, consequent = _claims(node, body, 2)
+        antecedent, consequent = _lower_formula_operands(node, body, 2)
         return Implies(antecedent, consequent)
     if callee is leads_to:
-        antecedent, consequent = _claims(node, body, 2)
+        antecedent, consequent = _lower_formula_operands(node, body, 2)
         return TemporalOp(
             Quantifier.ALL, Implies(antecedent, TemporalOp(Quantifier.ANY, consequent))
         )
     helper = helper_calls.resolve_helper(node, scope)
     if helper is None or not returns_formula(helper.function, scope.context):
         raise LoweringError(formula_expected_error(node, scope))
-    return _applied(helper, node, body)
+    return _lower_formula_helper_call(helper, node, body)
 
 
-def _claims(node: ast.Call, body: _Body, count: int) -> list[Formula]:
+def _lower_formula_operands(node: ast.Call, body: _FormulaContext, count: int) -> list[Formula]:
     usage = f"{ast.unparse(node.func)}({', '.join(['claim', 'claim'][:count])})"
     if node.keywords or len(node.args) != count:
         raise signature_error(node, body.scope, usage)
-    return [_formula(each, body) for each in node.args]
+    return [_lower_formula_expr(each, body) for each in node.args]
 
 
-def _joined(node: ast.Call, quantifier: Quantifier, body: _Body) -> Formula:
+def _lower_junction(node: ast.Call, quantifier: Quantifier, body: _FormulaContext) -> Formula:
     """Lower `all_of` or `any_of`, over formulas or a starred comprehension."""
     if node.keywords:
         raise signature_error(node, body.scope, f"{ast.unparse(node.func)}(claim, claim, ...)")
@@ -209,25 +213,25 @@ def _joined(node: ast.Call, quantifier: Quantifier, body: _Body) -> Formula:
     for argument in node.args:
         match argument:
             case ast.Starred(value=ast.GeneratorExp() | ast.ListComp() as comprehension):
-                operands.append(_each(comprehension, quantifier, body))
+                operands.append(_lower_quantified_formula(comprehension, quantifier, body))
             case ast.Starred(value=ast.List(elts=items) | ast.Tuple(elts=items)):
-                operands += [_formula(item, body) for item in items]
+                operands += [_lower_formula_expr(item, body) for item in items]
             case ast.Starred():
                 raise LoweringError(StarredArgument(span=body.scope.span(argument)))
             case _:
-                operands.append(_formula(argument, body))
+                operands.append(_lower_formula_expr(argument, body))
     return operands[0] if len(operands) == 1 else Junction(quantifier, tuple(operands))
 
 
-def _each(
-    comprehension: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body: _Body
+def _lower_quantified_formula(
+    comprehension: ast.GeneratorExp | ast.ListComp, quantifier: Quantifier, body: _FormulaContext
 ) -> Formula:
     scope = body.scope
     stored = (each for node in comprehension.generators for each in ast.walk(node.target))
     names = {each.id for each in stored if isinstance(each, ast.Name)}
-    inner = _Body(scope, body.keep, body.rounds | names)
+    inner = _FormulaContext(scope, body.on_function, body.loop_variables | names)
     generators, operand = lower_generators(
-        comprehension.generators, scope, lambda: _formula(comprehension.elt, inner)
+        comprehension.generators, scope, lambda: _lower_formula_expr(comprehension.elt, inner)
     )
     for each, node in zip(generators, comprehension.generators, strict=True):
         _check_rigid(each.iterable, node.iter, scope, f"{ast.unparse(node.target)} in {{}}")
@@ -240,38 +244,40 @@ def _each(
     return QuantifiedFormula(quantifier, generators, operand)
 
 
-def _applied(helper: helper_calls.Helper, node: ast.Call, body: _Body) -> Formula:
+def _lower_formula_helper_call(
+    helper: helper_calls.Helper, node: ast.Call, body: _FormulaContext
+) -> Formula:
     scope = body.scope
     frame = helper_calls.enter_call(helper, node, scope)
     for argument, argument_node in zip(frame.arguments, node.args, strict=False):
         _rigid_expression(argument, argument_node, body)
-    operand = lower_formula(frame.definition, frame.scope, body.keep)
+    operand = lower_formula(frame.definition, frame.scope, body.on_function)
     parameters = tuple(Parameter(name, type_) for name, type_ in frame.parameters)
     return FormulaCall(frame.definition.name, parameters, frame.arguments, operand)
 
 
-def _atomic_proposition(condition: Expr, body: _Body) -> StatePredicate:
+def _atomic_proposition(condition: Expr, body: _FormulaContext) -> StatePredicate:
     """Wrap a condition as a state predicate.
 
     Raises: `LoweringError` if it reads a comprehension variable, which Python binds late.
     """
     for each in free_variables(condition):
-        if each.name in body.rounds:
+        if each.name in body.loop_variables:
             raise LoweringError(LateBoundLoopVariable(each.name, span=each.span))
     _record_function(condition, body)
     return StatePredicate(condition)
 
 
-def _record_function(expr: Expr, body: _Body) -> None:
+def _record_function(expr: Expr, body: _FormulaContext) -> None:
     """Pass `expr` to `on_function`, as a function of the enclosing locals."""
     scope = body.scope
     parameters = tuple(Parameter(name, type_) for name, type_ in scope.locals.items())
-    name = f"a part of {scope.calls[0].rpartition('.')[2]}"
+    name = f"a part of {scope.call_stack[0].rpartition('.')[2]}"
     returned = Return(expr, span=expr.span)
-    body.keep(Function(name, parameters, (returned,), expr.type, span=expr.span))
+    body.on_function(Function(name, parameters, (returned,), expr.type, span=expr.span))
 
 
-def _rigid_expression(expr: Expr, node: ast.expr, body: _Body) -> Expr:
+def _rigid_expression(expr: Expr, node: ast.expr, body: _FormulaContext) -> Expr:
     """Record and return an expression that is evaluated once, without a state.
 
     Raises: `LoweringError` if it reads the state.

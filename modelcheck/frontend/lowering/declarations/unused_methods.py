@@ -16,7 +16,7 @@ from modelcheck.source.span import SourceFile
 
 _CACHE_SIZE: Final = 512
 """Number of statements whose calls are cached; the specs of a file share them."""
-_ACTION_INTRINSICS: Final = "`@action`"
+_ACTION_DECORATOR: Final = "`@action`"
 
 
 def find_unused_methods(members: Members, context: LoweringContext) -> list[UncalledMethod]:
@@ -33,8 +33,8 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
         for method in members.methods
         if method.owner is context.spec_class
         and method.mark is None
-        and (has_init_and_action or _suggested_decorators(method) != _ACTION_INTRINSICS)
-        and not _has_finding(method, context)
+        and (has_init_and_action or _suggested_decorators(method) != _ACTION_DECORATOR)
+        and not _has_diagnostic(method, context)
     ]
     if not undecorated:
         return []
@@ -45,14 +45,16 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
     called = {
         name
         for source, tree in files
-        for statement in _statements(tree)
+        for statement in _module_and_class_statements(tree)
         if _mentions_any(statement, source, names)
-        for name in _called(statement)
+        for name in _referenced_method_names(statement)
     }
-    return [_uncalled(method) for method in undecorated if method.name not in called]
+    return [
+        _uncalled_method_diagnostic(method) for method in undecorated if method.name not in called
+    ]
 
 
-def _uncalled(method: Method) -> UncalledMethod:
+def _uncalled_method_diagnostic(method: Method) -> UncalledMethod:
     return UncalledMethod(method.name, _suggested_decorators(method), span=method.span)
 
 
@@ -64,18 +66,18 @@ def _suggested_decorators(method: Method) -> str:
         case ast.Name(id="Formula"):
             return "`@temporal`"
         case _:
-            return _ACTION_INTRINSICS
+            return _ACTION_DECORATOR
 
 
-def _has_finding(method: Method, context: LoweringContext) -> bool:
+def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
     """Return whether the method already has a diagnostic, which takes priority."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path
-    spans = [each.span for each in context.findings]
+    spans = [each.span for each in context.diagnostics]
     return any(span.path == path and first <= span.line <= last for span in spans)
 
 
-def _statements(tree: ast.Module) -> Iterator[ast.stmt]:
+def _module_and_class_statements(tree: ast.Module) -> Iterator[ast.stmt]:
     """Yield a module's statements, replacing each class by its body."""
     for node in tree.body:
         yield from node.body if isinstance(node, ast.ClassDef) else (node,)
@@ -88,7 +90,7 @@ def _mentions_any(statement: ast.stmt, source: SourceFile, names: list[str]) -> 
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
-def _called(tree: ast.stmt) -> frozenset[str]:
+def _referenced_method_names(tree: ast.stmt) -> frozenset[str]:
     """Return the names in `self.name` (any first parameter), `super().name` and `old(...).name`."""
     names: set[str] = set()
     nodes = walk(tree)

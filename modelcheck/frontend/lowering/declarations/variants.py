@@ -16,7 +16,7 @@ def check_variant(spec: SpecClass, members: Members, context: LoweringContext) -
     """Report each name in `breaks` that is not a claim of the variant."""
     if spec.variant is None:
         return
-    claim_names = [each.path for each, _ in members.with_role(Role.INVARIANT)]
+    claim_names = [each.qualified_name for each, _ in members.with_role(Role.INVARIANT)]
     claim_names += [each.name for each, _ in members.with_role(Role.STEP_INVARIANT)]
     claim_names += [each.name for each, _ in members.with_role(Role.TEMPORAL)]
     claim_names += [each.name for each, _ in members.with_role(Role.REFINES)]

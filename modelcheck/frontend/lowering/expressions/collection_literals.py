@@ -46,26 +46,26 @@ def lower_collection_literal(
     span = scope.span(node)
     match node:
         case ast.Set(elts=elements):
-            hint = expected_set(expected)
-            items = _elements(elements, scope, hint.element if hint else None)
+            hint = expected_set_type(expected)
+            items = _lower_elements(elements, scope, hint.element if hint else None)
             type_ = SetType(infer_element_type(items, hint.element if hint else None))
             check_hashable(type_.element, "a member of a set", items[0])
             return SetLiteral(items, type_, span=span)
         case ast.List(elts=elements):
-            list_hint = expected_list(expected)
-            items = _elements(elements, scope, list_hint.element if list_hint else None)
+            list_hint = expected_list_type(expected)
+            items = _lower_elements(elements, scope, list_hint.element if list_hint else None)
             return ListLiteral(
                 items,
                 ListType(infer_element_type(items, list_hint.element if list_hint else None)),
                 span=span,
             )
         case ast.Dict(keys=keys, values=values):
-            return _map(node, keys, values, scope, expected_map(expected))
+            return _lower_dict(node, keys, values, scope, expected_map_type(expected))
         case ast.Tuple(elts=elements):
-            return _tuple(elements, scope, expected, span)
+            return _lower_tuple(elements, scope, expected, span)
 
 
-def _tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Span) -> Expr:
+def _lower_tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Span) -> Expr:
     """Lower a tuple literal to an anonymous record."""
     if not nodes:
         raise LoweringError(UnsupportedType("()", "write an empty list", span=span))
@@ -87,7 +87,7 @@ def _tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Spa
     return MakeRecord(items, tuple_type(tuple(types)), span=span)
 
 
-def _map(
+def _lower_dict(
     node: ast.Dict,
     keys: list[ast.expr | None],
     values: list[ast.expr],
@@ -115,7 +115,7 @@ def _map(
     return MapLiteral(tuple(items), MapType(key_type, value_type), span=scope.span(node))
 
 
-def _elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[Expr, ...]:
+def _lower_elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[Expr, ...]:
     return tuple(reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each in nodes)
 
 
@@ -134,11 +134,11 @@ def check_hashable(type_: Type, role: str, expr: Expr) -> None:
     """
     mutable = next((each for each in union_members(type_) if is_mutable(each)), None)
     if mutable is not None:
-        hint = _FROZEN[collection_name(mutable)]
+        hint = _HASHABLE_HINTS[collection_name(mutable)]
         raise LoweringError(NestedMutableType(format_type(type_), role, hint, span=expr.span))
 
 
-_FROZEN: Final = {
+_HASHABLE_HINTS: Final = {
     "set": "`frozenset(...)` around it",
     "dict": "`Map(...)` around it",
     "list": "a `NamedTuple` with a field per position",
@@ -147,15 +147,15 @@ _FROZEN: Final = {
 """Hashable replacements for mutable collections."""
 
 
-def expected_set(expected: Type | None) -> SetType | None:
+def expected_set_type(expected: Type | None) -> SetType | None:
     return next((each for each in _union_members(expected) if isinstance(each, SetType)), None)
 
 
-def expected_list(expected: Type | None) -> ListType | None:
+def expected_list_type(expected: Type | None) -> ListType | None:
     return next((each for each in _union_members(expected) if isinstance(each, ListType)), None)
 
 
-def expected_map(expected: Type | None) -> MapType | None:
+def expected_map_type(expected: Type | None) -> MapType | None:
     return next((each for each in _union_members(expected) if isinstance(each, MapType)), None)
 
 

@@ -23,12 +23,12 @@ from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
-    expected_list,
-    expected_map,
-    expected_set,
+    expected_list_type,
+    expected_map_type,
+    expected_set_type,
     infer_element_type,
 )
-from modelcheck.frontend.lowering.expressions.lvalues import fresh
+from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.ir.expr import (
     Attribute,
     Expr,
@@ -66,21 +66,21 @@ def lower_comprehension(
     span = scope.span(node)
     match node:
         case ast.SetComp(elt=element):
-            hint = expected_set(expected)
+            hint = expected_set_type(expected)
             generators, lowered = lower_generators(
                 node.generators,
                 scope,
-                lambda: _item(element, scope, hint.element if hint else None),
+                lambda: _lower_element(element, scope, hint.element if hint else None),
             )
             type_ = SetType(infer_element_type((lowered,), hint.element if hint else None))
             check_hashable(type_.element, "a member of a set", lowered)
             return SetComprehension(lowered, generators, type_, span=span)
         case ast.ListComp(elt=element):
-            list_hint = expected_list(expected)
+            list_hint = expected_list_type(expected)
             generators, lowered = lower_generators(
                 node.generators,
                 scope,
-                lambda: _item(element, scope, list_hint.element if list_hint else None),
+                lambda: _lower_element(element, scope, list_hint.element if list_hint else None),
             )
             list_type = ListType(
                 infer_element_type((lowered,), list_hint.element if list_hint else None)
@@ -90,28 +90,28 @@ def lower_comprehension(
             generators, lowered = lower_generators(
                 node.generators,
                 scope,
-                lambda: _item(element, scope, _inner(expected)),
+                lambda: _lower_element(element, scope, _expected_element_type(expected)),
             )
             in_order = all(has_iteration_order(each.iterable.type) for each in generators)
             iterable_type = IterableType(lowered.type, ordered=in_order)
             return ListComprehension(lowered, generators, iterable_type, span=span)
         case ast.DictComp():
-            return _map(node, scope, expected_map(expected))
+            return _lower_dict_comprehension(node, scope, expected_map_type(expected))
 
 
-def _item(node: ast.expr, scope: Scope, hint: Type | None) -> Expr:
+def _lower_element(node: ast.expr, scope: Scope, hint: Type | None) -> Expr:
     return reject_tuple_constant(dispatch.lower_expr(node, scope, hint))
 
 
-def _inner(expected: Type | None) -> Type | None:
+def _expected_element_type(expected: Type | None) -> Type | None:
     return expected.element if isinstance(expected, IterableType) else None
 
 
-def _map(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
+def _lower_dict_comprehension(node: ast.DictComp, scope: Scope, hint: MapType | None) -> Expr:
     def item() -> tuple[Expr, Expr]:
         return (
             dispatch.lower_expr(node.key, scope, hint.key if hint else None),
-            _item(node.value, scope, hint.value if hint else None),
+            _lower_element(node.value, scope, hint.value if hint else None),
         )
 
     generators, (key, value) = lower_generators(node.generators, scope, item)
@@ -130,7 +130,7 @@ def lower_generators(
 
     Raises: `LoweringError` if an iterable is not iterable.
     """
-    with scope.bound({}):
+    with scope.nested_bindings({}):
         generators: list[Generator] = []
         for index, node in enumerate(nodes):
             if node.is_async:
@@ -139,8 +139,8 @@ def lower_generators(
             if index == 0:
                 _shadow_targets(nodes, scope)
             names, nested = loop_targets(node.target, iterable, scope)
-            _bind(names, scope)
-            generators.append(_generator(node.target, names, iterable, scope))
+            _bind_targets(names, scope)
+            generators.append(_make_generator(node.target, names, iterable, scope))
             for subtarget, name in nested:
                 value = Local(name, names[name], span=scope.span(subtarget))
                 generators += _nested_target_bindings(subtarget, value, scope)
@@ -148,12 +148,14 @@ def lower_generators(
             for test in node.ifs:
                 condition = dispatch.lower_condition(test, scope)
                 conditions.append(condition)
-                scope.facts = {**scope.facts, **narrowing_maps(condition)[0]}
+                scope.narrowed = {**scope.narrowed, **narrowing_maps(condition)[0]}
             generators[-1] = replace(generators[-1], conditions=tuple(conditions))
         return tuple(generators), lower_body()
 
 
-def _generator(target: ast.expr, names: dict[str, Type], iterable: Expr, scope: Scope) -> Generator:
+def _make_generator(
+    target: ast.expr, names: dict[str, Type], iterable: Expr, scope: Scope
+) -> Generator:
     unpack = isinstance(target, ast.Tuple | ast.List)
     return Generator(tuple(names), unpack, iterable, (), span=scope.span(target))
 
@@ -162,8 +164,8 @@ def _nested_target_bindings(target: ast.expr, value: Expr, scope: Scope) -> Iter
     """Yield generators that unpack a nested target by iterating over `[value]`."""
     singleton = ListLiteral((value,), ListType(value.type), span=value.span)
     names, nested = loop_targets(target, singleton, scope)
-    _bind(names, scope)
-    yield _generator(target, names, singleton, scope)
+    _bind_targets(names, scope)
+    yield _make_generator(target, names, singleton, scope)
     for subtarget, name in nested:
         yield from _nested_target_bindings(
             subtarget, Local(name, names[name], span=scope.span(subtarget)), scope
@@ -178,13 +180,13 @@ def _shadow_targets(nodes: list[ast.comprehension], scope: Scope) -> None:
     scope.assigned = scope.assigned - names.keys()
 
 
-def _bind(names: dict[str, Type], scope: Scope) -> None:
+def _bind_targets(names: dict[str, Type], scope: Scope) -> None:
     """Bind names until the enclosing `scope.nested_bindings` block ends."""
     scope.locals = {**scope.locals, **names}
     scope.assigned = scope.assigned | names.keys()
     scope.poisoned = scope.poisoned - names.keys()
     for name in names:
-        scope.invalidate("local", name)
+        scope.invalidate_narrowing("local", name)
 
 
 def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
@@ -192,7 +194,7 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
 
     Raises: `LoweringError` (MC213) if the value is not iterable.
     """
-    iterable = dispatch.lower_expr(as_list(node), scope)
+    iterable = dispatch.lower_expr(tuple_literal_as_list(node), scope)
     iterable = tuple_as_iterable(iterable)
     if isinstance(iterable.type, UnionType):
         raise LoweringError(NotNarrowed(format_type(iterable.type), "elements", span=iterable.span))
@@ -215,7 +217,7 @@ def tuple_as_iterable(operand: Expr) -> Expr:
     return ListLiteral(items, ListType(infer_element_type(items, None)), span=operand.span)
 
 
-def as_list(node: ast.expr) -> ast.expr:
+def tuple_literal_as_list(node: ast.expr) -> ast.expr:
     """Rewrite a tuple literal that is only iterated, as in `x in (a, b)`, to a list literal."""
     if isinstance(node, ast.Tuple):
         return ast.copy_location(ast.List(node.elts, ast.Load()), node)
@@ -251,14 +253,14 @@ def loop_targets(
                 raise LoweringError(
                     UnpackMismatch(str(len(elements)), description, span=scope.span(target))
                 )
-            return _names_of(elements, types, scope)
+            return _name_unpacked_items(elements, types, scope)
         case _:
             raise LoweringError(
                 InvalidAssignmentTarget("a loop's variable", span=scope.span(target))
             )
 
 
-def _names_of(
+def _name_unpacked_items(
     elements: list[ast.expr], types: tuple[Type, ...], scope: Scope
 ) -> tuple[dict[str, Type], list[tuple[ast.expr, str]]]:
     written = [element.id if isinstance(element, ast.Name) else "" for element in elements]
@@ -267,7 +269,7 @@ def _names_of(
     for index, (element, type_) in enumerate(zip(elements, types, strict=True)):
         name = written[index]
         if not name or name in written[index + 1 :]:
-            name = fresh("part", scope)
+            name = fresh_local_name("part", scope)
             scope.declare(name, type_)
         if not isinstance(element, ast.Name):
             nested.append((element, name))

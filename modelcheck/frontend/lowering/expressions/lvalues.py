@@ -13,15 +13,15 @@ from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, ParameterReassigned
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_of
-from modelcheck.frontend.lowering.core.messages import not_indexable
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
+from modelcheck.frontend.lowering.core.messages import not_indexable_error
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.member_access import field_type
-from modelcheck.frontend.lowering.expressions.record_updates import record_update_advice
+from modelcheck.frontend.lowering.expressions.record_updates import record_update_hint
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     lookup_qualified,
-    suggestion,
+    spelling_hint,
     undefined_local_error,
 )
 from modelcheck.ir.expr import CountOf, Expr, FieldRead, Index, Local, Lookup
@@ -36,7 +36,9 @@ from modelcheck.ir.stmt import (
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import INT, BagType, ListType, MapType, RecordType, Type, UnionType
 
-_GIVEN: Final = "components, and what they are given, are set where they are made, and stay"
+_COMPONENT_ASSIGNMENT_HINT: Final = (
+    "components, and what they are given, are set where they are made, and stay"
+)
 
 
 def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Place:
@@ -54,19 +56,23 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
             return LocalPlace(name, scope.locals[name], span=span)
         case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_abstract_state(value):
             raise LoweringError(AbstractStateRead(name, span=span))
-        case ast.Attribute(value=value, attr=name) if scope.is_self(value) and not scope.old:
-            if name in scope.part.given or name in scope.part.parts:
+        case ast.Attribute(value=value, attr=name) if (
+            scope.is_self(value) and not scope.reads_pre_state
+        ):
+            if name in scope.instance.arguments or name in scope.instance.components:
                 raise LoweringError(
-                    EncapsulationViolation(ast.unparse(node), verb, _GIVEN, span=span)
+                    EncapsulationViolation(
+                        ast.unparse(node), verb, _COMPONENT_ASSIGNMENT_HINT, span=span
+                    )
                 )
-            path = scope.part.path(name)
-            return FieldPlace(path, field_type(node, scope.part, scope), span=span)
+            path = scope.instance.qualified_name(name)
+            return FieldPlace(path, field_type(node, scope.instance, scope), span=span)
         case ast.Subscript(value=value, slice=key) if not isinstance(key, ast.Slice):
             base = lower_place(value, scope, verb)
-            key_type, item = _keyed(base, scope, value)
+            key_type, item = _key_and_item_types(base, scope, value)
             return KeyPlace(base, dispatch.lower_as(key, scope, key_type), item, span=span)
         case _:
-            raise _no_place(node, scope, verb)
+            raise _invalid_target_error(node, scope, verb)
 
 
 def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
@@ -74,22 +80,22 @@ def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
 
     Raises: `LoweringError` if the abstract spec has no such field.
     """
-    if scope.mapped is None or not (
+    if scope.refinement_target is None or not (
         isinstance(node, ast.Attribute) and scope.is_abstract_state(node.value)
     ):
         return None
-    fields = scope.mapped.fields
+    fields = scope.refinement_target.fields
     if node.attr not in fields:
-        hint = suggestion(node.attr, [*fields])
+        hint = spelling_hint(node.attr, [*fields])
         if not hint.startswith("did you"):
             hint = f"its fields are {', '.join(fields)}"
         span = scope.attribute_span(node)
-        raise LoweringError(UnknownField(node.attr, scope.mapped.spec, hint, span=span))
-    name = scope.mapped.local(node.attr)
+        raise LoweringError(UnknownField(node.attr, scope.refinement_target.spec, hint, span=span))
+    name = scope.refinement_target.local_name(node.attr)
     return LocalPlace(name, fields[node.attr], span=scope.span(node))
 
 
-def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
+def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
     """Build the error for an invalid assignment target, with a hint where one applies."""
     if (violation := encapsulation_error(node, scope, verb)) is not None:
         return LoweringError(violation)
@@ -101,11 +107,11 @@ def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
             except LoweringError as error:
                 return (
                     error
-                    if _is_unknown(error)
+                    if _is_unresolved_name_error(error)
                     else LoweringError(InvalidAssignmentTarget(verb, span=span))
                 )
             if isinstance(owner.type, RecordType):
-                hint = f"records are values: {record_update_advice(node, scope)}"
+                hint = f"records are values: {record_update_hint(node, scope)}"
                 return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
         case ast.Name():
             try:
@@ -113,7 +119,7 @@ def _no_place(node: ast.expr, scope: Scope, verb: str) -> LoweringError:
             except LoweringError as error:
                 return (
                     error
-                    if _is_unknown(error)
+                    if _is_unresolved_name_error(error)
                     else LoweringError(InvalidAssignmentTarget(verb, span=span))
                 )
         case ast.Subscript(value=value):
@@ -129,19 +135,19 @@ def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> Encapsulatio
     """Return a diagnostic if `node` refers to the state of a component other than `self`."""
     while isinstance(node, ast.Subscript):
         node = node.value
-    instance = scope.instance_of(node.value) if isinstance(node, ast.Attribute) else None
-    if instance is None or instance is scope.part or not isinstance(node, ast.Attribute):
+    instance = scope.resolve_instance(node.value) if isinstance(node, ast.Attribute) else None
+    if instance is None or instance is scope.instance or not isinstance(node, ast.Attribute):
         return None
     hint = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
     return EncapsulationViolation(ast.unparse(node), verb, hint, span=scope.span(node))
 
 
-def _is_unknown(error: LoweringError) -> bool:
+def _is_unresolved_name_error(error: LoweringError) -> bool:
     """Return whether `error` is about an unknown name or field, or was already reported."""
     return error.diagnostic is None or isinstance(error.diagnostic, UnknownName | UnknownField)
 
 
-def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
+def _key_and_item_types(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
     match place_type(base, scope):
         case MapType(key=key, value=value, frozen=False):
             return key, value
@@ -154,15 +160,15 @@ def _keyed(base: Place, scope: Scope, node: ast.expr) -> tuple[Type, Type]:
                 InvalidAssignmentTarget("changed: a Map is frozen", span=scope.span(node))
             )
         case other:
-            raise LoweringError(not_indexable(other, ast.unparse(node), scope.span(node)))
+            raise LoweringError(not_indexable_error(other, ast.unparse(node), scope.span(node)))
 
 
 def place_type(place: Place, scope: Scope) -> Type:
     """Return the current, possibly narrowed, type of a place."""
-    return scope.facts.get(read_of(place), place.type)
+    return scope.narrowed.get(read_place(place), place.type)
 
 
-def read_of(place: Place) -> Expr:
+def read_place(place: Place) -> Expr:
     """Return the expression that reads a place.
 
     Requires: its keys are deterministic (see `hoist_choices`).
@@ -175,11 +181,11 @@ def read_of(place: Place) -> Expr:
         case KeyPlace(base=base, key=key, type=type_):
             match base.type:
                 case ListType():
-                    return Index(read_of(base), key, type_, span=place.span)
+                    return Index(read_place(base), key, type_, span=place.span)
                 case BagType():
-                    return CountOf(read_of(base), key, span=place.span)
+                    return CountOf(read_place(base), key, span=place.span)
                 case _:
-                    return Lookup(read_of(base), key, type_, span=place.span)
+                    return Lookup(read_place(base), key, type_, span=place.span)
 
 
 def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
@@ -193,8 +199,8 @@ def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
     if not is_nondeterministic(place.key):
         return before, replace(place, base=base)
     if isinstance(base, KeyPlace):
-        before.append(_held(base, scope))
-    name = fresh("chosen", scope)
+        before.append(_read_into_temporary(base, scope))
+    name = fresh_local_name("chosen", scope)
     scope.declare(name, place.key.type)
     chosen = LocalPlace(name, place.key.type, span=place.key.span)
     before.append(Assign(chosen, place.key, span=place.key.span))
@@ -202,20 +208,20 @@ def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
     return before, replace(place, base=base, key=key)
 
 
-def _held(place: KeyPlace, scope: Scope) -> Assign:
+def _read_into_temporary(place: KeyPlace, scope: Scope) -> Assign:
     """Read a place into a temporary: CPython raises for a missing key before the next choice."""
-    name = fresh("held", scope)
+    name = fresh_local_name("held", scope)
     scope.declare(name, place.type)
     temporary = LocalPlace(name, place.type, span=place.span)
-    return Assign(temporary, read_of(place), span=place.span)
+    return Assign(temporary, read_place(place), span=place.span)
 
 
-def fresh(name: str, scope: Scope) -> str:
+def fresh_local_name(name: str, scope: Scope) -> str:
     """Return a variation of `name` that the body does not use."""
     index = 1
     while (
         name in scope.locals
-        or name in scope.own
+        or name in scope.local_names
         or name in scope.poisoned
         or lookup_qualified(ast.Name(name), scope) is not MISSING
     ):
@@ -233,37 +239,41 @@ def local_name_for(name: str, type_: Type, scope: Scope) -> str:
     if name != "_" or declared is None or is_assignable(type_, declared):
         return name
     nodes = (each for statement in scope.statements for each in ast.walk(statement))
-    is_read = any(isinstance(each, ast.Name) and each.id == name for each in nodes if _reads(each))
-    return name if is_read else fresh("unread", scope)
+    is_read = any(
+        isinstance(each, ast.Name) and each.id == name for each in nodes if _is_load(each)
+    )
+    return name if is_read else fresh_local_name("unread", scope)
 
 
-def _reads(node: ast.AST) -> bool:
+def _is_load(node: ast.AST) -> bool:
     return isinstance(getattr(node, "ctx", None), ast.Load)
 
 
-def record_assignment(place: Place, value: Expr, scope: Scope) -> None:
+def narrow_after_assignment(place: Place, value: Expr, scope: Scope) -> None:
     """Update the narrowed types after an assignment to `place`."""
-    root = root_of(place)
-    scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
+    root = root_place(place)
+    scope.invalidate_narrowing("field" if isinstance(root, FieldPlace) else "local", root.name)
     if isinstance(place.type, UnionType) and not isinstance(place, KeyPlace):
-        scope.facts = {**scope.facts, read_of(place): value.type}
+        scope.narrowed = {**scope.narrowed, read_place(place): value.type}
 
 
 def invalidate_mutated(mutations: Iterable[Stmt], scope: Scope) -> None:
     """Discard the narrowed types that in-place mutations invalidate."""
     for mutation in mutations:
         if isinstance(mutation, Assign):
-            root = root_of(mutation.place)
-            scope.invalidate("field" if isinstance(root, FieldPlace) else "local", root.name)
+            root = root_place(mutation.place)
+            scope.invalidate_narrowing(
+                "field" if isinstance(root, FieldPlace) else "local", root.name
+            )
 
 
-def local_target(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:
+def check_assignable_name(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:
     """Check that a name may be assigned to.
 
     Raises: `LoweringError` for a parameter or `self` (MC147), and for the abstract state of a
     refinement mapping (MC273).
     """
-    if scope.mapped is not None and name == scope.mapped.name:
+    if scope.refinement_target is not None and name == scope.refinement_target.name:
         raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
-    if name in scope.parameters or name in scope.given or name == scope.self_name:
+    if name in scope.parameters or name in scope.init_arguments or name == scope.self_name:
         raise LoweringError(ParameterReassigned(name, span=scope.span(node)))

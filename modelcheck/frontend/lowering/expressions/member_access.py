@@ -18,16 +18,20 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.instances import Callback, Instance
-from modelcheck.frontend.lowering.core.messages import element_by_number, format_type, not_indexable
+from modelcheck.frontend.lowering.core.messages import (
+    element_by_index_error,
+    format_type,
+    not_indexable_error,
+)
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
-    is_domain,
+    is_sort_or_enum,
     lookup_qualified,
     lower_component_argument,
     lower_domain,
     lower_global,
-    suggestion,
+    spelling_hint,
 )
 from modelcheck.ir.expr import (
     Attribute,
@@ -71,14 +75,14 @@ def lower_attribute(node: ast.Attribute, scope: Scope) -> Expr:
     """
     resolved = resolve_instance(node.value, scope)
     if resolved is not None:
-        return _read(node, *resolved, scope)
+        return _lower_instance_attribute(node, *resolved, scope)
     owner = lookup_qualified(node.value, scope)
-    if is_domain(owner):
-        return _member(node, owner, scope)
+    if is_sort_or_enum(owner):
+        return _lower_enum_member(node, owner, scope)
     value = lookup_qualified(node, scope)
     if value is not MISSING:
         return lower_global(node, ast.unparse(node), value, scope)
-    return _attribute(dispatch.lower_expr(node.value, scope), node, scope)
+    return _lower_record_attribute(dispatch.lower_expr(node.value, scope), node, scope)
 
 
 def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | None:
@@ -86,27 +90,29 @@ def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | No
 
     Raises: `LoweringError` if `old` is misused.
     """
-    instance = scope.instance_of(node)
+    instance = scope.resolve_instance(node)
     if instance is not None:
-        return instance, scope.old
-    if is_old(node, scope):
-        return scope.part, True
+        return instance, scope.reads_pre_state
+    if is_old_self(node, scope):
+        return scope.instance, True
     match node:
         case ast.Attribute(value=value, attr=name):
             owner = resolve_instance(value, scope)
-            if owner is not None and name in owner[0].parts:
-                return owner[0].parts[name], owner[1]
+            if owner is not None and name in owner[0].components:
+                return owner[0].components[name], owner[1]
         case _:
             pass
     return None
 
 
 # unpacked from a tuple
-def _read(node: ast.Attribute, instance: Instance, old: bool, scope: Scope) -> Expr:
-    if node.attr in instance.given and not isinstance(instance.given[node.attr], Callback):
+def _lower_instance_attribute(
+    node: ast.Attribute, instance: Instance, old: bool, scope: Scope
+) -> Expr:
+    if node.attr in instance.arguments and not isinstance(instance.arguments[node.attr], Callback):
         return lower_component_argument(node, node.attr, instance, scope)
     type_ = field_type(node, instance, scope)
-    return FieldRead(instance.path(node.attr), old, type_, span=scope.span(node))
+    return FieldRead(instance.qualified_name(node.attr), old, type_, span=scope.span(node))
 
 
 def field_type(node: ast.Attribute, instance: Instance, scope: Scope) -> Type:
@@ -114,28 +120,28 @@ def field_type(node: ast.Attribute, instance: Instance, scope: Scope) -> Type:
 
     Raises: `LoweringError` if there is no such field, or its type already has a diagnostic.
     """
-    if node.attr in instance.broken:
+    if node.attr in instance.poisoned:
         raise LoweringError(None)
-    if node.attr in instance.parts:
+    if node.attr in instance.components:
         raise LoweringError(ComponentAsValue(ast.unparse(node), span=scope.span(node)))
     type_ = instance.fields.get(node.attr)
     if type_ is None:
-        raise LoweringError(unknown_field(node, instance, scope))
+        raise LoweringError(unknown_field_diagnostic(node, instance, scope))
     return type_
 
 
-def unknown_field(node: ast.Attribute, instance: Instance, scope: Scope) -> UnknownField:
+def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Scope) -> UnknownField:
     cls, text = instance.cls, ast.unparse(node)
-    if callable(getattr(cls, node.attr, None)) or node.attr in instance.given:
+    if callable(getattr(cls, node.attr, None)) or node.attr in instance.arguments:
         hint = f"`{node.attr}` is a method: call it, as `{text}(...)`"
     else:
-        hint = suggestion(node.attr, sorted(instance.fields))
+        hint = spelling_hint(node.attr, sorted(instance.fields))
         if not hint.startswith("did you"):
             hint = f"declare it in the class: `{node.attr}: Type`"
     return UnknownField(node.attr, cls.__name__, hint, span=scope.attribute_span(node))
 
 
-def is_old(node: ast.expr, scope: Scope) -> bool:
+def is_old_self(node: ast.expr, scope: Scope) -> bool:
     """Return whether `node` is `old(self)`.
 
     Raises: `LoweringError` if `old` has another argument or is not allowed here.
@@ -144,16 +150,16 @@ def is_old(node: ast.expr, scope: Scope) -> bool:
         return False
     span = scope.span(node)
     if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
-        raise LoweringError(InvalidOldArgument(_old_example(node), span=span))
-    if not scope.over_steps:
+        raise LoweringError(InvalidOldArgument(_suggest_old_usage(node), span=span))
+    if not scope.allows_old:
         hint = "use it in a @step_invariant, a @cover or a @constraint, or in a helper of theirs"
-        if scope.body in {FunctionKind.INIT, FunctionKind.STEP}:
+        if scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
             hint = "keep what a field was in a local before it is assigned: `before = ...`"
-        raise LoweringError(OldOutsideStep(scope.body.value, hint, span=span))
+        raise LoweringError(OldOutsideStep(scope.function_kind.value, hint, span=span))
     return True
 
 
-def _old_example(node: ast.Call) -> str:
+def _suggest_old_usage(node: ast.Call) -> str:
     match node.args:
         case [ast.Attribute(attr=name)]:
             return f"old(self).{name}"
@@ -161,27 +167,29 @@ def _old_example(node: ast.Call) -> str:
             return "old(self).field"
 
 
-def _member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
+def _lower_enum_member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
     domain = lower_domain(owner, scope, scope.span(node.value))
     match domain.of:
         case EnumType(name, members) if node.attr in members:
             atom = Atom(name, node.attr, members.index(node.attr))
             return Literal(atom, domain.of, span=scope.span(node))
         case EnumType(name, members):
-            hint = suggestion(node.attr, list(members))
+            hint = spelling_hint(node.attr, list(members))
             if not hint.startswith("did you"):
                 hint = f"its members are {', '.join(members)}"
             raise LoweringError(
                 UnknownMember(name, node.attr, hint, span=scope.attribute_span(node))
             )
         case SortType():
-            raise LoweringError(element_by_number(domain.of, scope.span(node)))
+            raise LoweringError(element_by_index_error(domain.of, scope.span(node)))
 
 
-def _attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
+def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     span = scope.span(node)
     members_with_field = [
-        each for each in union_members(operand.type) if _field(each, node.attr) is not None
+        each
+        for each in union_members(operand.type)
+        if _record_field_type(each, node.attr) is not None
     ]
     if isinstance(operand.type, UnionType) and members_with_field:
         if len(members_with_field) < len(union_members(operand.type)):
@@ -191,21 +199,21 @@ def _attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
             )
         type_: Type = NEVER
         for member in members_with_field:
-            type_ = assignable_join(type_, _field(member, node.attr) or NEVER)
+            type_ = assignable_join(type_, _record_field_type(member, node.attr) or NEVER)
         return Attribute(operand, node.attr, type_, span=span)
     match operand.type:
         case RecordType(name, fields):
-            type_ = _field(operand.type, node.attr) or NEVER
+            type_ = _record_field_type(operand.type, node.attr) or NEVER
             if type_ != NEVER:
                 return Attribute(operand, node.attr, type_, span=span)
-            hint = suggestion(node.attr, [each for each, _ in fields])
+            hint = spelling_hint(node.attr, [each for each, _ in fields])
             if not hint.startswith("did you"):
                 hint = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
             raise LoweringError(
                 UnknownAttribute(name, node.attr, hint, span=scope.attribute_span(node))
             )
         case SortType() if node.attr == "index":
-            raise LoweringError(element_by_number(operand.type, span))
+            raise LoweringError(element_by_index_error(operand.type, span))
         case EnumType(name, members):
             hint = f"compare it with its members, as in `== {name}.{members[0]}`"
         case SetType() | ListType() | MapType() | BagType() if node.attr in _LENGTH_ALIASES:
@@ -220,11 +228,11 @@ def _attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     )
 
 
-def _field(type_: Type, name: str) -> Type | None:
+def _record_field_type(type_: Type, name: str) -> Type | None:
     return type_.field_type(name) if isinstance(type_, RecordType) else None
 
 
-def _tuple_item(operand: Expr, type_: RecordType, index: int, span: Span) -> Expr:
+def _lower_tuple_item(operand: Expr, type_: RecordType, index: int, span: Span) -> Expr:
     """Lower a constant index into a tuple or `NamedTuple`."""
     if not -len(type_.fields) <= index < len(type_.fields):
         hint = f"it has {len(type_.fields)} parts, and the first is `[0]`"
@@ -263,7 +271,9 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     span = scope.span(node)
     if isinstance(node.slice, ast.Slice):
         if not isinstance(operand.type, ListType):
-            raise LoweringError(not_indexable(operand.type, ast.unparse(node.value), operand.span))
+            raise LoweringError(
+                not_indexable_error(operand.type, ast.unparse(node.value), operand.span)
+            )
         if node.slice.step is not None:
             raise LoweringError(SliceStep(span=scope.span(node.slice.step)))
         start = dispatch.lower_int(node.slice.lower, scope) if node.slice.lower else None
@@ -283,7 +293,7 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
                 NotNarrowed(format_type(operand.type), "`[...]`", span=operand.span)
             )
         case RecordType(by_class=False) if (index := _literal_index(node.slice)) is not None:
-            return _tuple_item(operand, operand.type, index, span)
+            return _lower_tuple_item(operand, operand.type, index, span)
         case RecordType(by_class=False, fields=fields) if (
             element := _common_item_type(each for _, each in fields)
         ) is not None and not is_nondeterministic(operand):
@@ -293,6 +303,8 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
             item_list = ListLiteral(items, ListType(element), span=span)
             return Index(item_list, dispatch.lower_int(node.slice, scope), element, span=span)
         case _ if isinstance(operand, Domain):
-            raise LoweringError(element_by_number(operand.of, span))
+            raise LoweringError(element_by_index_error(operand.of, span))
         case _:
-            raise LoweringError(not_indexable(operand.type, ast.unparse(node.value), operand.span))
+            raise LoweringError(
+                not_indexable_error(operand.type, ast.unparse(node.value), operand.span)
+            )

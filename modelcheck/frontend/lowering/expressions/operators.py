@@ -10,20 +10,20 @@ from typing import Final
 from modelcheck.frontend.errors.expressions import IdentityTest, UnsupportedOperator
 from modelcheck.frontend.errors.typing import (
     BoolAsInt,
-    Mismatch,
     NonOverlappingComparison,
     NotIterable,
     NotNarrowed,
     NotOrdered,
+    TypeMismatch,
 )
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.messages import (
     format_type,
-    mismatch,
-    operand_types,
+    operand_types_error,
     overlap_error,
+    type_mismatch_error,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import (
@@ -31,7 +31,10 @@ from modelcheck.frontend.lowering.core.tuple_constants import (
     reject_tuple_constant,
 )
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
-from modelcheck.frontend.lowering.expressions.comprehensions import as_list, tuple_as_iterable
+from modelcheck.frontend.lowering.expressions.comprehensions import (
+    tuple_as_iterable,
+    tuple_literal_as_list,
+)
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -81,20 +84,20 @@ from modelcheck.ir.types import (
     UnionType,
 )
 
-_ARITH: Final[Mapping[type[ast.operator], ArithOp]] = {
+_ARITH_OPS: Final[Mapping[type[ast.operator], ArithOp]] = {
     ast.Add: ArithOp.ADD,
     ast.Sub: ArithOp.SUB,
     ast.Mult: ArithOp.MUL,
     ast.FloorDiv: ArithOp.FLOORDIV,
     ast.Mod: ArithOp.MOD,
 }
-_SETS: Final[Mapping[type[ast.operator], SetOp]] = {
+_SET_OPS: Final[Mapping[type[ast.operator], SetOp]] = {
     ast.BitOr: SetOp.UNION,
     ast.BitAnd: SetOp.INTERSECTION,
     ast.Sub: SetOp.DIFFERENCE,
     ast.BitXor: SetOp.SYMMETRIC,
 }
-_BAGS: Final[Mapping[type[ast.operator], BagOp]] = {
+_BAG_OPS: Final[Mapping[type[ast.operator], BagOp]] = {
     ast.Add: BagOp.SUM,
     ast.Sub: BagOp.DIFFERENCE,
     ast.BitOr: BagOp.MAXIMUM,
@@ -108,9 +111,12 @@ _RELATIONS: Final[Mapping[type[ast.cmpop], Relation]] = {
     ast.Gt: Relation.GT,
     ast.GtE: Relation.GE,
 }
-_EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {ast.Is: ast.Eq(), ast.IsNot: ast.NotEq()}
+_IDENTITY_AS_EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
+    ast.Is: ast.Eq(),
+    ast.IsNot: ast.NotEq(),
+}
 """Enum members are singletons, so identity and equality agree on them."""
-_OPERATOR_SYMBOLS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
+_UNSUPPORTED_OPERATORS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
     ast.Div: ("/", "write `//`: integers stay integers"),
     ast.Pow: ("**", "write the product, or a constant at the module's top"),
     ast.LShift: ("<<", "write a product with a power of two"),
@@ -126,43 +132,49 @@ def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) ->
 
     Raises: `LoweringError` if the operand types do not support the operator.
     """
-    if type(node.op) in _OPERATOR_SYMBOLS:
+    if type(node.op) in _UNSUPPORTED_OPERATORS:
         raise LoweringError(
-            UnsupportedOperator(*_OPERATOR_SYMBOLS[type(node.op)], span=scope.span(node))
+            UnsupportedOperator(*_UNSUPPORTED_OPERATORS[type(node.op)], span=scope.span(node))
         )
     left = dispatch.lower_expr(node.left, scope, expected)
     right = dispatch.lower_expr(node.right, scope, left.type)
-    return binary(left, node.op, right, node, scope)
+    return build_binary_op(left, node.op, right, node, scope)
 
 
-def binary(
+def build_binary_op(
     left: Expr, op: ast.operator, right: Expr, node: ast.expr | ast.stmt, scope: Scope
 ) -> Expr:
     """Type-check and build `left op right` from lowered operands (also for `x += y`)."""
     span = scope.span(node)
     kind = type(op)
     left, right = _keys_as_sets(left, right)
-    if kind in _OPERATOR_SYMBOLS:
-        symbol, hint = _OPERATOR_SYMBOLS[kind]
+    if kind in _UNSUPPORTED_OPERATORS:
+        symbol, hint = _UNSUPPORTED_OPERATORS[kind]
         operator_text = symbol if isinstance(node, ast.expr) else f"{symbol}="
         raise LoweringError(UnsupportedOperator(operator_text, hint, span=span))
     match left.type, right.type:
         case IntType() | BoolType(), IntType() | BoolType():
             for operand in (left, right):
                 if isinstance(operand.type, BoolType):
-                    raise LoweringError(_bool_operand(kind, operand))
-            if kind in _ARITH:
-                return Arith(_ARITH[kind], left, right, span=span)
-        case SetType(), SetType() if kind in _SETS:
+                    raise LoweringError(_bool_operand_diagnostic(kind, operand))
+            if kind in _ARITH_OPS:
+                return Arith(_ARITH_OPS[kind], left, right, span=span)
+        case SetType(), SetType() if kind in _SET_OPS:
             return SetBinary(
-                _SETS[kind], left, right, _set_type(left.type, right.type, kind), span=span
+                _SET_OPS[kind],
+                left,
+                right,
+                _set_op_result_type(left.type, right.type, kind),
+                span=span,
             )
-        case BagType(), BagType() if kind in _BAGS:
+        case BagType(), BagType() if kind in _BAG_OPS:
             bag = left.type
             if kind is ast.Add or kind is ast.BitOr:
                 bag = replace(bag, element=assignable_join(bag.element, right.type.element))
-            return BagBinary(_BAGS[kind], left, right, bag, span=span)
-        case MapType(), MapType() if kind is ast.BitOr and _has_merge(left.type, right.type, node):
+            return BagBinary(_BAG_OPS[kind], left, right, bag, span=span)
+        case MapType(), MapType() if kind is ast.BitOr and _supports_dict_union(
+            left.type, right.type, node
+        ):
             type_ = MapType(
                 assignable_join(left.type.key, right.type.key),
                 assignable_join(left.type.value, right.type.value),
@@ -186,15 +198,17 @@ def binary(
                 NotNarrowed(format_type(operand.type), "this operator", span=operand.span)
             )
     symbol = ast.unparse(ast.BinOp(ast.Name("a"), op, ast.Name("b")))[2:-2]
-    raise LoweringError(operand_types(symbol, left.type, right.type, span))
+    raise LoweringError(operand_types_error(symbol, left.type, right.type, span))
 
 
-def _has_merge(left: MapType, right: MapType, node: ast.expr | ast.stmt) -> bool:
+def _supports_dict_union(left: MapType, right: MapType, node: ast.expr | ast.stmt) -> bool:
     """Return whether CPython supports `left | right`: a dict accepts a Map only with `|=`."""
     return left.frozen or not right.frozen or isinstance(node, ast.stmt)
 
 
-def _bool_operand(kind: type[ast.operator], operand: Expr) -> UnsupportedOperator | BoolAsInt:
+def _bool_operand_diagnostic(
+    kind: type[ast.operator], operand: Expr
+) -> UnsupportedOperator | BoolAsInt:
     replacements = {
         ast.BitAnd: ("&", "write `and`"),
         ast.BitOr: ("|", "write `or`"),
@@ -205,7 +219,7 @@ def _bool_operand(kind: type[ast.operator], operand: Expr) -> UnsupportedOperato
     return BoolAsInt(span=operand.span)
 
 
-def _set_type(left: SetType, right: SetType, kind: type[ast.operator]) -> SetType:
+def _set_op_result_type(left: SetType, right: SetType, kind: type[ast.operator]) -> SetType:
     if kind is ast.Sub or kind is ast.BitAnd:
         return left
     return SetType(assignable_join(left.element, right.element), frozen=left.frozen)
@@ -215,7 +229,7 @@ def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
     """Lower `-operand`, rejecting the other arithmetic unary operators."""
     span = scope.span(node)
     if not isinstance(node.op, ast.USub):
-        raise LoweringError(UnsupportedOperator(*_OPERATOR_SYMBOLS[type(node.op)], span=span))
+        raise LoweringError(UnsupportedOperator(*_UNSUPPORTED_OPERATORS[type(node.op)], span=span))
     operand = dispatch.lower_int(node.operand, scope)
     if isinstance(operand, Literal) and isinstance(operand.value, int):
         return Literal(-operand.value, IntType(-operand.value, -operand.value), span=span)
@@ -231,7 +245,9 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
     comparisons: list[Expr] = []
     for index, (op, right_node) in enumerate(zip(node.ops, node.comparators, strict=True)):
         if isinstance(op, ast.In | ast.NotIn):
-            right = dispatch.lower_expr(as_list(right_node), scope, _holding(left.type))
+            right = dispatch.lower_expr(
+                tuple_literal_as_list(right_node), scope, _expected_container_type(left.type)
+            )
             if index == 0 and isinstance(node.left, ast.Name):  # a tuple constant may be an element
                 left = dispatch.lower_expr(node.left, scope, try_element_type(right.type))
         else:
@@ -243,14 +259,14 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
             )
         if isinstance(op, ast.Eq | ast.NotEq) and left.type != right.type:
             left = _infer_left_from_right(node.left, left, right, scope) if index == 0 else left
-        comparisons.append(_comparison(left, op, right, node, scope))
+        comparisons.append(_build_comparison(left, op, right, node, scope))
         left = right
     return (
         comparisons[0] if len(comparisons) == 1 else And(tuple(comparisons), span=scope.span(node))
     )
 
 
-def _holding(element: Type) -> Type:
+def _expected_container_type(element: Type) -> Type:
     return UnionType((ListType(element), SetType(element)))
 
 
@@ -261,23 +277,27 @@ def _infer_left_from_right(node: ast.expr, left: Expr, right: Expr, scope: Scope
     return left
 
 
-def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope) -> Expr:
+def _build_comparison(
+    left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope
+) -> Expr:
     span = scope.span(node)
     if not isinstance(op, ast.In | ast.NotIn):
         left, right = _keys_as_sets(left, right)
     match op:
         case ast.In() | ast.NotIn():
-            test = membership(left, right, scope, node)
+            test = build_membership_test(left, right, scope, node)
             return Not(test, span=span) if isinstance(op, ast.NotIn) else test
         case ast.Is() | ast.IsNot():
             if _is_none(left):
                 left, right = right, left
             if isinstance(left.type, EnumType) or isinstance(right.type, EnumType):
-                return _comparison(left, _EQUALITY[type(op)], right, node, scope)
+                return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
                 raise LoweringError(IdentityTest(span=span))
             if not is_comparable(strip_narrowing(left).type, right.type):
-                unnarrowed = scope.wider.get(left.name) if isinstance(left, Local) else None
+                unnarrowed = (
+                    scope.unnarrowed_types.get(left.name) if isinstance(left, Local) else None
+                )
                 if unnarrowed is not None and is_comparable(unnarrowed, NONE):
                     return Literal(isinstance(op, ast.IsNot), BOOL, span=span)
                 raise LoweringError(
@@ -288,7 +308,7 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
             relation = Relation.EQ if isinstance(op, ast.Is) else Relation.NE
             return Compare(relation, left, right, span=span)
         case ast.Eq() | ast.NotEq():
-            _check_streams(left, right)
+            _reject_iterator_equality(left, right)
             if is_tuple_constant(left) != is_tuple_constant(right) and isinstance(
                 left.type, type(right.type)
             ):
@@ -313,7 +333,7 @@ def _comparison(left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope
                 )
             return Compare(_RELATIONS[type(op)], left, right, span=span)
         case _:
-            return _ordering(left, _RELATIONS[type(op)], right, node, scope)
+            return _build_order_comparison(left, _RELATIONS[type(op)], right, node, scope)
 
 
 def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
@@ -332,7 +352,7 @@ def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
     return left_set, right_set
 
 
-def _check_streams(left: Expr, right: Expr) -> None:
+def _reject_iterator_equality(left: Expr, right: Expr) -> None:
     """Reject `==` on an iterable that CPython compares by identity.
 
     Raises: `LoweringError` for such an operand, or for an items view compared with a set.
@@ -342,7 +362,12 @@ def _check_streams(left: Expr, right: Expr) -> None:
             continue
         if isinstance(side, Items) and isinstance(other.type, SetType):
             raise LoweringError(
-                Mismatch(format_type(other.type), format_type(side.type), _AS_SET, span=side.span)
+                TypeMismatch(
+                    format_type(other.type),
+                    format_type(side.type),
+                    _WRAP_IN_SET_HINT,
+                    span=side.span,
+                )
             )
         if not isinstance(side, Keys | Items | Domain | Range):
             hint = "write `sorted(...)` or `list(...)` around both"
@@ -353,7 +378,7 @@ def _check_streams(left: Expr, right: Expr) -> None:
             )
 
 
-_AS_SET: Final = "write `set(...)` around it"
+_WRAP_IN_SET_HINT: Final = "write `set(...)` around it"
 
 
 def _format_operand(side: Expr) -> str:
@@ -368,7 +393,7 @@ def strip_narrowing(expr: Expr) -> Expr:
     return strip_narrowing(expr.operand) if isinstance(expr, Narrow) else expr
 
 
-def membership(element: Expr, container: Expr, scope: Scope, node: ast.expr) -> Expr:
+def build_membership_test(element: Expr, container: Expr, scope: Scope, node: ast.expr) -> Expr:
     """Type-check and build `element in container`.
 
     Raises: `LoweringError` if the container is not iterable, or the element cannot be looked up in
@@ -383,23 +408,25 @@ def membership(element: Expr, container: Expr, scope: Scope, node: ast.expr) -> 
             )
         raise LoweringError(NotIterable(format_type(container.type), span=container.span))
     if not is_comparable(element.type, item_type):
-        raise LoweringError(mismatch(item_type, element.type, element.span))
+        raise LoweringError(type_mismatch_error(item_type, element.type, element.span))
     reject_tuple_constant(element)
     if isinstance(container, Keys) or isinstance(container.type, MapType | BagType):
         check_hashable(element.type, "a key", element)  # a set lookup accepts an unhashable set
     return Membership(element, container, span=scope.span(node))
 
 
-def _ordering(left: Expr, relation: Relation, right: Expr, node: ast.Compare, scope: Scope) -> Expr:
+def _build_order_comparison(
+    left: Expr, relation: Relation, right: Expr, node: ast.Compare, scope: Scope
+) -> Expr:
     span = scope.span(node)
     if isinstance(left.type, SetType) and isinstance(right.type, SetType):
         return Compare(relation, left, right, span=span)
     if isinstance(left.type, SetType) or isinstance(right.type, SetType):
-        raise LoweringError(mismatch(left.type, right.type, right.span))
+        raise LoweringError(type_mismatch_error(left.type, right.type, right.span))
     for side in (left, right):
         check_orderable(side.type, side)
     if not (is_assignable(left.type, right.type) or is_assignable(right.type, left.type)):
-        raise LoweringError(mismatch(left.type, right.type, right.span))
+        raise LoweringError(type_mismatch_error(left.type, right.type, right.span))
     return Compare(relation, left, right, span=span)
 
 
@@ -421,7 +448,7 @@ def check_orderable(type_: Type, expr: Expr) -> None:
         case SortType(name=name):
             hint = f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"
         case IterableType():
-            hint = f"{_AS_SET}, or `sorted(...)`"
+            hint = f"{_WRAP_IN_SET_HINT}, or `sorted(...)`"
         case EnumType():
             hint = "compare with `==`, or use bounded integers"
         case _:

@@ -15,20 +15,20 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
-def record_update_advice(target: ast.Attribute, scope: Scope) -> str:
+def record_update_hint(target: ast.Attribute, scope: Scope) -> str:
     """Return what to write for `record.field = ...` so that the write reaches the state."""
     record, update = _outermost_update(target, "...", scope)
     text = ast.unparse(record)
     store_back = "then store it in the state, in place of the old record"
     if not isinstance(record, ast.Name):
-        if _is_state(record, scope):
+        if _is_rooted_in_self(record, scope):
             return f"write `{text} = {update}`"
         if isinstance(record, ast.Subscript):
             return f"write `{text} = {update}`; a local collection must be stored in the state too"
         return f"make a new one with `{update}`, {store_back}"
     if text in scope.parameters:
         return f"make a new one with `{update}`, {store_back}"
-    origin = _origin(text, scope)
+    origin = _state_origin(text, scope)
     if origin is None:
         return f"write `{text} = {update}`, {store_back}: assigning `{text}` changes only the local"
     place, outer_update = _outermost_update(origin, text, scope)
@@ -39,13 +39,13 @@ def record_update_advice(target: ast.Attribute, scope: Scope) -> str:
 
 def _outermost_update(target: ast.expr, value: str, scope: Scope) -> tuple[ast.expr, str]:
     """Turn `a.b.c = value` into `a` and `a._replace(b=a.b._replace(c=value))`."""
-    while isinstance(target, ast.Attribute) and scope.instance_of(target.value) is None:
-        value = f"{_copier(target.value, scope)}({target.attr}={value})"
+    while isinstance(target, ast.Attribute) and scope.resolve_instance(target.value) is None:
+        value = f"{_update_callee_text(target.value, scope)}({target.attr}={value})"
         target = target.value
     return target, value
 
 
-def _copier(record: ast.expr, scope: Scope) -> str:
+def _update_callee_text(record: ast.expr, scope: Scope) -> str:
     """Return `record._replace`, or the class of a one-field record, where MC219 rejects that."""
     with suppress(LoweringError):
         kind = dispatch.lower_expr(record, scope).type
@@ -54,21 +54,23 @@ def _copier(record: ast.expr, scope: Scope) -> str:
     return f"{ast.unparse(record)}._replace"
 
 
-def _is_state(node: ast.expr, scope: Scope) -> bool:
+def _is_rooted_in_self(node: ast.expr, scope: Scope) -> bool:
     while isinstance(node, ast.Attribute | ast.Subscript):
         node = node.value
     return scope.is_self(node)
 
 
-def _nodes(scope: Scope) -> Iterator[ast.AST]:
+def _body_nodes(scope: Scope) -> Iterator[ast.AST]:
     return (node for statement in scope.statements for node in ast.walk(statement))
 
 
-def _origin(name: str, scope: Scope) -> ast.expr | None:
+def _state_origin(name: str, scope: Scope) -> ast.expr | None:
     """Return the place in the state that a local was read from, if that is certain."""
-    stores = [ast.unparse(e) for e in _nodes(scope) if isinstance(getattr(e, "ctx", 0), ast.Store)]
-    place = next(filter(None, (_source(name, each) for each in _nodes(scope))), None)
-    if place is None or stores.count(name) != 1 or not _is_state(place, scope):
+    stores = [
+        ast.unparse(e) for e in _body_nodes(scope) if isinstance(getattr(e, "ctx", 0), ast.Store)
+    ]
+    place = next(filter(None, (_bound_expression(name, each) for each in _body_nodes(scope))), None)
+    if place is None or stores.count(name) != 1 or not _is_rooted_in_self(place, scope):
         return None
     keys = [each.slice for each in ast.walk(place) if isinstance(each, ast.Subscript)]
     # A key must name the same entry when it is evaluated again.
@@ -81,7 +83,7 @@ def _origin(name: str, scope: Scope) -> ast.expr | None:
     return place if is_stable else None
 
 
-def _source(name: str, node: ast.AST) -> ast.expr | None:
+def _bound_expression(name: str, node: ast.AST) -> ast.expr | None:
     """Return the expression from which a statement binds `name`, with lookups as subscripts."""
     match node:
         case (
@@ -107,5 +109,5 @@ def _is_used_again(name: str, target: ast.Attribute, scope: Scope) -> bool:
     return any(
         (isinstance(each, ast.Name) and each.id == name and each.lineno > target.lineno)
         or (isinstance(each, ast.For) and target in ast.walk(each))
-        for each in _nodes(scope)
+        for each in _body_nodes(scope)
     )

@@ -15,25 +15,25 @@ from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.messages import format_type
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
-from modelcheck.frontend.lowering.resolution.type_analysis import record_type
+from modelcheck.frontend.lowering.resolution.type_analysis import analyse_record_class
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.types import RecordType, Type
 
 
-def lower_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
+def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     """Lower a record constructor call, filling in defaults.
 
     Raises: `LoweringError` (MC219) for missing, surplus or unknown arguments.
     """
     span = scope.span(node)
-    type_ = record_type(cls, scope.context, span)
+    type_ = analyse_record_class(cls, scope.context, span)
     arguments = _match_arguments(node, type_, scope, positional_fields(cls))
     values: dict[str, Expr] = {}
     for name, field_type in type_.fields:
         if name in arguments:
             values[name] = dispatch.lower_as(arguments[name], scope, field_type)
             continue
-        defaults = _defaults(cls)
+        defaults = _field_defaults(cls)
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
         if default is None:
             raise LoweringError(
@@ -44,7 +44,7 @@ def lower_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     return MakeRecord(tuple(values.values()), type_, span=span)
 
 
-def _defaults(cls: type) -> Mapping[str, object]:
+def _field_defaults(cls: type) -> Mapping[str, object]:
     record_class: Any = cls
     declared = fields(record_class) if is_dataclass(record_class) else ()
     return getattr(cls, "_field_defaults", {}) or {

@@ -12,8 +12,8 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import signature_error
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
-from modelcheck.frontend.lowering.resolution.source_lookup import annotation_spans, definition_of
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
+from modelcheck.frontend.lowering.resolution.source_lookup import annotation_spans, find_definition
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.expr import Expr, Happened, Possible
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -32,17 +32,17 @@ def lower_happened(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """
     del expected
     span = scope.span(node)
-    if scope.old:
-        location = f"`{scope.calls[-1].rpartition('.')[2]}`, called on `old(self)`"
+    if scope.reads_pre_state:
+        location = f"`{scope.call_stack[-1].rpartition('.')[2]}`, called on `old(self)`"
         hint = "nothing is known of how that state came about: call it on `self`"
         raise LoweringError(MisplacedActionPredicate("happened", location, hint, span=span))
-    if not scope.over_steps:
-        location = scope.body.value
+    if not scope.allows_old:
+        location = scope.function_kind.value
         hint = "ask it in a @step_invariant, a @cover, a @constraint, a @fair method, or a "
         hint += "condition of a @temporal claim, or in a helper of theirs"
-        if scope.body is FunctionKind.HELPER:
-            location = f"a helper that `{scope.calls[0].rpartition('.')[2]}` calls"
-        elif scope.body in {FunctionKind.INIT, FunctionKind.STEP}:
+        if scope.function_kind is FunctionKind.HELPER:
+            location = f"a helper that `{scope.call_stack[0].rpartition('.')[2]}` calls"
+        elif scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
             hint = "an action cannot tell what led to its state: keep that in a field"
         raise LoweringError(MisplacedActionPredicate("happened", location, hint, span=span))
     if not node.args and not node.keywords:
@@ -57,10 +57,12 @@ def lower_possible(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     Raises: `LoweringError` in an action or `@init`, or if the argument is not an action.
     """
     del expected
-    if scope.body in {FunctionKind.INIT, FunctionKind.STEP}:
+    if scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
         hint = "only claims may ask it: write what the other action requires"
         raise LoweringError(
-            MisplacedActionPredicate("possible", scope.body.value, hint, span=scope.span(node))
+            MisplacedActionPredicate(
+                "possible", scope.function_kind.value, hint, span=scope.span(node)
+            )
         )
     action, arguments = _resolve_action(node, "possible", scope)
     return Possible(action, arguments, span=scope.span(node))
@@ -74,7 +76,9 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
     action_node, *argument_nodes = node.args
     span = scope.span(action_node)
     instance = (
-        scope.instance_of(action_node.value) if isinstance(action_node, ast.Attribute) else None
+        scope.resolve_instance(action_node.value)
+        if isinstance(action_node, ast.Attribute)
+        else None
     )
     if instance is None or not isinstance(action_node, ast.Attribute):
         hint = f"name it as `{usage}`, without calling it"
@@ -89,7 +93,7 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
         listed = ", ".join(f"`{each}`" for each in actions) or "none"
         hint = did_you_mean(action_node.attr, actions) or f"the actions are {listed}"
         raise LoweringError(NotAnAction(intrinsic, ast.unparse(action_node), hint, span=span))
-    unit, definition = definition_of(function, scope.context, span, ast.unparse(action_node))
+    unit, definition = find_definition(function, scope.context, span, ast.unparse(action_node))
     names = [each.arg for each in definition.args.args[1:]]
     if len(argument_nodes) > len(names):
         problem = (
@@ -97,13 +101,20 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
             f"arguments, and is given {len(argument_nodes)}"
         )
         raise LoweringError(WrongArguments(problem, ", ".join(names), span=scope.span(node)))
-    hints, spans = annotations_of(function, scope.context), annotation_spans(definition, unit)
+    hints, spans = (
+        evaluated_annotations(function, scope.context),
+        annotation_spans(definition, unit),
+    )
     arguments: list[Expr] = []
     for name, each in zip(names, argument_nodes, strict=False):
         if isinstance(each, ast.Starred) or name not in spans:
             raise LoweringError(UnsupportedCall(ast.unparse(node), span=scope.span(each)))
         type_ = analyse_annotation(
-            hints[name], scope.context, spans[name], bounded=False, variables=instance.variables
+            hints[name],
+            scope.context,
+            spans[name],
+            bounded=False,
+            variables=instance.type_arguments,
         )
         arguments.append(dispatch.lower_as(each, scope, erase_bounds(type_)))
-    return instance.path(action_node.attr), tuple(arguments)
+    return instance.qualified_name(action_node.attr), tuple(arguments)

@@ -7,17 +7,17 @@ from collections import Counter
 from itertools import combinations, permutations, product
 from typing import Final
 
-from modelcheck.frontend.errors.typing import BoolAsInt, Mismatch, NotACondition
+from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, TypeMismatch
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import format_type, mismatch
+from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
-    expected_list,
-    expected_map,
-    expected_set,
+    expected_list_type,
+    expected_map_type,
+    expected_set_type,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_generators, lower_iterable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
@@ -31,7 +31,7 @@ from modelcheck.frontend.lowering.primitives.iterator_builtins import (
     lower_zip,
 )
 from modelcheck.frontend.lowering.primitives.key_functions import is_descending, lower_sorted_by
-from modelcheck.frontend.lowering.resolution.name_resolution import named_type
+from modelcheck.frontend.lowering.resolution.name_resolution import resolve_class_type
 from modelcheck.ir.expr import (
     Convert,
     Expr,
@@ -70,17 +70,17 @@ from modelcheck.ir.types import (
 )
 
 
-def _len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    (operand,), _ = match_arguments(node, scope, "len(x)", least=1)
+    (operand,), _ = match_arguments(node, scope, "len(x)", min_args=1)
     return Size(lower_iterable(operand, scope), span=scope.span(node))
 
 
-def _all_any(quantifier: Quantifier) -> CallLowering:
+def _all_any_lowering(quantifier: Quantifier) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         del expected
         usage = f"{quantifier.value}(... for x in xs)"
-        (operand,), _ = match_arguments(node, scope, usage, least=1)
+        (operand,), _ = match_arguments(node, scope, usage, min_args=1)
         span = scope.span(node)
         if isinstance(operand, ast.GeneratorExp):
             generators, body = lower_generators(
@@ -89,7 +89,7 @@ def _all_any(quantifier: Quantifier) -> CallLowering:
             return Quantified(quantifier, body, generators, span=span)
         iterable = lower_iterable(operand, scope)
         generator = Generator(("each",), False, iterable, (), span=iterable.span)
-        body = dispatch.truthiness(Local("each", element_type(iterable.type), span=iterable.span))
+        body = dispatch.truth_test(Local("each", element_type(iterable.type), span=iterable.span))
         if body is None:
             type_ = format_type(element_type(iterable.type))
             raise LoweringError(NotACondition(type_, f"{usage}", span=iterable.span))
@@ -98,28 +98,28 @@ def _all_any(quantifier: Quantifier) -> CallLowering:
     return lower
 
 
-def _bool(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_bool(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    (operand,), _ = match_arguments(node, scope, "bool(x)", least=1)
+    (operand,), _ = match_arguments(node, scope, "bool(x)", min_args=1)
     return dispatch.lower_condition(operand, scope)
 
 
-def _sum(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_sum(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    (operand,), _ = match_arguments(node, scope, "sum(n for x in xs)", least=1)
+    (operand,), _ = match_arguments(node, scope, "sum(n for x in xs)", min_args=1)
     items = lower_iterable(operand, scope)
     if not is_assignable(element_type(items.type), IntType()):
         if isinstance(element_type(items.type), BoolType):
             raise LoweringError(BoolAsInt(span=items.span))
-        raise LoweringError(mismatch(IntType(), element_type(items.type), items.span))
+        raise LoweringError(type_mismatch_error(IntType(), element_type(items.type), items.span))
     return Sum(items, span=scope.span(node))
 
 
-def _min_max(extremum: Extremum) -> CallLowering:
+def _min_max_lowering(extremum: Extremum) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         usage = f"{extremum.value}(xs, default=) or {extremum.value}(a, b)"
         operands, keywords = match_arguments(
-            node, scope, usage, least=1, most=99, named=("default", "key")
+            node, scope, usage, min_args=1, max_args=99, keywords=("default", "key")
         )
         if len(operands) > 1 and keywords:
             raise signature_error(node, scope, usage)
@@ -139,7 +139,7 @@ def _min_max(extremum: Extremum) -> CallLowering:
             joined: Type = NEVER
             for item in items:
                 if not (is_assignable(item.type, joined) or is_assignable(joined, item.type)):
-                    raise LoweringError(mismatch(joined, item.type, item.span))
+                    raise LoweringError(type_mismatch_error(joined, item.type, item.span))
                 joined = assignable_join(joined, item.type)
             operand = ListLiteral(items, ListType(joined), span=span)
         check_orderable(element_type(operand.type), operand)
@@ -153,13 +153,13 @@ def _min_max(extremum: Extremum) -> CallLowering:
     return lower
 
 
-def _set(frozen: bool) -> CallLowering:  # builds both `set` and `frozenset`
+def _set_constructor_lowering(frozen: bool) -> CallLowering:  # builds both `set` and `frozenset`
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         usage = f"{'frozenset' if frozen else 'set'}(xs)"
-        operands, _ = match_arguments(node, scope, usage, least=0, most=1)
+        operands, _ = match_arguments(node, scope, usage, min_args=0, max_args=1)
         span = scope.span(node)
         if not operands:
-            hint = expected_set(expected)
+            hint = expected_set_type(expected)
             return SetLiteral(
                 (), SetType(hint.element if hint else NEVER, frozen=frozen), span=span
             )
@@ -170,20 +170,20 @@ def _set(frozen: bool) -> CallLowering:  # builds both `set` and `frozenset`
     return lower
 
 
-def _list(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    operands, _ = match_arguments(node, scope, "list(xs)", least=0, most=1)
+def _lower_list_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "list(xs)", min_args=0, max_args=1)
     span = scope.span(node)
     if not operands:
-        hint = expected_list(expected)
+        hint = expected_list_type(expected)
         return ListLiteral((), ListType(hint.element if hint else NEVER), span=span)
     items = lower_iterable(operands[0], scope)
     return Convert(items, ListType(element_type(items.type)), span=span)
 
 
-def _dict(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    operands, _ = match_arguments(node, scope, "dict(x)", least=0, most=1)
+def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "dict(x)", min_args=0, max_args=1)
     span = scope.span(node)
-    hint = expected_map(expected)
+    hint = expected_map_type(expected)
     if not operands:
         return MapLiteral(
             (), MapType(hint.key, hint.value) if hint else MapType(NEVER, NEVER), span=span
@@ -194,8 +194,8 @@ def _dict(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Convert(items, MapType(items.type.key, items.type.value), span=span)
 
 
-def _counter(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    operands, _ = match_arguments(node, scope, "Counter(xs)", least=0, most=1)
+def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "Counter(xs)", min_args=0, max_args=1)
     span = scope.span(node)
     if not operands:
         element = expected.element if isinstance(expected, BagType) else NEVER
@@ -210,10 +210,12 @@ def _counter(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Convert(items, BagType(element_type(items.type)), span=span)
 
 
-def _sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     usage = "sorted(xs, key=lambda x: ..., reverse=True)"
-    (operand,), keywords = match_arguments(node, scope, usage, least=1, named=("key", "reverse"))
+    (operand,), keywords = match_arguments(
+        node, scope, usage, min_args=1, keywords=("key", "reverse")
+    )
     descending = is_descending(keywords, node, scope, usage)
     items = lower_iterable(operand, scope)
     if "key" in keywords:
@@ -222,9 +224,9 @@ def _sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Sorted(items, descending, ListType(element_type(items.type)), span=scope.span(node))
 
 
-def _reversed(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_reversed(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    (operand,), _ = match_arguments(node, scope, "reversed(items)", least=1)
+    (operand,), _ = match_arguments(node, scope, "reversed(items)", min_args=1)
     items = dispatch.lower_expr(operand, scope)
     if not isinstance(items.type, ListType) and not (
         isinstance(items.type, IterableType) and has_iteration_order(items.type)
@@ -235,9 +237,9 @@ def _reversed(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     )
 
 
-def _range(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_range(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    operands, _ = match_arguments(node, scope, "range(start, stop, step)", least=1, most=3)
+    operands, _ = match_arguments(node, scope, "range(start, stop, step)", min_args=1, max_args=3)
     span = scope.span(node)
     numbers = [dispatch.lower_int(each, scope) for each in operands]
     zero, one = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
@@ -247,13 +249,13 @@ def _range(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Range(start, stop, step, IterableType(IntType(), ordered=True), span=span)
 
 
-def _isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     usage = "isinstance(x, Class) or isinstance(x, A | B)"
-    (operand, classes), _ = match_arguments(node, scope, usage, least=2)
+    (operand, classes), _ = match_arguments(node, scope, usage, min_args=2)
     value = dispatch.lower_expr(operand, scope)
-    class_nodes = _classes(classes)
-    tested_types = tuple(named_type(each, scope) for each in class_nodes)
+    class_nodes = _flatten_classinfo(classes)
+    tested_types = tuple(resolve_class_type(each, scope) for each in class_nodes)
     members = union_members(value.type)
     matching = tuple(
         each for each in members if any(is_assignable(each, tested) for tested in tested_types)
@@ -261,37 +263,37 @@ def _isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     if not matching:
         names = " | ".join(format_type(tested) for tested in tested_types)
         hint = f"its options are {format_type(value.type)}: name one or more of these"
-        raise LoweringError(Mismatch(names, format_type(value.type), hint, span=value.span))
+        raise LoweringError(TypeMismatch(names, format_type(value.type), hint, span=value.span))
     return IsInstance(value, matching, span=scope.span(node))
 
 
-def _classes(node: ast.expr) -> list[ast.expr]:
+def _flatten_classinfo(node: ast.expr) -> list[ast.expr]:
     match node:
         case ast.Tuple(elts=elements):
-            return [each for element in elements for each in _classes(element)]
+            return [each for element in elements for each in _flatten_classinfo(element)]
         case ast.BinOp(left=left, op=ast.BitOr(), right=right):
-            return [*_classes(left), *_classes(right)]
+            return [*_flatten_classinfo(left), *_flatten_classinfo(right)]
         case _:
             return [node]
 
 
 BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
-    (len, _len),
-    (all, _all_any(Quantifier.ALL)),
-    (any, _all_any(Quantifier.ANY)),
-    (sum, _sum),
-    (min, _min_max(Extremum.MIN)),
-    (max, _min_max(Extremum.MAX)),
-    (set, _set(frozen=False)),
-    (frozenset, _set(frozen=True)),
-    (list, _list),
-    (dict, _dict),
-    (Counter, _counter),
-    (sorted, _sorted),
-    (reversed, _reversed),
-    (range, _range),
-    (isinstance, _isinstance),
-    (bool, _bool),
+    (len, _lower_len),
+    (all, _all_any_lowering(Quantifier.ALL)),
+    (any, _all_any_lowering(Quantifier.ANY)),
+    (sum, _lower_sum),
+    (min, _min_max_lowering(Extremum.MIN)),
+    (max, _min_max_lowering(Extremum.MAX)),
+    (set, _set_constructor_lowering(frozen=False)),
+    (frozenset, _set_constructor_lowering(frozen=True)),
+    (list, _lower_list_call),
+    (dict, _lower_dict_call),
+    (Counter, _lower_counter_call),
+    (sorted, _lower_sorted),
+    (reversed, _lower_reversed),
+    (range, _lower_range),
+    (isinstance, _lower_isinstance),
+    (bool, _lower_bool),
     (enumerate, lower_enumerate),
     (next, lower_next),
     (zip, lower_zip),

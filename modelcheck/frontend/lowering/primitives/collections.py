@@ -24,16 +24,16 @@ MethodTable: TypeAlias = Mapping[str, MethodLowering[_T]]
 def lower_copy(
     operand: Expr, type_: SetType | MapType | ListType | BagType, node: ast.Call, scope: Scope
 ) -> Expr:
-    match_arguments(node, scope, "x.copy()", least=0)
+    match_arguments(node, scope, "x.copy()", min_args=0)
     return Convert(operand, type_, span=scope.span(node))
 
 
-def clear_method(make_empty: Callable[[_T, Span], Expr]) -> MethodLowering[_T]:
+def clear_lowering(make_empty: Callable[[_T, Span], Expr]) -> MethodLowering[_T]:
     """Return the lowering of `clear`, given a builder of the empty collection."""
 
     def lower(receiver: Expr, type_: _T, node: ast.Call, scope: Scope) -> Expr:
         del receiver
-        match_arguments(node, scope, "x.clear()", least=0)
+        match_arguments(node, scope, "x.clear()", min_args=0)
         return make_empty(type_, scope.span(node))
 
     return lower

@@ -12,7 +12,7 @@ from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterab
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodLowering,
     MethodTable,
-    clear_method,
+    clear_lowering,
     lower_copy,
 )
 from modelcheck.ir.expr import (
@@ -33,41 +33,41 @@ from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import INT, BagType, IterableType, ListType, MapType, TupleType
 from modelcheck.source.span import Span
 
-_ELEMENT: Final = "the element"
+_ELEMENT_VARIABLE: Final = "the element"
 """A generated loop variable; the space prevents clashes with user names."""
 
 
-def _total(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
+def _lower_total(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
     del type_
-    match_arguments(node, scope, "bag.total()", least=0)
+    match_arguments(node, scope, "bag.total()", min_args=0)
     return Total(operand, span=scope.span(node))
 
 
-def _counts(operand: Expr, type_: BagType, span: Span) -> tuple[Expr, MapType]:
+def _bag_as_dict(operand: Expr, type_: BagType, span: Span) -> tuple[Expr, MapType]:
     """Convert a bag to a dict from elements to counts."""
-    element = Local(_ELEMENT, type_.element, span=span)
+    element = Local(_ELEMENT_VARIABLE, type_.element, span=span)
     count = CountOf(operand, element, span=span)
-    generator = Generator((_ELEMENT,), False, operand, (), span=span)  # `unpack`
+    generator = Generator((_ELEMENT_VARIABLE,), False, operand, (), span=span)  # `unpack`
     map_type = MapType(type_.element, INT)
     return MapComprehension(element, count, (generator,), map_type, span=span), map_type
 
 
-def _items(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "bag.items()", least=0)
-    counts, map_type = _counts(operand, type_, scope.span(node))
+def _lower_items(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "bag.items()", min_args=0)
+    counts, map_type = _bag_as_dict(operand, type_, scope.span(node))
     pair = TupleType((map_type.key, map_type.value))
     return Items(counts, IterableType(pair, ordered=False), span=scope.span(node))
 
 
-def _values(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "bag.values()", least=0)
-    counts, map_type = _counts(operand, type_, scope.span(node))
+def _lower_values(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "bag.values()", min_args=0)
+    counts, map_type = _bag_as_dict(operand, type_, scope.span(node))
     return MapValues(counts, IterableType(map_type.value, ordered=False), span=scope.span(node))
 
 
-def _bag(op: BagOp) -> MethodLowering[BagType]:
+def _bag_update_lowering(op: BagOp) -> MethodLowering[BagType]:
     def lower(receiver: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
-        (argument,), _ = match_arguments(node, scope, "bag.update(xs)", least=1)
+        (argument,), _ = match_arguments(node, scope, "bag.update(xs)", min_args=1)
         items = dispatch.lower_expr(argument, scope)
         if not isinstance(items.type, BagType):
             items = lower_iterable(argument, scope)
@@ -78,19 +78,19 @@ def _bag(op: BagOp) -> MethodLowering[BagType]:
     return lower
 
 
-def _no_bag(type_: BagType, span: Span) -> Expr:
+def _empty_bag(type_: BagType, span: Span) -> Expr:
     return Convert(ListLiteral((), ListType(type_.element), span=span), type_, span=span)
 
 
 PURE_METHODS: Final[MethodTable[BagType]] = {
-    "total": _total,
-    "items": _items,
-    "values": _values,
+    "total": _lower_total,
+    "items": _lower_items,
+    "values": _lower_values,
     "copy": lower_copy,
 }
 
 MUTATING_METHODS: Final[MethodTable[BagType]] = {
-    "update": _bag(BagOp.UPDATE),
-    "clear": clear_method(_no_bag),
+    "update": _bag_update_lowering(BagOp.UPDATE),
+    "clear": clear_lowering(_empty_bag),
 }
 """Methods that mutate in place; allowed only as statements."""

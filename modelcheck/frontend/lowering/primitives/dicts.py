@@ -11,7 +11,7 @@ from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
-    clear_method,
+    clear_lowering,
     lower_copy,
 )
 from modelcheck.ir.expr import (
@@ -32,8 +32,8 @@ from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import NONE, IterableType, MapType, TupleType
 
 
-def _get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    arguments, _ = match_arguments(node, scope, "d.get(key, default)", least=1, most=2)
+def _lower_get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    arguments, _ = match_arguments(node, scope, "d.get(key, default)", min_args=1, max_args=2)
     span = scope.span(node)
     key = dispatch.lower_as(arguments[0], scope, type_.key)
     if len(arguments) > 1:
@@ -43,24 +43,24 @@ def _get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
     return GetOr(operand, key, default, assignable_join(type_.value, default.type), span=span)
 
 
-def _keys(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "d.keys()", least=0)
+def _lower_keys(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "d.keys()", min_args=0)
     return Keys(operand, IterableType(type_.key, ordered=False), span=scope.span(node))
 
 
-def _values(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "d.values()", least=0)
+def _lower_values(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "d.values()", min_args=0)
     return MapValues(operand, IterableType(type_.value, ordered=False), span=scope.span(node))
 
 
-def _items(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "d.items()", least=0)
+def _lower_items(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "d.items()", min_args=0)
     pair = TupleType((type_.key, type_.value))
     return Items(operand, IterableType(pair, ordered=False), span=scope.span(node))
 
 
-def _pop(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    arguments, _ = match_arguments(node, scope, "d.pop(key, default)", least=1, most=2)
+def _lower_pop(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    arguments, _ = match_arguments(node, scope, "d.pop(key, default)", min_args=1, max_args=2)
     key = dispatch.lower_as(arguments[0], scope, type_.key)
     span = scope.span(node)
     removed = Removed(receiver, key, type_, span=span)
@@ -69,16 +69,16 @@ def _pop(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
     return Conditional(Membership(key, receiver, span=span), removed, receiver, type_, span=span)
 
 
-def _update(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "d.update(other)", least=1)
+def _lower_update(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "d.update(other)", min_args=1)
     other = dispatch.lower_expr(argument, scope, type_)
     frozen = isinstance(other.type, MapType) and other.type.frozen
     dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen))
     return Merge(receiver, other, type_, span=scope.span(node))
 
 
-def _setdefault(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
-    (key_node, default), _ = match_arguments(node, scope, "d.setdefault(key, value)", least=2)
+def _lower_setdefault(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
+    (key_node, default), _ = match_arguments(node, scope, "d.setdefault(key, value)", min_args=2)
     key = dispatch.lower_as(key_node, scope, type_.key)
     value = dispatch.lower_as(default, scope, type_.value)
     span = scope.span(node)
@@ -87,17 +87,17 @@ def _setdefault(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) ->
 
 
 PURE_METHODS: Final[MethodTable[MapType]] = {
-    "get": _get,
-    "keys": _keys,
-    "values": _values,
-    "items": _items,
+    "get": _lower_get,
+    "keys": _lower_keys,
+    "values": _lower_values,
+    "items": _lower_items,
     "copy": lower_copy,
 }
 
 MUTATING_METHODS: Final[MethodTable[MapType]] = {
-    "pop": _pop,
-    "clear": clear_method(lambda type_, span: MapLiteral((), type_, span=span)),
-    "update": _update,
-    "setdefault": _setdefault,
+    "pop": _lower_pop,
+    "clear": clear_lowering(lambda type_, span: MapLiteral((), type_, span=span)),
+    "update": _lower_update,
+    "setdefault": _lower_setdefault,
 }
 """Methods that mutate in place; allowed only as statements."""

@@ -16,10 +16,13 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
-    expected_map,
+    expected_map_type,
 )
-from modelcheck.frontend.lowering.expressions.comprehensions import as_list, lower_iterable
-from modelcheck.frontend.lowering.expressions.member_access import is_old
+from modelcheck.frontend.lowering.expressions.comprehensions import (
+    lower_iterable,
+    tuple_literal_as_list,
+)
+from modelcheck.frontend.lowering.expressions.member_access import is_old_self
 from modelcheck.frontend.lowering.expressions.records import lower_replace
 from modelcheck.frontend.lowering.primitives.action_predicates import lower_happened, lower_possible
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
@@ -59,8 +62,8 @@ CallLowering: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
 """Lowers a call, given the expected type if there is one."""
 
 
-def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    (options,), _ = match_arguments(node, scope, "oneof(options)", least=1)
+def _lower_oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    (options,), _ = match_arguments(node, scope, "oneof(options)", min_args=1)
     hint = None if expected is None else IterableType(expected, ordered=False)
     if lookup_qualified(options, scope) is bool:
         booleans = [ast.copy_location(ast.Constant(value=each), options) for each in (False, True)]
@@ -68,7 +71,7 @@ def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     if isinstance(options, ast.GeneratorExp):
         lowered = dispatch.lower_expr(options, scope, hint)
     elif isinstance(options, ast.Tuple | ast.List):
-        items = as_list(options)
+        items = tuple_literal_as_list(options)
         lowered = dispatch.lower_expr(items, scope, ListType(expected) if expected else None)
     else:
         lowered = lower_iterable(options, scope)
@@ -77,11 +80,11 @@ def _oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return OneOf(lowered, element, span=scope.span(node))
 
 
-def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     usage = "subsets(elements, size=, min=, max=)"
     (operand,), keywords = match_arguments(
-        node, scope, usage, least=1, named=("size", "min", "max")
+        node, scope, usage, min_args=1, keywords=("size", "min", "max")
     )
     if "size" in keywords and len(keywords) > 1:
         raise signature_error(node, scope, usage)
@@ -101,10 +104,10 @@ def _subsets(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     )
 
 
-def _the(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_unique_element(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     usage = "the(elements, default=)"
-    (operand,), keywords = match_arguments(node, scope, usage, least=1, named=("default",))
+    (operand,), keywords = match_arguments(node, scope, usage, min_args=1, keywords=("default",))
     elements = lower_iterable(operand, scope)
     element = element_type(elements.type)
     check_hashable(element, "found by `the`", elements)
@@ -113,11 +116,11 @@ def _the(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return UniqueElement(elements, default, type_, span=scope.span(node))
 
 
-def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _lower_frozen_map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     usage = "Map({key: value, ...})"
-    operands, _ = match_arguments(node, scope, usage, least=0, most=1)
+    operands, _ = match_arguments(node, scope, usage, min_args=0, max_args=1)
     span = scope.span(node)
-    hint = expected_map(expected)
+    hint = expected_map_type(expected)
     if not operands:
         return MapLiteral((), hint or MapType(NEVER, NEVER, frozen=True), span=span)
     mutable = None if hint is None else MapType(hint.key, hint.value)
@@ -129,19 +132,19 @@ def _map(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Convert(items, MapType(items.type.key, value, frozen=True), span=span)
 
 
-def _old(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _reject_old_as_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
-    is_old(node, scope)
+    is_old_self(node, scope)
     raise LoweringError(SelfAsValue(ast.unparse(node), span=scope.span(node)))
 
 
-def _statement(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _reject_misplaced_intrinsic(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     name = ast.unparse(node.func).rpartition(".")[2]
     raise LoweringError(UnsupportedCall(name, _MISPLACED_HINTS[name], span=scope.span(node)))
 
 
-def _formula(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+def _reject_formula_as_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     raise LoweringError(FormulaAsValue(ast.unparse(node), span=scope.span(node)))
 
@@ -155,23 +158,23 @@ _MISPLACED_HINTS: Final = {
 """Hints for intrinsics that are not allowed in expressions."""
 
 INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
-    (oneof, _oneof),
-    (subsets, _subsets),
-    (the, _the),
-    (Map, _map),
-    (old, _old),
+    (oneof, _lower_oneof),
+    (subsets, _lower_subsets),
+    (the, _lower_unique_element),
+    (Map, _lower_frozen_map),
+    (old, _reject_old_as_value),
     (happened, lower_happened),
     (possible, lower_possible),
     (replace, lower_replace),
-    (require, _statement),
-    (fail, _statement),
-    (one, _statement),
-    (each, _statement),
-    (all_of, _formula),
-    (always, _formula),
-    (any_of, _formula),
-    (eventually, _formula),
-    (implies, _formula),
-    (leads_to, _formula),
+    (require, _reject_misplaced_intrinsic),
+    (fail, _reject_misplaced_intrinsic),
+    (one, _reject_misplaced_intrinsic),
+    (each, _reject_misplaced_intrinsic),
+    (all_of, _reject_formula_as_value),
+    (always, _reject_formula_as_value),
+    (any_of, _reject_formula_as_value),
+    (eventually, _reject_formula_as_value),
+    (implies, _reject_formula_as_value),
+    (leads_to, _reject_formula_as_value),
 )
 """The intrinsics and their lowerings in expression position."""

@@ -14,7 +14,7 @@ from modelcheck.frontend.lowering.core.arguments import (
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
-    expected_map,
+    expected_map_type,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
@@ -65,7 +65,7 @@ from modelcheck.source.span import Span
 
 _MAX_TUPLE_LENGTH = 8
 _INDEX_VARIABLE = "the place"
-_BEST = "the best"
+_BEST_KEY_VARIABLE = "the best"
 """Generated loop variables; the space prevents clashes with user names."""
 
 
@@ -73,7 +73,9 @@ def lower_enumerate(node: ast.Call, scope: Scope, expected: Type | None) -> Expr
     """Lower `enumerate` to a comprehension of (index, item) pairs."""
     del expected
     usage = "enumerate(items, start)"
-    operands, keywords = match_arguments(node, scope, usage, least=1, most=2, named=("start",))
+    operands, keywords = match_arguments(
+        node, scope, usage, min_args=1, max_args=2, keywords=("start",)
+    )
     if len(operands) + len(keywords) > 2:  # noqa: PLR2004  # the start is given twice
         raise signature_error(node, scope, usage)
     span = scope.span(node)
@@ -93,7 +95,9 @@ def lower_zip(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """
     del expected
     usage = "zip(xs, ys, strict=False)"
-    operands, keywords = match_arguments(node, scope, usage, least=1, most=99, named=("strict",))
+    operands, keywords = match_arguments(
+        node, scope, usage, min_args=1, max_args=99, keywords=("strict",)
+    )
     strict = keywords.get("strict", ast.Constant(value=False))
     if not (isinstance(strict, ast.Constant) and isinstance(strict.value, bool)):
         raise signature_error(node, scope, usage)
@@ -130,7 +134,7 @@ def _zip_by_index(items: tuple[Expr, ...], count: Expr, span: Span) -> Expr:
 def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower `next` to the first item of a generator, or the default if it is empty."""
     usage = "next((x for x in xs if ...), default)"
-    operands, _ = match_arguments(node, scope, usage, least=1, most=2)
+    operands, _ = match_arguments(node, scope, usage, min_args=1, max_args=2)
     match operands[0]:
         case ast.GeneratorExp() as source:
             pass
@@ -164,7 +168,7 @@ def lower_combinations(node: ast.Call, scope: Scope, expected: Type | None) -> E
 
 def _filtered_product(node: ast.Call, scope: Scope, usage: str, relation: Relation) -> Expr:
     """Build the tuples of a domain in which each item has `relation` to every later one."""
-    operands, _ = match_arguments(node, scope, usage, least=1, most=2)
+    operands, _ = match_arguments(node, scope, usage, min_args=1, max_args=2)
     span, elements = scope.span(node), lower_iterable(operands[0], scope)
     if not isinstance(elements, Domain):
         raise signature_error(node, scope, f"{usage}, with a sort or enum")
@@ -200,8 +204,8 @@ def _filtered_product(node: ast.Call, scope: Scope, usage: str, relation: Relati
 
 def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower `dict.fromkeys`; the shared value must be immutable."""
-    operands, _ = match_arguments(node, scope, "dict.fromkeys(keys, value)", least=2, most=2)
-    span, hint = scope.span(node), expected_map(expected)
+    operands, _ = match_arguments(node, scope, "dict.fromkeys(keys, value)", min_args=2, max_args=2)
+    span, hint = scope.span(node), expected_map_type(expected)
     keys = lower_iterable(operands[0], scope)
     value = require_deterministic(
         dispatch.lower_expr(operands[1], scope, hint.value if hint else None), node, scope
@@ -226,7 +230,7 @@ def lower_min_max_by_key(
     keyed = lower_key_function(lower_iterable(node.args[0], scope), keywords["key"], node, scope)
     key_type, element = keyed.key.type, keyed.item.type
     values = ListComprehension(
-        keyed.key, (keyed.generators(),), IterableType(key_type, ordered=True), span=span
+        keyed.key, (keyed.generator(),), IterableType(key_type, ordered=True), span=span
     )
     best = MinMax(extremum, values, None, key_type, span=span)
     best_keys: Expr = ListLiteral((best,), ListType(key_type), span=span)
@@ -237,8 +241,11 @@ def lower_min_max_by_key(
         is_empty = Compare(Relation.EQ, Size(keyed.items, span=span), zero, span=span)
         empty = ListLiteral((), ListType(key_type), span=span)
         best_keys = Conditional(is_empty, empty, best_keys, ListType(key_type), span=span)
-    key_generator = Generator((_BEST,), False, best_keys, (), span=span)
-    generators = (key_generator, keyed.having(Local(_BEST, key_type, span=span)))
+    key_generator = Generator((_BEST_KEY_VARIABLE,), False, best_keys, (), span=span)
+    generators = (
+        key_generator,
+        keyed.generator_for_key(Local(_BEST_KEY_VARIABLE, key_type, span=span)),
+    )
     type_ = element if default is None else assignable_join(element, default.type)
     if not has_defined_order(keyed.items):
         matches: Expr = ListComprehension(

@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 
     from modelcheck.frontend.lowering.core.scope import Scope
 
-_KEY = "the key"
+_KEY_VARIABLE = "the key"
 """A generated loop variable; the space prevents clashes with user names."""
 
 
@@ -87,13 +87,13 @@ class KeyedItems:
         """A reference to the loop variable."""
         return Local(self.name, element_type(self.items.type), span=self.items.span)
 
-    def generators(self, *conditions: Expr) -> Generator:
+    def generator(self, *conditions: Expr) -> Generator:
         """Return a generator over the items that satisfy `conditions`."""
         return Generator((self.name,), False, self.items, conditions, span=self.items.span)
 
-    def having(self, key: Local) -> Generator:
+    def generator_for_key(self, key: Local) -> Generator:
         """Return a generator over the items whose key equals `key`."""
-        return self.generators(Compare(Relation.EQ, self.key, key, span=self.key.span))
+        return self.generator(Compare(Relation.EQ, self.key, key, span=self.key.span))
 
 
 def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope) -> KeyedItems:
@@ -104,9 +104,9 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
     if not (isinstance(key, ast.Lambda) and has_one_parameter(key.args)):
         raise signature_error(node, scope, f"{ast.unparse(node.func)}(..., key=lambda x: ...)")
     iterable = require_deterministic(items, node, scope)
-    items = _as_values(iterable)
+    items = _tuples_as_records(iterable)
     element, name = element_type(items.type), key.args.args[0].arg
-    with scope.bound({name: element}):
+    with scope.nested_bindings({name: element}):
         value = require_deterministic(dispatch.lower_expr(key.body, scope), node, scope)
     check_orderable(value.type, value)
     if not has_defined_order(items) and not (
@@ -126,10 +126,10 @@ def lower_sorted_by(
     span, keyed = scope.span(node), lower_key_function(items, key, node, scope)
     type_ = keyed.key.type
     check_hashable(type_, "a key of `sorted`", keyed.key)
-    key_set = SetComprehension(keyed.key, (keyed.generators(),), SetType(type_), span=span)
+    key_set = SetComprehension(keyed.key, (keyed.generator(),), SetType(type_), span=span)
     keys = Sorted(key_set, descending, ListType(type_), span=span)
-    key_generator = Generator((_KEY,), False, keys, (), span=span)
-    item_generator = keyed.having(Local(_KEY, type_, span=span))
+    key_generator = Generator((_KEY_VARIABLE,), False, keys, (), span=span)
+    item_generator = keyed.generator_for_key(Local(_KEY_VARIABLE, type_, span=span))
     item, list_type = keyed.item, ListType(keyed.item.type)
     if has_defined_order(keyed.items):
         return ListComprehension(item, (key_generator, item_generator), list_type, span=span)
@@ -141,7 +141,7 @@ def lower_sorted_by(
     )
 
 
-def _as_values(items: Expr) -> Expr:
+def _tuples_as_records(items: Expr) -> Expr:
     """Convert unpack-only tuples, such as dict items, to storable records."""
     element = element_type(items.type)
     if not isinstance(element, TupleType) or any(map(is_mutable, element.items)):

@@ -12,7 +12,7 @@ from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterab
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
-    clear_method,
+    clear_lowering,
     lower_copy,
 )
 from modelcheck.frontend.lowering.primitives.key_functions import is_descending, lower_sorted_by
@@ -32,46 +32,46 @@ from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import IntType, ListType
 
 
-def _count(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "items.count(x)", least=1)
+def _lower_count(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.count(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     return CountOf(operand, element, span=scope.span(node))
 
 
-def _index(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "items.index(x)", least=1)
+def _lower_index(operand: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.index(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     return IndexOf(operand, element, span=scope.span(node))
 
 
-def _append(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "items.append(x)", least=1)
+def _lower_append(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.append(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     single = ListLiteral((element,), ListType(type_.element), span=element.span)
     return Concat(receiver, single, type_, span=scope.span(node))
 
 
-def _pop(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    match_arguments(node, scope, "items.pop(index)", least=0, most=1)
-    return Removed(receiver, pop_index(node, scope), type_, span=scope.span(node))
+def _lower_pop(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "items.pop(index)", min_args=0, max_args=1)
+    return Removed(receiver, lower_pop_index(node, scope), type_, span=scope.span(node))
 
 
-def pop_index(node: ast.Call, scope: Scope) -> Expr:
+def lower_pop_index(node: ast.Call, scope: Scope) -> Expr:
     """Lower the index of `items.pop(index)`, which defaults to -1."""
     if node.args:
         return dispatch.lower_int(node.args[0], scope)
     return Literal(-1, IntType(-1, -1), span=scope.span(node))
 
 
-def _remove(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "items.remove(x)", least=1)
+def _lower_remove(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.remove(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     span = scope.span(node)
     return Removed(receiver, IndexOf(receiver, element, span=span), type_, span=span)
 
 
-def _insert(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (index_node, argument), _ = match_arguments(node, scope, "items.insert(index, x)", least=2)
+def _lower_insert(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (index_node, argument), _ = match_arguments(node, scope, "items.insert(index, x)", min_args=2)
     index = dispatch.lower_int(index_node, scope)
     element = dispatch.lower_as(argument, scope, type_.element)
     span = scope.span(node)
@@ -81,17 +81,19 @@ def _insert(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Ex
     return Concat(Concat(head, single, type_, span=span), tail, type_, span=span)
 
 
-def _extend(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "items.extend(xs)", least=1)
+def _lower_extend(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "items.extend(xs)", min_args=1)
     items = lower_iterable(argument, scope)
     added = Convert(items, ListType(element_type(items.type)), span=items.span)
     dispatch.check_type(added, ListType(type_.element))
     return Concat(receiver, added, type_, span=scope.span(node))
 
 
-def _sort(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+def _lower_sort(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
     usage = "items.sort(key=lambda x: ..., reverse=True)"
-    _, keywords = match_arguments(node, scope, usage, least=0, most=0, named=("key", "reverse"))
+    _, keywords = match_arguments(
+        node, scope, usage, min_args=0, max_args=0, keywords=("key", "reverse")
+    )
     descending = is_descending(keywords, node, scope, usage)
     if "key" in keywords:
         return lower_sorted_by(receiver, keywords["key"], node, scope, descending=descending)
@@ -99,15 +101,19 @@ def _sort(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr
     return Sorted(receiver, descending, type_, span=scope.span(node))
 
 
-PURE_METHODS: Final[MethodTable[ListType]] = {"count": _count, "index": _index, "copy": lower_copy}
+PURE_METHODS: Final[MethodTable[ListType]] = {
+    "count": _lower_count,
+    "index": _lower_index,
+    "copy": lower_copy,
+}
 
 MUTATING_METHODS: Final[MethodTable[ListType]] = {
-    "append": _append,
-    "pop": _pop,
-    "insert": _insert,
-    "extend": _extend,
-    "remove": _remove,
-    "clear": clear_method(lambda type_, span: ListLiteral((), type_, span=span)),
-    "sort": _sort,
+    "append": _lower_append,
+    "pop": _lower_pop,
+    "insert": _lower_insert,
+    "extend": _lower_extend,
+    "remove": _lower_remove,
+    "clear": clear_lowering(lambda type_, span: ListLiteral((), type_, span=span)),
+    "sort": _lower_sort,
 }
 """Methods that mutate in place; allowed only as statements."""

@@ -14,7 +14,7 @@ from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterab
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodLowering,
     MethodTable,
-    clear_method,
+    clear_lowering,
     lower_copy,
 )
 from modelcheck.ir.expr import (
@@ -32,7 +32,7 @@ from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import NEVER, SetType, Type
 
 
-def _as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]:
+def _lower_as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]:
     """Lower an iterable argument as a set, and return it with its type.
 
     Raises: `LoweringError` if it is not iterable.
@@ -46,16 +46,18 @@ def _as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]
     return Convert(items, type_, span=items.span), type_
 
 
-def _name(node: ast.Call) -> str:
+def _method_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else ast.unparse(node.func)
 
 
-def _set_operation(op: SetOp) -> MethodLowering[SetType]:
+def _set_operation_lowering(op: SetOp) -> MethodLowering[SetType]:
     def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        others, _ = match_arguments(node, scope, f"s.{_name(node)}(other, ...)", least=1, most=9)
+        others, _ = match_arguments(
+            node, scope, f"s.{_method_name(node)}(other, ...)", min_args=1, max_args=9
+        )
         result = operand
         for other in others:
-            right, other_type = _as_set(other, scope, type_.element)
+            right, other_type = _lower_as_set(other, scope, type_.element)
             if op in {SetOp.UNION, SetOp.SYMMETRIC}:
                 type_ = replace(type_, element=assignable_join(type_.element, other_type.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
@@ -64,26 +66,26 @@ def _set_operation(op: SetOp) -> MethodLowering[SetType]:
     return lower
 
 
-def _inclusion(relation: Relation) -> MethodLowering[SetType]:
+def _subset_test_lowering(relation: Relation) -> MethodLowering[SetType]:
     def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        (other,), _ = match_arguments(node, scope, f"s.{_name(node)}(other)", least=1)
-        right, _ = _as_set(other, scope, type_.element)
+        (other,), _ = match_arguments(node, scope, f"s.{_method_name(node)}(other)", min_args=1)
+        right, _ = _lower_as_set(other, scope, type_.element)
         return Compare(relation, operand, right, span=scope.span(node))
 
     return lower
 
 
-def _isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-    (other,), _ = match_arguments(node, scope, "s.isdisjoint(other)", least=1)
+def _lower_isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    (other,), _ = match_arguments(node, scope, "s.isdisjoint(other)", min_args=1)
     span = scope.span(node)
-    right, _ = _as_set(other, scope, type_.element)
+    right, _ = _lower_as_set(other, scope, type_.element)
     common = SetBinary(SetOp.INTERSECTION, operand, right, type_, span=span)
     return Compare(Relation.EQ, common, SetLiteral((), type_, span=span), span=span)
 
 
-def _element_update(op: SetOp) -> MethodLowering[SetType]:
+def _element_update_lowering(op: SetOp) -> MethodLowering[SetType]:
     def lower(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        (argument,), _ = match_arguments(node, scope, f"s.{_name(node)}(x)", least=1)
+        (argument,), _ = match_arguments(node, scope, f"s.{_method_name(node)}(x)", min_args=1)
         element = dispatch.lower_as(argument, scope, type_.element)
         single = SetLiteral((element,), type_, span=element.span)
         return SetBinary(op, receiver, single, type_, span=scope.span(node))
@@ -91,12 +93,14 @@ def _element_update(op: SetOp) -> MethodLowering[SetType]:
     return lower
 
 
-def _bulk_update(op: SetOp) -> MethodLowering[SetType]:
+def _bulk_update_lowering(op: SetOp) -> MethodLowering[SetType]:
     def lower(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        others, _ = match_arguments(node, scope, f"s.{_name(node)}(xs, ...)", least=1, most=9)
+        others, _ = match_arguments(
+            node, scope, f"s.{_method_name(node)}(xs, ...)", min_args=1, max_args=9
+        )
         result = receiver
         for other in others:
-            right, other_type = _as_set(other, scope, type_.element)
+            right, other_type = _lower_as_set(other, scope, type_.element)
             dispatch.check_type(right, replace(other_type, element=type_.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
         return result
@@ -104,31 +108,31 @@ def _bulk_update(op: SetOp) -> MethodLowering[SetType]:
     return lower
 
 
-def _remove(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-    (argument,), _ = match_arguments(node, scope, "s.remove(x)", least=1)
+def _lower_remove(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    (argument,), _ = match_arguments(node, scope, "s.remove(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     return Removed(receiver, element, type_, span=scope.span(node))
 
 
 PURE_METHODS: Final[MethodTable[SetType]] = {
-    "union": _set_operation(SetOp.UNION),
-    "intersection": _set_operation(SetOp.INTERSECTION),
-    "difference": _set_operation(SetOp.DIFFERENCE),
-    "symmetric_difference": _set_operation(SetOp.SYMMETRIC),
-    "issubset": _inclusion(Relation.LE),
-    "issuperset": _inclusion(Relation.GE),
-    "isdisjoint": _isdisjoint,
+    "union": _set_operation_lowering(SetOp.UNION),
+    "intersection": _set_operation_lowering(SetOp.INTERSECTION),
+    "difference": _set_operation_lowering(SetOp.DIFFERENCE),
+    "symmetric_difference": _set_operation_lowering(SetOp.SYMMETRIC),
+    "issubset": _subset_test_lowering(Relation.LE),
+    "issuperset": _subset_test_lowering(Relation.GE),
+    "isdisjoint": _lower_isdisjoint,
     "copy": lower_copy,
 }
 
 MUTATING_METHODS: Final[MethodTable[SetType]] = {
-    "add": _element_update(SetOp.UNION),
-    "discard": _element_update(SetOp.DIFFERENCE),
-    "remove": _remove,
-    "clear": clear_method(lambda type_, span: SetLiteral((), type_, span=span)),
-    "update": _bulk_update(SetOp.UNION),
-    "difference_update": _bulk_update(SetOp.DIFFERENCE),
-    "intersection_update": _bulk_update(SetOp.INTERSECTION),
-    "symmetric_difference_update": _bulk_update(SetOp.SYMMETRIC),
+    "add": _element_update_lowering(SetOp.UNION),
+    "discard": _element_update_lowering(SetOp.DIFFERENCE),
+    "remove": _lower_remove,
+    "clear": clear_lowering(lambda type_, span: SetLiteral((), type_, span=span)),
+    "update": _bulk_update_lowering(SetOp.UNION),
+    "difference_update": _bulk_update_lowering(SetOp.DIFFERENCE),
+    "intersection_update": _bulk_update_lowering(SetOp.INTERSECTION),
+    "symmetric_difference_update": _bulk_update_lowering(SetOp.SYMMETRIC),
 }
 """Methods that mutate in place; allowed only as statements."""

@@ -34,7 +34,7 @@ else:
 
 _CACHE_SIZE: Final = 512
 """Number of compiled annotations cached."""
-_BUILTIN: Final = ("bool", "dict", "frozenset", "int", "list", "set")
+_BUILTIN_TYPE_NAMES: Final = ("bool", "dict", "frozenset", "int", "list", "set")
 
 
 def raw_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]:
@@ -44,15 +44,17 @@ def raw_annotations(owner: type | Callable[..., object]) -> Mapping[str, object]
     return get_annotations(owner)
 
 
-def annotations_of(
+def evaluated_annotations(
     owner: type | Callable[..., object], context: LoweringContext
 ) -> dict[str, object]:
     """Return the owner's own annotations, evaluated; failures become `InvalidAnnotation`."""
-    module = context.loaded.source_of(owner.__module__)
+    module = context.loaded.local_module(owner.__module__)
     if isinstance(owner, FunctionType):
         namespace: Mapping[str, object] = owner.__globals__
     else:
-        namespace = module.namespace if module else context.loaded.outside(owner.__module__)
+        namespace = (
+            module.namespace if module else context.loaded.external_namespace(owner.__module__)
+        )
     names = {**namespace, **_type_parameters(owner, namespace)}
     return {name: evaluate_annotation(each, names) for name, each in raw_annotations(owner).items()}
 
@@ -61,7 +63,7 @@ def returns_formula(function: object, context: LoweringContext) -> bool:
     """Return whether `function` is a function annotated to return `Formula`."""
     if not isinstance(function, FunctionType):
         return False
-    return annotations_of(function, context).get("return") is Formula
+    return evaluated_annotations(function, context).get("return") is Formula
 
 
 def _type_parameters(
@@ -77,8 +79,8 @@ def _type_parameters(
 class InvalidAnnotation:
     """An annotation that failed to evaluate, with the reason and a hint."""
 
-    why: str
-    advice: str | None = None
+    reason: str
+    hint: str | None = None
 
 
 def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> object:
@@ -86,17 +88,17 @@ def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> 
     try:
         while isinstance(annotation, str | ForwardRef):
             text = annotation if isinstance(annotation, str) else annotation.__forward_arg__
-            annotation = eval(_compiled(text), dict(namespace))  # noqa: S307  # user code
+            annotation = eval(_compile_annotation(text), dict(namespace))  # noqa: S307  # user code
         return _expand_aliases(annotation, ())
     except NameError as error:
-        names = sorted({*namespace, *_BUILTIN})
+        names = sorted({*namespace, *_BUILTIN_TYPE_NAMES})
         return InvalidAnnotation(str(error), did_you_mean(error.name or "", names, any_case=False))
     except Exception as error:  # noqa: BLE001  # annotations are user code
         return InvalidAnnotation(str(error) or type(error).__name__)
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
-def _compiled(text: str) -> CodeType:
+def _compile_annotation(text: str) -> CodeType:
     """Compile an annotation. Cached, since most recur throughout a spec."""
     return compile(text.lstrip(" \t"), "<string>", "eval")
 

@@ -70,10 +70,12 @@ def suggest_annotation(annotation: object) -> str:
     if isinstance(annotation, TypeVar):
         return "name the type itself; only helpers may be generic"
     if isinstance(annotation, type) and issubclass(annotation, Enum):
-        return _enum_advice(annotation)
+        return _enum_hint(annotation)
     if isinstance(annotation, NewType):
         return "name the type itself: `NewType` makes no type of its own"
-    if isinstance(annotation, type) and _is_struct(cast("type[object]", annotation)):
+    if isinstance(annotation, type) and _is_dataclass_or_typeddict(
+        cast("type[object]", annotation)
+    ):
         return "write `@dataclass(frozen=True)`, or `class Name(NamedTuple):` with the same fields"
     for unsupported, hint in _REPLACEMENTS.items():
         if annotation is unsupported:
@@ -87,11 +89,11 @@ def suggest_annotation(annotation: object) -> str:
     )
 
 
-def _is_struct(cls: type[object]) -> bool:
+def _is_dataclass_or_typeddict(cls: type[object]) -> bool:
     return is_dataclass(cls) or is_typeddict(cls)
 
 
-def _enum_advice(enum: type[Enum]) -> str:
+def _enum_hint(enum: type[Enum]) -> str:
     aliases = [name for name, member in enum.__members__.items() if member.name != name]
     if aliases:
         first = enum[aliases[0]].name
@@ -101,7 +103,7 @@ def _enum_advice(enum: type[Enum]) -> str:
     return "derive it from `Enum` alone: its members are neither numbers nor text nor sets"
 
 
-def immutable_counterpart(type_: Type) -> str:
+def suggest_immutable_type(type_: Type) -> str:
     """Suggest an immutable replacement for a mutable type."""
     match type_:
         case SetType():

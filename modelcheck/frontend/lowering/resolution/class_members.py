@@ -21,19 +21,19 @@ from modelcheck.frontend.errors.classes import (
 from modelcheck.frontend.errors.components import UnsupportedComponent
 from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.errors.typing import UnboundedInt, UnboundedList
-from modelcheck.frontend.loader.user_modules import is_library
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
-    annotations_of,
+    evaluated_annotations,
     raw_annotations,
 )
 from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
-    component_of,
+    annotated_component_class,
     instantiate_component,
 )
-from modelcheck.frontend.lowering.resolution.source_lookup import unit_of
+from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
 from modelcheck.frontend.syntax.api_names import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
@@ -43,23 +43,23 @@ from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
-_HINTS: Final = {
+_DECORATOR_HINTS: Final = {
     "property": "leave it out, and call the method: `self.name()`",
     "staticmethod": "write a function of the module, or a method with `self`",
     "classmethod": "write a function of the module, or a method with `self`",
     "cache": "leave it out: it changes no result",
     "lru_cache": "leave it out: it changes no result",
 }
-_OF_COMPONENTS: Final = (Role.ACTION, Role.INVARIANT)
-_INSTEAD_OF_ROLE: Final = {Role.INIT: "set its fields in `__init__`"}
-_ARTICLES: Final = {Role.ACTION: "the action", Role.INIT: "the @init"}
+_COMPONENT_ROLES: Final = (Role.ACTION, Role.INVARIANT)
+_COMPONENT_ROLE_HINTS: Final = {Role.INIT: "set its fields in `__init__`"}
+_ROLE_DESCRIPTIONS: Final = {Role.ACTION: "the action", Role.INIT: "the @init"}
 
 
 @dataclass(frozen=True)
 class Method:
     """A method of a spec or component, with its defining class and its decorator's mark."""
 
-    part: Instance
+    instance: Instance
     name: str
     owner: type
     function: Callable[..., object]
@@ -73,9 +73,9 @@ class Method:
         return self.unit.source.name_span(self.definition)
 
     @property
-    def path(self) -> str:
+    def qualified_name(self) -> str:
         """The dotted name relative to the spec, such as `links.receive`."""
-        return self.part.path(self.name)
+        return self.instance.qualified_name(self.name)
 
 
 @dataclass(frozen=True)
@@ -98,7 +98,7 @@ class Members:
 def collect_members(context: LoweringContext) -> Members:
     """Collect the members of the context's spec class, reporting diagnostics to the context."""
     span = next(each.span for each in context.loaded.specs if each.cls is context.spec_class)
-    return _MemberCollector(context, context.root, span).members(())
+    return _MemberCollector(context, context.root, span).collect(())
 
 
 @dataclass(frozen=True)
@@ -140,7 +140,7 @@ def _check_unique_name(
     )
 
 
-def _names(statement: ast.stmt) -> set[str]:
+def _defined_names(statement: ast.stmt) -> set[str]:
     match statement:
         case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
             return {name}
@@ -152,40 +152,42 @@ def _names(statement: ast.stmt) -> set[str]:
             return set()
 
 
-def _class_of(cls: type, context: LoweringContext, span: Span) -> tuple[SourceUnit, ast.ClassDef]:
-    unit = unit_of(cls.__module__, context, cls.__name__, span)
+def _find_class_definition(
+    cls: type, context: LoweringContext, span: Span
+) -> tuple[SourceUnit, ast.ClassDef]:
+    unit = find_source_unit(cls.__module__, context, cls.__name__, span)
     nodes = [each for each in module_classes(unit.tree) if each.name == cls.__name__]
     if not nodes:
         raise LoweringError(SourceNotFound(cls.__name__, span=span))
     return unit, nodes[-1]
 
 
-def _replaced(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
+def _replaced_method_error(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
     """Build the error for a method that was replaced or deleted after class creation."""
     problem = f"`{node.name}` is replaced or deleted after its class was made"
     hint = "write the method as it is meant, and set nothing on the class"
     return LoweringError(WrongSignature(problem, hint, span=unit.source.name_span(node)))
 
 
-def _unknown_decorator(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
+def _unknown_decorator_error(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
     """Build the error for a method with an unknown decorator, or with several."""
     api = find_api_imports(unit.tree)
-    others = [each for each in node.decorator_list if api.resolve(_called(each)) is None]
+    others = [each for each in node.decorator_list if api.resolve(_decorator_callee(each)) is None]
     if not node.decorator_list:
         return LoweringError(UnknownDecorator(node.name, span=unit.source.name_span(node)))
     if not others and len(node.decorator_list) == 1:
-        return _replaced(node, unit)
+        return _replaced_method_error(node, unit)
     if not others:
         problem = f"`{node.name}` has {len(node.decorator_list)} marks"
         hint = "a method is one thing: write a method for each"
         return LoweringError(WrongSignature(problem, hint, span=unit.span(node.decorator_list[1])))
-    name = ast.unparse(_called(others[0]))
+    name = ast.unparse(_decorator_callee(others[0]))
     diagnostic = UnknownDecorator(name, span=unit.span(others[0]))
-    suggested = _HINTS.get(name.rpartition(".")[2], diagnostic.instead)
+    suggested = _DECORATOR_HINTS.get(name.rpartition(".")[2], diagnostic.instead)
     return LoweringError(replace(diagnostic, instead=suggested))
 
 
-def _called(decorator: ast.expr) -> ast.expr:
+def _decorator_callee(decorator: ast.expr) -> ast.expr:
     return decorator.func if isinstance(decorator, ast.Call) else decorator
 
 
@@ -194,26 +196,26 @@ class _MemberCollector:
 
     def __init__(self, context: LoweringContext, instance: Instance, span: Span) -> None:
         self.context = context
-        self.part = instance
+        self.instance = instance
         self.span = span
-        self.kind: type[Spec | Component] = Spec if instance.wiring is None else Component
+        self.base_class: type[Spec | Component] = Spec if instance.wiring is None else Component
         self.fields: dict[str, Field] = {}
         self.methods: dict[str, Method] = {}
         self.components: dict[str, tuple[object, Span]] = {}
-        self.taken: dict[str, _FirstDeclaration] = {}
+        self.declarations: dict[str, _FirstDeclaration] = {}
 
-    def members(self, enclosing: tuple[type, ...]) -> Members:
+    def collect(self, enclosing: tuple[type, ...]) -> Members:
         """Collect the instance's members; `enclosing` lists the components that contain it."""
-        for cls in reversed(self.part.cls.__mro__):
-            if issubclass(cls, self.kind) and cls is not self.kind:
+        for cls in reversed(self.instance.cls.__mro__):
+            if issubclass(cls, self.base_class) and cls is not self.base_class:
                 try:
-                    unit, node = _class_of(cls, self.context, self.span)
+                    unit, node = _find_class_definition(cls, self.context, self.span)
                 except LoweringError as error:
-                    self.context.keep(error)
+                    self.context.report_error(error)
                     continue
                 self._check_bases(cls, unit, node)
-                self._read_class(cls, unit, node)
-        nested = [self._component(name, enclosing) for name in self.components]
+                self._collect_class(cls, unit, node)
+        nested = [self._collect_component(name, enclosing) for name in self.components]
         return Members(
             (*self.fields.values(), *(each for component in nested for each in component.fields)),
             (*self.methods.values(), *(each for component in nested for each in component.methods)),
@@ -222,40 +224,40 @@ class _MemberCollector:
     def _check_bases(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
         """Report bases that are not specs, whose actions and claims would be ignored."""
         for base, base_node in zip(cls.__bases__, node.bases, strict=False):
-            if not issubclass(base, self.kind) and base is not Generic:
+            if not issubclass(base, self.base_class) and base is not Generic:
                 for each in base.__mro__:
                     names = {*vars(each), *raw_annotations(each)}
-                    self.part.broken |= {name for name in names if not name.startswith("__")}
+                    self.instance.poisoned |= {name for name in names if not name.startswith("__")}
                 span = unit.span(base_node)
                 self.context.report(NonSpecBase(base.__name__, cls.__name__, span=span))
 
-    def _read_class(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
-        annotations = annotations_of(cls, self.context)
+    def _collect_class(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
+        annotations = evaluated_annotations(cls, self.context)
         last = {each.name: each for each in node.body if isinstance(each, ast.FunctionDef)}
         for statement in node.body:
             try:
-                _check_unique_name(statement, cls, unit, self.taken)
+                _check_unique_name(statement, cls, unit, self.declarations)
                 if not isinstance(statement, ast.FunctionDef) or last[statement.name] is statement:
-                    self._read(statement, cls, unit, annotations)
+                    self._collect_statement(statement, cls, unit, annotations)
             except LoweringError as error:
-                self.part.broken |= _names(statement)
-                self.context.keep(error)
+                self.instance.poisoned |= _defined_names(statement)
+                self.context.report_error(error)
 
-    def _read(
+    def _collect_statement(
         self, statement: ast.stmt, cls: type, unit: SourceUnit, annotations: dict[str, object]
     ) -> None:
         match statement:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
                 return
             case ast.AnnAssign(target=ast.Name(id=name), value=None, annotation=annotation):
-                if component_of(annotations.get(name)) is not None:
+                if annotated_component_class(annotations.get(name)) is not None:
                     self.components[name] = annotations[name], unit.span(annotation)
-                elif name not in self.part.given and not self._is_narrowed(name, cls):
-                    self._field(statement, name, cls, unit, annotations.get(name))
-            case ast.FunctionDef(name=name) if name == CONSTRUCTOR and self.kind is Component:
+                elif name not in self.instance.arguments and not self._is_redeclared(name, cls):
+                    self._collect_field(statement, name, cls, unit, annotations.get(name))
+            case ast.FunctionDef(name=name) if name == CONSTRUCTOR and self.base_class is Component:
                 return
             case ast.FunctionDef(name=name):
-                self.methods[name] = self._method(statement, cls, unit)
+                self.methods[name] = self._build_method(statement, cls, unit)
             case ast.AsyncFunctionDef():
                 raise LoweringError(AsynchronousCode("async", span=unit.span(statement)))
             case ast.AnnAssign(target=target) | ast.Assign(targets=[target, *_]):
@@ -264,20 +266,20 @@ class _MemberCollector:
                 text = ast.unparse(statement).split("\n")[0]
                 raise LoweringError(ClassAttribute(text, span=unit.span(statement)))
 
-    def _is_narrowed(self, name: str, cls: type) -> bool:
+    def _is_redeclared(self, name: str, cls: type) -> bool:
         """Return whether a subclass of the component `cls` redeclares the field with bounds."""
-        mro = self.part.cls.__mro__ if self.kind is Component else ()
+        mro = self.instance.cls.__mro__ if self.base_class is Component else ()
         derived = mro[: mro.index(cls)] if cls in mro else ()
         return any(name in raw_annotations(each) for each in derived)
 
-    def _field(
+    def _collect_field(
         self, node: ast.AnnAssign, name: str, cls: type, unit: SourceUnit, annotation: object
     ) -> None:
-        type_arguments, name_span = self.part.variables, unit.span(node.target)
+        type_arguments, name_span = self.instance.type_arguments, unit.span(node.target)
         # A library component's type can only be wrong through the user's declaration.
-        is_user_class = not is_library(cls.__module__)
+        is_user_class = not is_component_module(cls.__module__)
         span = unit.span(node.annotation) if is_user_class else self.span
-        self.part.broken.add(name)
+        self.instance.poisoned.add(name)
         try:
             type_ = analyse_annotation(
                 annotation, self.context, span, bounded=True, variables=type_arguments
@@ -288,7 +290,7 @@ class _MemberCollector:
             problem = f"`{cls.__name__}` leaves the bounds of `{name}` to those who use it"
             hint = f"derive a class from it, declare `{name}` there with bounds, and use that"
             raise LoweringError(UnsupportedComponent(problem, hint, span=span)) from None
-        self.part.broken.discard(name)
+        self.instance.poisoned.discard(name)
         previous = self.fields.get(name)
         if previous is not None and previous.type != type_:
             hint = "keep its type, or use another name"
@@ -296,27 +298,29 @@ class _MemberCollector:
             raise LoweringError(
                 DuplicateName(name, description, previous.span.line, hint, span=name_span)
             )
-        self.fields[name] = Field(self.part.path(name), type_, is_ghost(annotation), span=name_span)
-        self.part.fields[name] = type_
+        self.fields[name] = Field(
+            self.instance.qualified_name(name), type_, is_ghost(annotation), span=name_span
+        )
+        self.instance.fields[name] = type_
 
-    def _component(self, name: str, enclosing: tuple[type, ...]) -> Members:
+    def _collect_component(self, name: str, enclosing: tuple[type, ...]) -> Members:
         """Instantiate the component in the field `name` and collect its members."""
         annotation, span = self.components[name]
         try:
-            instance = instantiate_component(name, annotation, self.part, self.context, span)
+            instance = instantiate_component(name, annotation, self.instance, self.context, span)
         except LoweringError as error:
-            self.part.broken.add(name)
-            self.context.keep(error)
+            self.instance.poisoned.add(name)
+            self.context.report_error(error)
             return Members((), ())
         if instance.cls in enclosing:
             problem = f"the component `{instance.cls.__name__}` contains itself"
             hint = "let it contain others: what contains itself never ends"
             self.context.report(UnsupportedComponent(problem, hint, span=span))
             return Members((), ())
-        self.part.parts[name] = instance
-        return _MemberCollector(self.context, instance, span).members((*enclosing, instance.cls))
+        self.instance.components[name] = instance
+        return _MemberCollector(self.context, instance, span).collect((*enclosing, instance.cls))
 
-    def _method(self, node: ast.FunctionDef, cls: type, unit: SourceUnit) -> Method:
+    def _build_method(self, node: ast.FunctionDef, cls: type, unit: SourceUnit) -> Method:
         function = vars(cls).get(node.name)
         previous = self.methods.get(node.name)
         span = unit.source.name_span(node)
@@ -325,23 +329,25 @@ class _MemberCollector:
         mark = getattr(function, MARK, None)
         decorators = len(node.decorator_list)
         if not isinstance(function, FunctionType) or decorators != (1 if mark is not None else 0):
-            raise _unknown_decorator(node, unit)
+            raise _unknown_decorator_error(node, unit)
         if function.__qualname__ != f"{cls.__qualname__}.{node.name}":
-            raise _replaced(node, unit)
+            raise _replaced_method_error(node, unit)
         if mark is None and previous is not None and previous.mark is not None:
             role = previous.mark.role
-            description = _ARTICLES.get(role, f"the @{role.value}")
+            description = _ROLE_DESCRIPTIONS.get(role, f"the @{role.value}")
             base = previous.owner.__name__
             raise LoweringError(
                 UndecoratedOverride(node.name, description, base, role.value, span=span)
             )
         valid_mark = mark if isinstance(mark, Mark) else None
         if (
-            self.kind is Component
+            self.base_class is Component
             and valid_mark is not None
-            and valid_mark.role not in _OF_COMPONENTS
+            and valid_mark.role not in _COMPONENT_ROLES
         ):
             problem = f"a component has no @{valid_mark.role.value}"
-            hint = _INSTEAD_OF_ROLE.get(valid_mark.role, "write it in the spec, about its fields")
+            hint = _COMPONENT_ROLE_HINTS.get(
+                valid_mark.role, "write it in the spec, about its fields"
+            )
             raise LoweringError(UnsupportedComponent(problem, hint, span=span))
-        return Method(self.part, node.name, cls, function, valid_mark, unit, node)
+        return Method(self.instance, node.name, cls, function, valid_mark, unit, node)

@@ -22,16 +22,16 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.instances import Callback, Instance
 from modelcheck.frontend.lowering.core.messages import format_type
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import annotations_of
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
-    is_domain,
+    is_sort_or_enum,
     lookup_qualified,
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     check_positional_parameters,
-    definition_of,
+    find_definition,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -44,7 +44,7 @@ from modelcheck.source.span import Span
 CONSTRUCTOR: Final = "__init__"
 
 
-def component_of(annotation: object) -> type[Component] | None:
+def annotated_component_class(annotation: object) -> type[Component] | None:
     """Return the component class that a field's annotation names, or `None`."""
     cls = get_origin(annotation) or annotation
     return cls if _is_component(cls) else None
@@ -72,8 +72,8 @@ def instantiate_component(
     `span` locates the field's annotation.
     Raises: `LoweringError` if no statement instantiates it or an argument is invalid.
     """
-    declared = component_of(annotation) or Component
-    site = _maker(name, owner, context, span)
+    declared = annotated_component_class(annotation) or Component
+    site = _find_instantiation_site(name, owner, context, span)
     cls = lookup_qualified(site.call.func, site.scope)
     if not _is_component(cls) or not issubclass(cls, declared):
         problem = f"`{ast.unparse(site.call.func)}` is not a `{declared.__name__}`"
@@ -81,15 +81,17 @@ def instantiate_component(
         raise LoweringError(
             ComponentNotInstantiated(name, problem, hint, span=site.scope.span(site.call))
         )
-    wiring = Wiring(owner.path(name), cls)
-    instance = Instance(cls, wiring, made_by=site.statement, made_in=site.scope.owner)
-    instance.variables = _variables(cls, annotation, owner, context, span)
+    wiring = Wiring(owner.qualified_name(name), cls)
+    instance = Instance(cls, wiring, assignment=site.statement, declaring_class=site.scope.owner)
+    instance.type_arguments = _bind_type_arguments(cls, annotation, owner, context, span)
     _bind_arguments(instance, site, context)
     return instance
 
 
-def _maker(name: str, owner: Instance, context: LoweringContext, span: Span) -> _InstantiationSite:
-    for scope, body in _makers(owner, context, span):
+def _find_instantiation_site(
+    name: str, owner: Instance, context: LoweringContext, span: Span
+) -> _InstantiationSite:
+    for scope, body in _initialiser_bodies(owner, context, span):
         for statement in body:
             match statement:
                 case ast.Assign(
@@ -104,7 +106,7 @@ def _maker(name: str, owner: Instance, context: LoweringContext, span: Span) -> 
     raise LoweringError(ComponentNotInstantiated(name, problem, hint, span=span))
 
 
-def _makers(
+def _initialiser_bodies(
     owner: Instance, context: LoweringContext, span: Span
 ) -> Iterator[tuple[Scope, list[ast.stmt]]]:
     """Yield the `@init` or `__init__` bodies that may instantiate components, in MRO order."""
@@ -114,15 +116,21 @@ def _makers(
             is_init = isinstance(mark, Mark) and mark.role is Role.INIT
             if not (is_init if owner.wiring is None else name == CONSTRUCTOR and cls is not object):
                 continue
-            unit, node = definition_of(function, context, span, name)
+            unit, node = find_definition(function, context, span, name)
             self_name = node.args.args[0].arg if node.args.args else None
             scope = Scope(
-                context, owner, unit, FunctionKind.INIT, cls, self_name, given=owner.given
+                context,
+                owner,
+                unit,
+                FunctionKind.INIT,
+                cls,
+                self_name,
+                init_arguments=owner.arguments,
             )
             yield scope, node.body
 
 
-def constructor_of(
+def find_constructor(
     instance: Instance, context: LoweringContext, span: Span
 ) -> tuple[type, SourceUnit, ast.FunctionDef]:
     """Return the defining class, source unit and definition of a component's `__init__`.
@@ -131,17 +139,17 @@ def constructor_of(
     """
     for cls in instance.cls.__mro__:
         if cls is not object and CONSTRUCTOR in vars(cls):
-            return cls, *definition_of(vars(cls)[CONSTRUCTOR], context, span, CONSTRUCTOR)
+            return cls, *find_definition(vars(cls)[CONSTRUCTOR], context, span, CONSTRUCTOR)
     problem = f"the component `{instance.cls.__name__}` has no `{CONSTRUCTOR}`"
     hint = f"write `def {CONSTRUCTOR}(self, ...) -> None:`, which sets its fields"
     raise LoweringError(UnsupportedComponent(problem, hint, span=span))
 
 
-def _variables(
+def _bind_type_arguments(
     cls: type[Component], annotation: object, owner: Instance, context: LoweringContext, span: Span
 ) -> dict[object, Type]:
     """Bind the type variables of a component's class and of its bases."""
-    declared = component_of(annotation)
+    declared = annotated_component_class(annotation)
     names = _type_variables(declared)
     type_arguments = get_args(annotation)
     if len(names) != len(type_arguments):
@@ -151,18 +159,18 @@ def _variables(
         hint = f"write `{name}[{listed}]`, with types in their place"
         raise LoweringError(UnsupportedComponent(problem, hint, span=span))
     types = [
-        analyse_annotation(each, context, span, bounded=True, variables=owner.variables)
+        analyse_annotation(each, context, span, bounded=True, variables=owner.type_arguments)
         for each in type_arguments
     ]
     bindings = dict(zip(names, types, strict=True))
     for base, arguments in _generic_bases(cls):
         if base is declared:
             bindings |= {each: bindings[name] for name, each in zip(names, arguments, strict=True)}
-    _add_bases(cls, bindings, context, span)
+    _bind_base_type_arguments(cls, bindings, context, span)
     return bindings
 
 
-def _add_bases(
+def _bind_base_type_arguments(
     cls: type, bindings: dict[object, Type], context: LoweringContext, span: Span
 ) -> None:
     for base, arguments in _generic_bases(cls):
@@ -170,7 +178,7 @@ def _add_bases(
             bindings[name] = analyse_annotation(
                 argument, context, span, bounded=True, variables=bindings
             )
-        _add_bases(base, bindings, context, span)
+        _bind_base_type_arguments(base, bindings, context, span)
 
 
 def _generic_bases(cls: type) -> Iterator[tuple[type[Component], tuple[object, ...]]]:
@@ -188,13 +196,15 @@ def _type_variables(cls: type | None) -> tuple[object, ...]:
 def _bind_arguments(instance: Instance, site: _InstantiationSite, context: LoweringContext) -> None:
     """Resolve the constructor arguments and store them in `instance`."""
     scope, call = site.scope, site.call
-    owner, unit, definition = constructor_of(instance, context, scope.span(call.func))
+    owner, unit, definition = find_constructor(instance, context, scope.span(call.func))
     names = [
         each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
     ]
-    argument_nodes = _arguments(call, names, scope)
-    hints = annotations_of(vars(owner)[CONSTRUCTOR], context)
-    stored = {name for statement in definition.body if (name := _kept(statement, definition))}
+    argument_nodes = _match_constructor_arguments(call, names, scope)
+    hints = evaluated_annotations(vars(owner)[CONSTRUCTOR], context)
+    stored = {
+        name for statement in definition.body if (name := _stored_parameter(statement, definition))
+    }
     handlers: dict[str, str] = {}
     constants: dict[str, object] = {}
     for name in names:
@@ -204,10 +214,14 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
             hint = f"write `self.{name} = {name}`"
             raise LoweringError(UnsupportedComponent(problem, hint, span=unit.span(parameter)))
         value, source_name = _resolve_argument(argument_nodes[name], site)
-        _check(name, hints.get(name), value, instance, argument_nodes[name], scope)
-        instance.given[name] = value
-        instance.names[name] = scope.part.names.get(source_name, source_name)
-        instance.named_in[name] = scope.part.named_in.get(source_name, scope.span(call.func).path)
+        _check_constructor_argument(
+            name, hints.get(name), value, instance, argument_nodes[name], scope
+        )
+        instance.arguments[name] = value
+        instance.constant_names[name] = scope.instance.constant_names.get(source_name, source_name)
+        instance.constant_files[name] = scope.instance.constant_files.get(
+            source_name, scope.span(call.func).path
+        )
         if isinstance(value, Callback):
             handlers[name] = source_name
         else:
@@ -216,7 +230,7 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
     instance.wiring = Wiring(path, instance.cls, handlers, constants)
 
 
-def _kept(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
+def _stored_parameter(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
     """Return `name` if the statement is `self.name = name`, else `None`."""
     match statement:
         case ast.Assign(
@@ -227,7 +241,9 @@ def _kept(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
             return None
 
 
-def _arguments(call: ast.Call, names: list[str], scope: Scope) -> Mapping[str, ast.expr]:
+def _match_constructor_arguments(
+    call: ast.Call, names: list[str], scope: Scope
+) -> Mapping[str, ast.expr]:
     text = ast.unparse(call.func)
     usage = ", ".join(names)
     arguments: dict[str, ast.expr] = dict(zip(names, call.args, strict=False))
@@ -258,23 +274,23 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
         return value, ast.unparse(node)
     if isinstance(value, Callback):
         return value, node.attr
-    instance = site.scope.instance_of(node.value)
+    instance = site.scope.resolve_instance(node.value)
     if instance is None or not callable(getattr(instance.cls, node.attr, None)):
         return value, node.attr
-    if instance is site.scope.part:
+    if instance is site.scope.instance:
         return Callback(instance, node.attr), node.attr
-    if not _is_made_before(instance, site):
+    if not _is_instantiated_before(instance, site):
         return MISSING, node.attr
     return Callback(instance, node.attr), ast.unparse(node).partition(".")[2]
 
 
-def _is_made_before(instance: Instance, site: _InstantiationSite) -> bool:
+def _is_instantiated_before(instance: Instance, site: _InstantiationSite) -> bool:
     """Return whether a component is instantiated earlier in the same body than `site`."""
     index = site.body.index(site.statement)
-    return any(each is instance.made_by for each in site.body[:index])
+    return any(each is instance.assignment for each in site.body[:index])
 
 
-def _check(
+def _check_constructor_argument(
     name: str, annotation: object, value: object, instance: Instance, node: ast.expr, scope: Scope
 ) -> None:
     """Check a constructor argument against its annotation.
@@ -284,13 +300,13 @@ def _check(
     span, component = scope.span(node), instance.cls.__name__
     origin = get_origin(annotation)
     if origin is Callable:
-        _check_handler(name, get_args(annotation), value, instance, node, scope)
+        _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
     elif origin is Elements:
         (argument,) = get_args(annotation)
-        expected = instance.variables.get(argument)
+        expected = instance.type_arguments.get(argument)
         actual = (
             analyse_annotation(value, scope.context, span, bounded=True)
-            if is_domain(value)
+            if is_sort_or_enum(value)
             else None
         )
         if actual is None or (expected is not None and actual != expected):
@@ -304,7 +320,7 @@ def _check(
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
 
 
-def _check_handler(
+def _check_callback_signature(
     name: str,
     signature: tuple[object, ...],
     callback: object,
@@ -316,7 +332,9 @@ def _check_handler(
     parameter_annotations, result = signature
     expected_types = [
         erase_bounds(
-            analyse_annotation(each, context, span, bounded=False, variables=instance.variables)
+            analyse_annotation(
+                each, context, span, bounded=False, variables=instance.type_arguments
+            )
         )
         for each in (
             cast("list[object]", parameter_annotations)
@@ -324,7 +342,7 @@ def _check_handler(
             else ()
         )
     ]
-    expected_result = _result(result, instance, context, span)
+    expected_result = _return_type(result, instance, context, span)
     expected_text = ", ".join(map(format_type, expected_types))
     hint = f"give it a method of this class that takes ({expected_text})"
     if not isinstance(callback, Callback):
@@ -332,23 +350,27 @@ def _check_handler(
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Attribute):
             problem += ", or of a component made before"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
-    function = getattr(callback.of.cls, callback.name)
-    unit, definition = definition_of(function, context, span, callback.name)
-    hints = annotations_of(function, context)
+    function = getattr(callback.instance.cls, callback.name)
+    unit, definition = find_definition(function, context, span, callback.name)
+    hints = evaluated_annotations(function, context)
     parameter_names = [
         each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
     ]
     actual_types = [
         erase_bounds(
             analyse_annotation(
-                hints.get(each), context, span, bounded=False, variables=callback.of.variables
+                hints.get(each),
+                context,
+                span,
+                bounded=False,
+                variables=callback.instance.type_arguments,
             )
         )
         for each in parameter_names
     ]
     if (
         actual_types != expected_types
-        or _result(hints.get("return"), callback.of, context, span) != expected_result
+        or _return_type(hints.get("return"), callback.instance, context, span) != expected_result
     ):
         actual_text = ", ".join(map(format_type, actual_types))
         problem = f"is given `{callback.name}`, which takes ({actual_text})"
@@ -361,11 +383,13 @@ def _check_handler(
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
 
 
-def _result(
+def _return_type(
     annotation: object, instance: Instance, context: LoweringContext, span: Span
 ) -> Type | None:
     if annotation is None or annotation is type(None):
         return None
     return erase_bounds(
-        analyse_annotation(annotation, context, span, bounded=False, variables=instance.variables)
+        analyse_annotation(
+            annotation, context, span, bounded=False, variables=instance.type_arguments
+        )
     )

@@ -8,7 +8,10 @@ from enum import Enum
 from typing import cast
 
 from modelcheck.frontend.lowering.core.context import LoweringContext
-from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_record
+from modelcheck.frontend.lowering.resolution.type_analysis import (
+    analyse_annotation,
+    is_record_class,
+)
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.joins import assignable_join
@@ -24,7 +27,7 @@ from modelcheck.ir.types import (
     Type,
     tuple_type,
 )
-from modelcheck.ir.values import Atom, MapValue, Record, Value, tuple_name, tuple_of
+from modelcheck.ir.values import Atom, MapValue, Record, Value, make_tuple_value, tuple_name
 from modelcheck.lang import Map, Ordered, Symmetric
 from modelcheck.lang.order import field_names
 from modelcheck.source.span import Span
@@ -37,7 +40,7 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
     """
     if (names := field_names(type(obj))) is not None:
         values: list[object] = [getattr(obj, name) for name in names]
-        return _record(type(obj), values, context, span)
+        return _record_constant(type(obj), values, context, span)
     match obj:
         case None:
             return None, NONE
@@ -53,20 +56,20 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
             enum = analyse_annotation(type(obj), context, span, bounded=False)
             names = tuple(type(obj).__members__)
             return Atom(type(obj).__name__, obj.name, names.index(obj.name)), enum
-        case tuple() if is_record(type(cast("object", obj))):
+        case tuple() if is_record_class(type(cast("object", obj))):
             record = cast("tuple[object, ...]", obj)
-            return _record(type(record), record, context, span)
+            return _record_constant(type(record), record, context, span)
         case tuple():
-            return _list(cast("tuple[object, ...]", obj), context, span)
+            return _list_constant(cast("tuple[object, ...]", obj), context, span)
         case frozenset():
-            items = _list(tuple(cast("frozenset[object]", obj)), context, span)
+            items = _list_constant(tuple(cast("frozenset[object]", obj)), context, span)
             if items is None or not isinstance(items[1], ListType):
                 return None
             return frozenset(cast("tuple[Value, ...]", items[0])), SetType(
                 items[1].element, frozen=True
             )
         case Map():
-            return _map(cast("Map[object, object]", obj), context, span)
+            return _map_constant(cast("Map[object, object]", obj), context, span)
         case _:
             return None
 
@@ -81,7 +84,7 @@ def is_expected_tuple(obj: object, expected: Type | None) -> bool:
     )
 
 
-def _record(
+def _record_constant(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     type_ = analyse_annotation(cls, context, span, bounded=False)
@@ -92,7 +95,7 @@ def _record(
     return Record(type_.name, tuple(name for name, _ in type_.fields), tuple(field_values)), type_
 
 
-def _list(
+def _list_constant(
     collection: tuple[object, ...], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     converted = [to_nested_constant(each, context, span) for each in collection]
@@ -119,14 +122,14 @@ def to_nested_constant(
     if not valid or len(valid) < len(converted):
         return None
     values, types = zip(*valid, strict=True)
-    return tuple_of(values), tuple_type(types)
+    return make_tuple_value(values), tuple_type(types)
 
 
-def _map(
+def _map_constant(
     collection: Map[object, object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    keys = _list(tuple(collection), context, span)
-    values = _list(tuple(collection.values()), context, span)
+    keys = _list_constant(tuple(collection), context, span)
+    values = _list_constant(tuple(collection.values()), context, span)
     if keys is None or values is None:
         return None
     pairs = zip(
@@ -154,13 +157,13 @@ def declared_constants(context: LoweringContext) -> tuple[NamedConstant, ...]:
     return tuple(constants)
 
 
-def named_constants(
+def convert_named_constants(
     bindings: Iterable[tuple[str, object]], context: LoweringContext
 ) -> tuple[tuple[str, Value], ...]:
     """Convert the named objects that are IR values, and drop the rest."""
-    converted = ((name, _value(obj, context)) for name, obj in bindings)
+    converted = ((name, _to_unlocated_constant(obj, context)) for name, obj in bindings)
     return tuple((name, value[0]) for name, value in converted if value is not None)
 
 
-def _value(obj: object, context: LoweringContext) -> tuple[Value, Type] | None:
+def _to_unlocated_constant(obj: object, context: LoweringContext) -> tuple[Value, Type] | None:
     return to_ir_constant(obj, context, context.loaded.source.span(context.loaded.tree.body[0]))

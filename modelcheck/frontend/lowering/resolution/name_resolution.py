@@ -20,7 +20,7 @@ from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.errors.typing import PossiblyUndefined
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.instances import Callback, Instance
-from modelcheck.frontend.lowering.core.messages import element_by_number
+from modelcheck.frontend.lowering.core.messages import element_by_index_error
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.resolution.constants import (
     is_expected_tuple,
@@ -52,16 +52,16 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         if node.id not in scope.assigned:
             raise LoweringError(undefined_local_error(node.id, scope, span))
         return Local(node.id, scope.locals[node.id], span=span)
-    if node.id in scope.given:
-        return lower_component_argument(node, node.id, scope.part, scope)
-    if node.id in scope.own:
-        raise LoweringError(_unset(node.id, scope, span))
+    if node.id in scope.init_arguments:
+        return lower_component_argument(node, node.id, scope.instance, scope)
+    if node.id in scope.local_names:
+        raise LoweringError(_use_before_assignment_error(node.id, scope, span))
     obj = lookup_global(node.id, scope)
     if obj is MISSING:
         sort = lookup_global(node.id.rstrip("0123456789"), scope)
-        if is_domain(sort) and sort.__name__ != node.id:
-            raise LoweringError(element_by_number(lower_domain(sort, scope, span).of, span))
-        raise LoweringError(UnknownName(node.id, _advice(node.id, scope), span=span))
+        if is_sort_or_enum(sort) and sort.__name__ != node.id:
+            raise LoweringError(element_by_index_error(lower_domain(sort, scope, span).of, span))
+        raise LoweringError(UnknownName(node.id, _unknown_name_hint(node.id, scope), span=span))
     return lower_global(node, node.id, obj, scope, expected)
 
 
@@ -70,19 +70,19 @@ def lower_component_argument(node: ast.expr, name: str, instance: Instance, scop
 
     Raises: `LoweringError` if it is a callback, which is not a value.
     """
-    obj, span = instance.given[name], scope.span(node)
+    obj, span = instance.arguments[name], scope.span(node)
     if isinstance(obj, Callback):
         hint = f"call it: `self.{name}(...)`"
         raise LoweringError(NotAValue(ast.unparse(node), "a method", hint, span=span))
-    if is_domain(obj):
+    if is_sort_or_enum(obj):
         return lower_domain(obj, scope, span)
     constant = to_ir_constant(obj, scope.context, span)
     if constant is None:
         raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
-    source_name = instance.names.get(name)
+    source_name = instance.constant_names.get(name)
     if not source_name:
         return Literal(*constant, span=span)
-    return Constant(source_name, *constant, given_in=instance.named_in[name], span=span)
+    return Constant(source_name, *constant, given_in=instance.constant_files[name], span=span)
 
 
 def lower_global(
@@ -93,13 +93,13 @@ def lower_global(
     Raises: `LoweringError` if it is not a supported value.
     """
     span = scope.span(node)
-    if is_domain(obj):
+    if is_sort_or_enum(obj):
         return lower_domain(obj, scope, span)
     keeps_tuple = is_expected_tuple(obj, expected)
     constant = (to_nested_constant if keeps_tuple else to_ir_constant)(obj, scope.context, span)
     if constant is None:
         if callable(obj) or isinstance(obj, ModuleType):
-            raise LoweringError(_no_value(name, obj, span))
+            raise LoweringError(_not_a_value_error(name, obj, span))
         raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
     if isinstance(node, ast.Name) and not _is_final(node.id, scope):
         raise LoweringError(NonFinalGlobal(name, span=span))
@@ -118,12 +118,14 @@ def lower_domain(cls: type, scope: Scope, span: Span) -> Domain:
         case EnumType():
             return Domain(type_, IterableType(type_, ordered=True), span=span)
         case _:
-            raise LoweringError(_no_value(cls.__name__, cls, span))
+            raise LoweringError(_not_a_value_error(cls.__name__, cls, span))
 
 
-def _unset(name: str, scope: Scope, span: Span) -> PossiblyUndefined | None:
+def _use_before_assignment_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined | None:
     """Return the diagnostic for a use before assignment, unless shadowing was reported."""
-    return None if constant_meaning(name, scope) else undefined_local_error(name, scope, span)
+    return (
+        None if describe_global_constant(name, scope) else undefined_local_error(name, scope, span)
+    )
 
 
 def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined:
@@ -139,18 +141,18 @@ def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefi
 
 def suggest_self_member(name: str, scope: Scope) -> str | None:
     """Return `self.name` if an unqualified name matches a field or method, else `None`."""
-    instance = scope.part
+    instance = scope.instance
     if scope.self_name is None or name.startswith("_"):
         return None
-    if name in {*instance.fields, *instance.given, *instance.parts}:
+    if name in {*instance.fields, *instance.arguments, *instance.components}:
         return f"{scope.self_name}.{name}"
     method = getattr(instance.cls, name, None)
     return f"{scope.self_name}.{name}(...)" if isinstance(method, FunctionType) else None
 
 
-def constant_meaning(name: str, scope: Scope) -> str | None:
+def describe_global_constant(name: str, scope: Scope) -> str | None:
     """Describe the module-level constant, sort or enum called `name`, or return `None`."""
-    if is_domain(scope.unit.namespace.get(name)):
+    if is_sort_or_enum(scope.unit.namespace.get(name)):
         return "a sort or enum"
     for statement in scope.unit.tree.body:
         match statement:
@@ -161,7 +163,7 @@ def constant_meaning(name: str, scope: Scope) -> str | None:
     return None
 
 
-def _no_value(name: str, obj: object, span: Span) -> NotAValue:
+def _not_a_value_error(name: str, obj: object, span: Span) -> NotAValue:
     if isinstance(obj, ModuleType):
         return NotAValue(name, "a module", f"name what is in it: `{name}.NAME`", span=span)
     if not isinstance(obj, type):
@@ -170,7 +172,7 @@ def _no_value(name: str, obj: object, span: Span) -> NotAValue:
     return NotAValue(name, "a class", hint, span=span)
 
 
-def is_domain(obj: object) -> TypeGuard[type]:
+def is_sort_or_enum(obj: object) -> TypeGuard[type]:
     """Return whether `obj` is a sort or enum class."""
     return (
         isinstance(obj, type)
@@ -195,20 +197,20 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
     diagnostic for a poisoned name.
     """
     match node:
-        case ast.Name(id=name) if name in scope.given and name not in scope.locals:
-            return scope.given[name]
+        case ast.Name(id=name) if name in scope.init_arguments and name not in scope.locals:
+            return scope.init_arguments[name]
         case ast.Name(id=name) if scope.is_abstract_state(node):
             raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
         case ast.Name(id=name) if name in scope.poisoned:
             raise LoweringError(None)
-        case ast.Name(id=name) if name in scope.own and name not in scope.locals:
-            raise LoweringError(_unset(name, scope, scope.span(node)))
+        case ast.Name(id=name) if name in scope.local_names and name not in scope.locals:
+            raise LoweringError(_use_before_assignment_error(name, scope, scope.span(node)))
         case ast.Name(id=name) if name not in scope.locals and not scope.is_self(node):
             return lookup_global(name, scope)
         case ast.Attribute(value=value, attr=attr) if (
-            instance := scope.instance_of(value)
+            instance := scope.resolve_instance(value)
         ) is not None:
-            return instance.given.get(attr, MISSING)
+            return instance.arguments.get(attr, MISSING)
         case ast.Attribute(value=value, attr=attr):
             owner = lookup_qualified(value, scope)
             return getattr(owner, attr, MISSING) if isinstance(owner, ModuleType) else MISSING
@@ -216,7 +218,7 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
             return MISSING
 
 
-def named_type(node: ast.expr, scope: Scope) -> Type:
+def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
     """Return the type named by a class in a pattern or an `isinstance` call.
 
     Raises: `LoweringError` if it names no supported type.
@@ -225,22 +227,24 @@ def named_type(node: ast.expr, scope: Scope) -> Type:
     span = scope.span(node)
     if obj is MISSING:
         text = ast.unparse(node)
-        raise LoweringError(UnknownName(text, suggestion(text, _known(scope)), span=span))
+        raise LoweringError(
+            UnknownName(text, spelling_hint(text, _visible_names(scope)), span=span)
+        )
     return analyse_annotation(obj, scope.context, span, bounded=False)
 
 
-def to_import(name: str) -> str | None:
+def import_hint(name: str) -> str | None:
     """Return a hint to import `name` if it is part of the language API."""
     return f"import it: `from {lang.__name__} import {name}`" if name in lang.__all__ else None
 
 
-def suggestion(name: str, candidates: list[str]) -> str:
+def spelling_hint(name: str, candidates: list[str]) -> str:
     """Return a "did you mean" hint from `candidates`, or else a hint to define the name."""
     fallback = "define it as a constant at the module's top, or assign to it before"
     return did_you_mean(name, candidates) or fallback
 
 
-def _advice(name: str, scope: Scope) -> str:
+def _unknown_name_hint(name: str, scope: Scope) -> str:
     """Suggest a member of `self`, an enum member, an import or a similar name."""
     if name == "self":
         return "make it the first parameter of a method: `def name(self, ...)`"
@@ -248,12 +252,12 @@ def _advice(name: str, scope: Scope) -> str:
     if member is not None:
         return f"write `{member}`"
     for enum, obj in scope.unit.namespace.items():
-        if is_domain(obj) and issubclass(obj, Enum) and name in obj.__members__:
+        if is_sort_or_enum(obj) and issubclass(obj, Enum) and name in obj.__members__:
             return f"write `{enum}.{name}`"
-    return to_import(name) or suggestion(name, _known(scope))
+    return import_hint(name) or spelling_hint(name, _visible_names(scope))
 
 
-def _known(scope: Scope) -> list[str]:
+def _visible_names(scope: Scope) -> list[str]:
     return sorted(
         {*scope.locals, *(name for name in scope.unit.namespace if not name.startswith("_"))}
     )

@@ -12,18 +12,18 @@ from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.source.span import SourceFile, Span
 
 
-def unit_of(module: str, context: LoweringContext, name: str, span: Span) -> SourceUnit:
+def find_source_unit(module: str, context: LoweringContext, name: str, span: Span) -> SourceUnit:
     """Return the source unit of a module.
 
     Raises: `LoweringError` (MC173) at `span` if it is not a user module.
     """
-    user_module = context.loaded.source_of(module)
+    user_module = context.loaded.local_module(module)
     if user_module is None:
         raise LoweringError(SourceNotFound(name, span=span))
     return SourceUnit(user_module.source, user_module.tree, user_module.namespace)
 
 
-def definition_of(
+def find_definition(
     function: object, context: LoweringContext, span: Span, name: str
 ) -> tuple[SourceUnit, ast.FunctionDef]:
     """Return the source unit and `def` statement of a function, called `name` in diagnostics.
@@ -32,7 +32,7 @@ def definition_of(
     """
     if not isinstance(function, FunctionType) or function.__name__ == "<lambda>":
         raise LoweringError(NotAFunction(name, span=span))
-    unit = unit_of(function.__module__, context, name, span)
+    unit = find_source_unit(function.__module__, context, name, span)
     *owners, function_name = function.__qualname__.split(".")
     body: list[ast.stmt] = [*module_classes(unit.tree)] if owners else unit.tree.body
     for owner in owners:
@@ -41,7 +41,7 @@ def definition_of(
     functions = [
         each for each in body if isinstance(each, ast.FunctionDef) and each.name == function_name
     ]
-    if not functions or not _is_at(functions[-1], function.__code__.co_firstlineno):
+    if not functions or not _starts_at_line(functions[-1], function.__code__.co_firstlineno):
         raise LoweringError(SourceNotFound(name, span=span))
     return unit, functions[-1]
 
@@ -91,11 +91,11 @@ def _takes_self(parameters: list[ast.arg]) -> bool:
     return any(each.arg == "self" or each.annotation is None for each in parameters[:1])
 
 
-def _is_at(node: ast.FunctionDef, line: int) -> bool:
+def _starts_at_line(node: ast.FunctionDef, line: int) -> bool:
     return line in {node.lineno, *(decorator.lineno for decorator in node.decorator_list)}
 
 
-def docstring_of(node: ast.FunctionDef | ast.ClassDef | ast.Module) -> str:
+def read_docstring(node: ast.FunctionDef | ast.ClassDef | ast.Module) -> str:
     """Return the dedented docstring, or an empty string."""
     return ast.get_docstring(node) or ""
 

@@ -27,25 +27,25 @@ from typing import (
 from annotated_types import Ge, GroupedMetadata, Gt, Le, Lt, MaxLen
 
 from modelcheck.frontend.errors.typing import (
-    BadBounds,
-    BrokenAnnotation,
+    InvalidBounds,
     NestedMutableType,
     RecursiveType,
     UnboundedInt,
     UnboundedList,
+    UnevaluableAnnotation,
     UnsupportedType,
 )
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.messages import overlap_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
-    annotations_of,
     evaluate_annotation,
+    evaluated_annotations,
 )
 from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
     format_annotation,
-    immutable_counterpart,
     suggest_annotation,
+    suggest_immutable_type,
 )
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
@@ -103,15 +103,15 @@ def analyse_annotation(
     generic helper. Records, enums and sorts are registered in `context`.
     Raises: `LoweringError` if the type is unsupported.
     """
-    return _TypeAnalyser(context, span, variables or {}, bounded=bounded).read(annotation)
+    return _TypeAnalyser(context, span, variables or {}, bounded=bounded).analyse(annotation)
 
 
-def record_type(cls: type, context: LoweringContext, span: Span) -> RecordType:
+def analyse_record_class(cls: type, context: LoweringContext, span: Span) -> RecordType:
     """Return the IR type of a record class.
 
     Raises: `LoweringError` if a field has an unsupported type.
     """
-    return _TypeAnalyser(context, span, {}, bounded=False).record(cls)
+    return _TypeAnalyser(context, span, {}, bounded=False).analyse_record(cls)
 
 
 def is_ghost(annotation: object) -> bool:
@@ -119,22 +119,22 @@ def is_ghost(annotation: object) -> bool:
     return any(isinstance(each, GhostMark) for each in getattr(annotation, "__metadata__", ()))
 
 
-def is_record(obj: object) -> TypeGuard[type]:
+def is_record_class(obj: object) -> TypeGuard[type]:
     """Return whether `obj` is a `NamedTuple` class or a frozen dataclass."""
     if not isinstance(obj, type):
         return False
-    if (options := _dataclass(obj)) is not None:
+    if (options := _dataclass_options(obj)) is not None:
         return options.frozen and options.eq
     contents: Mapping[str, object] = vars(cast("type[object]", obj))
     return tuple in obj.__mro__ and "_fields" in contents
 
 
-def _dataclass(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
+def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
     """Return the options of a dataclass, or `None` for another class."""
     return vars(cls).get("__dataclass_params__")
 
 
-_SPECIAL: Final = (
+_FORBIDDEN_SPECIAL_METHODS: Final = (
     *("__eq__", "__ne__", "__hash__", "__lt__", "__le__", "__gt__", "__ge__"),
     *("__iter__", "__getattribute__", "__bool__", "__len__"),
 )
@@ -155,45 +155,47 @@ class _TypeAnalyser:
         self.variables = variables
         self.bounded = bounded
 
-    def read(self, annotation: object) -> Type:
+    def analyse(self, annotation: object) -> Type:
         if isinstance(annotation, str | ForwardRef):
             annotation = evaluate_annotation(annotation, self.context.loaded.namespace)
         if isinstance(annotation, InvalidAnnotation):
-            diagnostic = BrokenAnnotation(annotation.why, span=self.span)
-            hint = annotation.advice
+            diagnostic = UnevaluableAnnotation(annotation.reason, span=self.span)
+            hint = annotation.hint
             raise LoweringError(replace(diagnostic, instead=hint) if hint else diagnostic)
         if get_origin(annotation) is Annotated:
             base, *metadata = get_args(annotation)
-            return self._annotated(base, _flatten(metadata))
-        return self._bounded(self._plain(annotation), annotation)
+            return self._apply_bounds(base, _flatten_metadata(metadata))
+        return self._check_bounded(self._analyse_without_bounds(annotation), annotation)
 
-    def _bounded(self, result: Type, annotation: object) -> Type:
+    def _check_bounded(self, result: Type, annotation: object) -> Type:
         if self.bounded and result == INT:
             raise LoweringError(UnboundedInt(span=self.span))
         if self.bounded and isinstance(result, ListType):
             raise LoweringError(UnboundedList(format_annotation(annotation), span=self.span))
         return result
 
-    def _annotated(self, base: object, metadata: list[object]) -> Type:
-        result = self._plain(base)
-        low = max(self._bounds(metadata, Ge, Gt, 1), default=None)
-        high = min(self._bounds(metadata, Le, Lt, -1), default=None)
-        length = min(self._bounds(metadata, MaxLen, None, 0), default=None)
+    def _apply_bounds(self, base: object, metadata: list[object]) -> Type:
+        result = self._analyse_without_bounds(base)
+        low = max(self._inclusive_bounds(metadata, Ge, Gt, 1), default=None)
+        high = min(self._inclusive_bounds(metadata, Le, Lt, -1), default=None)
+        length = min(self._inclusive_bounds(metadata, MaxLen, None, 0), default=None)
         if isinstance(result, IntType) and (low is not None or high is not None):
-            return self._interval(low, high)
+            return self._interval_type(low, high)
         if isinstance(result, ListType) and length is not None:
             if length < 0:
                 raise LoweringError(
-                    BadBounds(f"no list has at most {length} elements", span=self.span)
+                    InvalidBounds(f"no list has at most {length} elements", span=self.span)
                 )
             return replace(result, max_length=length)
         if isinstance(result, BagType) and high is not None:
             if high < 1:
-                raise LoweringError(BadBounds(f"no Counter counts up to {high}", span=self.span))
+                raise LoweringError(
+                    InvalidBounds(f"no Counter counts up to {high}", span=self.span)
+                )
             return replace(result, max_count=high)
-        return self._bounded(result, base)
+        return self._check_bounded(result, base)
 
-    def _bounds(
+    def _inclusive_bounds(
         self, metadata: list[object], kind: type[object], strict: type[object] | None, step: int
     ) -> list[int]:
         """Return the inclusive bounds of one kind, adding `step` to strict ones.
@@ -208,23 +210,23 @@ class _TypeAnalyser:
             (bound,) = (getattr(each, field.name) for field in fields(cast("Any", each)))
             if not isinstance(bound, int | float) or bound != int(bound):
                 raise LoweringError(
-                    BadBounds("the bounds of a type must be integers", span=self.span)
+                    InvalidBounds("the bounds of a type must be integers", span=self.span)
                 )
             bounds.append(int(bound) + (step if strict and isinstance(each, strict) else 0))
         return bounds
 
-    def _interval(self, low: int | None, high: int | None) -> Type:
+    def _interval_type(self, low: int | None, high: int | None) -> Type:
         if low is None or high is None:
             if self.bounded:
                 missing = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
                 raise LoweringError(UnboundedInt(missing, span=self.span))
         elif low > high:
             raise LoweringError(
-                BadBounds(f"no integer is at least {low} and at most {high}", span=self.span)
+                InvalidBounds(f"no integer is at least {low} and at most {high}", span=self.span)
             )
         return IntType(low, high)
 
-    def _plain(self, annotation: object) -> Type:
+    def _analyse_without_bounds(self, annotation: object) -> Type:
         if isinstance(annotation, TypeVar) and annotation in self.variables:
             return self.variables[annotation]
         if annotation is bool:
@@ -235,20 +237,22 @@ class _TypeAnalyser:
             return NONE
         origin = get_origin(annotation)
         if origin is typing.Union or origin is types.UnionType:
-            return self._union(get_args(annotation))
+            return self._analyse_union(get_args(annotation))
         if origin is Annotated:
-            return self.read(annotation)
+            return self.analyse(annotation)
         if origin is not None:
-            return self._generic(annotation, origin, get_args(annotation))
+            return self._analyse_generic(annotation, origin, get_args(annotation))
         if isinstance(annotation, type):
-            return self._class(annotation)
+            return self._analyse_class(annotation)
         raise LoweringError(
             UnsupportedType(
                 format_annotation(annotation), suggest_annotation(annotation), span=self.span
             )
         )
 
-    def _generic(self, annotation: object, origin: object, arguments: tuple[object, ...]) -> Type:
+    def _analyse_generic(
+        self, annotation: object, origin: object, arguments: tuple[object, ...]
+    ) -> Type:
         if len(arguments) != _ARITY.get(origin, len(arguments)):
             raise LoweringError(
                 UnsupportedType(
@@ -257,76 +261,82 @@ class _TypeAnalyser:
             )
         if origin is set or origin is frozenset or origin is AbstractSet:
             frozen = origin is frozenset or (origin is AbstractSet and not self.bounded)
-            return SetType(self._immutable(arguments[0], "a member of a set"), frozen=frozen)
+            return SetType(
+                self._analyse_immutable(arguments[0], "a member of a set"), frozen=frozen
+            )
         if origin is dict or origin is Map or (origin is Mapping and not self.bounded):
-            key = self._immutable(arguments[0], "a key")
+            key = self._analyse_immutable(arguments[0], "a key")
             frozen = origin is Map
             value = (
-                self._immutable(arguments[1], "a value of a Map")
+                self._analyse_immutable(arguments[1], "a value of a Map")
                 if frozen
-                else self.read(arguments[1])
+                else self.analyse(arguments[1])
             )
             return MapType(key, value, frozen=frozen)
         sequence = origin is Sequence or origin is Iterable
         if origin is list or (sequence and not self.bounded):
-            return ListType(self.read(arguments[0]))
+            return ListType(self.analyse(arguments[0]))
         if origin is tuple and arguments and ... not in arguments:
             return tuple_type(
-                tuple(self._immutable(each, "a part of a tuple") for each in arguments)
+                tuple(self._analyse_immutable(each, "a part of a tuple") for each in arguments)
             )
         if origin is Counter:
-            return BagType(self._immutable(arguments[0], "an element of a Counter"), MAX_COUNT)
+            return BagType(
+                self._analyse_immutable(arguments[0], "an element of a Counter"), MAX_COUNT
+            )
         raise LoweringError(
             UnsupportedType(
                 format_annotation(annotation), suggest_annotation(origin), span=self.span
             )
         )
 
-    def _immutable(self, annotation: object, role: str) -> Type:
+    def _analyse_immutable(self, annotation: object, role: str) -> Type:
         if get_origin(annotation) is list:
             # Report this first: adding the missing length bound would not help.
             text = format_annotation(annotation)
             raise LoweringError(
-                NestedMutableType(text, role, immutable_counterpart(ListType(INT)), span=self.span)
+                NestedMutableType(text, role, suggest_immutable_type(ListType(INT)), span=self.span)
             )
-        result = self.read(annotation)
+        result = self.analyse(annotation)
         mutable = [option for option in union_members(result) if is_mutable(option)]
         if mutable:
-            hint = immutable_counterpart(mutable[0])
+            hint = suggest_immutable_type(mutable[0])
             raise LoweringError(
                 NestedMutableType(format_annotation(annotation), role, hint, span=self.span)
             )
         return result
 
-    def _union(self, options: tuple[object, ...]) -> Type:
-        members = tuple(dict.fromkeys(self.read(option) for option in options))
+    def _analyse_union(self, options: tuple[object, ...]) -> Type:
+        members = tuple(dict.fromkeys(self.analyse(option) for option in options))
         for index, left in enumerate(members):
             for right in members[index + 1 :]:
                 if is_overlapping(left, right):
                     raise LoweringError(overlap_error(left, right, self.span))
-                if _are_tuples(left, right):
+                if _are_same_length_tuples(left, right):
                     text = f"{show_type(left)} | {show_type(right)}"
                     raise LoweringError(UnsupportedType(text, _OVERLAP_HINT, span=self.span))
         return members[0] if len(members) == 1 else UnionType(members)
 
-    def _class(self, cls: type) -> Type:
-        declaration = self.context.named.get(cls.__name__)
+    def _analyse_class(self, cls: type) -> Type:
+        declaration = self.context.named_types.get(cls.__name__)
         if declaration is not None and self.context.classes[cls.__name__] is cls:
             return declaration.type
-        if is_record(cls):
-            return self.record(cls)
+        if is_record_class(cls):
+            return self.analyse_record(cls)
         if issubclass(cls, Symmetric | Ordered) and cls not in {Symmetric, Ordered}:
-            return self._keep(cls, SortType(cls.__name__, _size(cls), issubclass(cls, Symmetric)))
+            return self._register_type(
+                cls, SortType(cls.__name__, _sort_size(cls), issubclass(cls, Symmetric))
+            )
         if issubclass(cls, Enum) and not issubclass(cls, Flag | int | str):
             members = tuple(cls.__members__)
             if members and len(members) == len(list(cls)):
-                return self._keep(cls, EnumType(cls.__name__, members))
+                return self._register_type(cls, EnumType(cls.__name__, members))
         raise LoweringError(
             UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
         )
 
-    def _keep(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
-        self._check_plain(cls)
+    def _register_type(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
+        self._check_no_special_methods(cls)
         if self.context.classes.get(cls.__name__, cls) is not cls:
             hint = f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
@@ -334,36 +344,40 @@ class _TypeAnalyser:
         if isinstance(result, RecordType) and doc.startswith(f"{cls.__name__}("):
             doc = ""
         self.context.classes[cls.__name__] = cls
-        self.context.named[cls.__name__] = TypeDeclaration(result, doc)
+        self.context.named_types[cls.__name__] = TypeDeclaration(result, doc)
         return result
 
-    def _check_plain(self, cls: type) -> None:
+    def _check_no_special_methods(self, cls: type) -> None:
         """Check that user code does not override how values compare.
 
         Raises: `LoweringError` if `cls` or a user-defined base defines such a special method.
         """
         for base in cls.__mro__:
-            overridden = [name for name in _SPECIAL if _is_user_defined(vars(base).get(name))]
-            if overridden and self.context.loaded.source_of(base.__module__) is not None:
+            overridden = [
+                name
+                for name in _FORBIDDEN_SPECIAL_METHODS
+                if _is_user_defined(vars(base).get(name))
+            ]
+            if overridden and self.context.loaded.local_module(base.__module__) is not None:
                 hint = (
                     f"leave out `{overridden[0]}`: values are what they hold, and compare by that"
                 )
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 
-    def field(self, annotation: object, record: str) -> Type | None:
+    def analyse_field(self, annotation: object, record: str) -> Type | None:
         """Return a record field's type; on error, report it and return `None` to go on."""
         try:
-            return self._immutable(annotation, f"a field of the record `{record}`")
+            return self._analyse_immutable(annotation, f"a field of the record `{record}`")
         except LoweringError as error:
-            self.context.keep(error)
+            self.context.report_error(error)
             return None
 
-    def _at(self, span: Span | None) -> _TypeAnalyser:
+    def _with_span(self, span: Span | None) -> _TypeAnalyser:
         return _TypeAnalyser(self.context, span or self.span, self.variables, bounded=self.bounded)
 
-    def _spans(self, record: type) -> dict[str, Span]:
+    def _field_annotation_spans(self, record: type) -> dict[str, Span]:
         """Return the spans of a user-defined record's field annotations."""
-        module = self.context.loaded.source_of(record.__module__)
+        module = self.context.loaded.local_module(record.__module__)
         classes = [*module_classes(module.tree)] if module else []
         return {
             field.target.id: module.source.span(field.annotation)
@@ -373,37 +387,40 @@ class _TypeAnalyser:
             if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name)
         }
 
-    def record(self, cls: type) -> RecordType:
-        declaration = self.context.named.get(cls.__name__)
+    def analyse_record(self, cls: type) -> RecordType:
+        declaration = self.context.named_types.get(cls.__name__)
         is_same_class = self.context.classes.get(cls.__name__) is cls
         if declaration is not None and is_same_class and isinstance(declaration.type, RecordType):
             return declaration.type
-        if (hint := _dataclass_problem(cls)) is not None:
+        if (hint := _unsupported_dataclass_hint(cls)) is not None:
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
-        if cls in self.context.open_records:
+        if cls in self.context.records_in_progress:
             raise LoweringError(RecursiveType(cls.__name__, span=self.span))
-        outer = self.context.open_records
-        self.context.open_records = (*outer, cls)
+        outer = self.context.records_in_progress
+        self.context.records_in_progress = (*outer, cls)
         try:
-            hints = annotations_of(cls, self.context)
-            spans = self._spans(cls)
+            hints = evaluated_annotations(cls, self.context)
+            spans = self._field_annotation_spans(cls)
             analysed = [
-                (name, self._at(spans.get(name)).field(hints.get(name), cls.__name__))
+                (
+                    name,
+                    self._with_span(spans.get(name)).analyse_field(hints.get(name), cls.__name__),
+                )
                 for name in vars(cls).get("_fields") or field_names(cls) or ()
             ]
         finally:
-            self.context.open_records = outer
+            self.context.records_in_progress = outer
         field_types = tuple((name, type_) for name, type_ in analysed if type_ is not None)
         if len(field_types) < len(analysed):
             raise LoweringError(None)
         result = RecordType(cls.__name__, field_types)
-        if (options := _dataclass(cls)) is not None:
+        if (options := _dataclass_options(cls)) is not None:
             result = replace(result, by_class=True, ordered=options.order)
-        self._keep(cls, result)
+        self._register_type(cls, result)
         return result
 
 
-def _dataclass_problem(cls: type) -> str | None:
+def _unsupported_dataclass_hint(cls: type) -> str | None:
     """Return a hint if a dataclass is more than a plain record, else `None`."""
     if not is_dataclass(cls):
         return None
@@ -421,7 +438,7 @@ def _is_user_defined(method: object) -> bool:
     return isinstance(method, FunctionType) and not method.__code__.co_filename.startswith("<")
 
 
-def _are_tuples(left: Type, right: Type) -> bool:
+def _are_same_length_tuples(left: Type, right: Type) -> bool:
     """Return whether both are tuple types of the same length, and so share a name."""
     names = [each.name for each in (left, right) if isinstance(each, RecordType)]
     return len(names) > 1 and names[0] == names[1]
@@ -430,7 +447,7 @@ def _are_tuples(left: Type, right: Type) -> bool:
 _OVERLAP_HINT: Final = "name the parts of each in a `NamedTuple`"
 
 
-def _flatten(metadata: Iterable[object]) -> list[object]:
+def _flatten_metadata(metadata: Iterable[object]) -> list[object]:
     flat: list[object] = []
     for each in metadata:
         if isinstance(each, GroupedMetadata):
@@ -440,5 +457,5 @@ def _flatten(metadata: Iterable[object]) -> list[object]:
     return flat
 
 
-def _size(sort: type) -> int:
+def _sort_size(sort: type) -> int:
     return len(tuple(typing.cast("Iterable[object]", sort)))

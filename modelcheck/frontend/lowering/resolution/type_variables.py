@@ -16,7 +16,7 @@ ABSTRACT_COLLECTIONS: Final = (Collection, Iterable, Mapping, Sequence, Abstract
 """Parameter annotations that accept the argument's own collection type."""
 
 
-def is_abstract(annotation: object) -> bool:
+def is_abstract_collection(annotation: object) -> bool:
     """Return whether the annotation is an abstract collection, such as `Iterable[T]`."""
     return get_origin(annotation) in ABSTRACT_COLLECTIONS
 

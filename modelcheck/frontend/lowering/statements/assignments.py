@@ -11,32 +11,35 @@ from modelcheck.frontend.errors.statements import (
     InvalidAssignmentTarget,
     UnpackMismatch,
 )
-from modelcheck.frontend.errors.typing import Mismatch
+from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.calls import helper_calls
-from modelcheck.frontend.lowering.calls.call_expressions import check_result, lower_call_or_helper
+from modelcheck.frontend.lowering.calls.call_expressions import (
+    check_returns_value,
+    lower_call_allowing_effects,
+)
 from modelcheck.frontend.lowering.calls.method_calls import mutation_in_expression_error
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import has_effect
 from modelcheck.frontend.lowering.core.messages import (
     format_type,
-    needs_annotation,
+    missing_annotation_error,
     redefinition_error,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.expressions.lvalues import (
     abstract_field_place,
-    fresh,
+    check_assignable_name,
+    fresh_local_name,
     hoist_choices,
     invalidate_mutated,
     local_name_for,
-    local_target,
     lower_place,
-    read_of,
-    record_assignment,
+    narrow_after_assignment,
+    read_place,
 )
-from modelcheck.frontend.lowering.expressions.operators import binary, strip_narrowing
+from modelcheck.frontend.lowering.expressions.operators import build_binary_op, strip_narrowing
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.statements.mutating_calls import is_mutating_call, lower_pop
@@ -73,29 +76,31 @@ def lower_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
         raise LoweringError(ChainedAssignment(span=scope.span(node)))
     target = node.targets[0]
     if isinstance(target, ast.Tuple | ast.List):
-        return _unpacked(target, node.value, scope, node)
-    return _assigned(target, node.value, scope, node)
+        return _lower_unpacking_assignment(target, node.value, scope, node)
+    return _lower_single_assignment(target, node.value, scope, node)
 
 
-def _assigned(target: ast.expr, value: ast.expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
+def _lower_single_assignment(
+    target: ast.expr, value: ast.expr, scope: Scope, node: ast.stmt
+) -> list[Stmt]:
     span = scope.span(node)
     if (instantiation := helper_calls.lower_instantiation(target, node, scope)) is not None:
         return instantiation
     expected = _target_type(target, scope)
     if isinstance(value, ast.Call):
         if is_mutating_call(value, scope):
-            return _popped(target, value, scope, node)
-        call = lower_call_or_helper(value, scope, expected)
+            return _lower_pop_assignment(target, value, scope, node)
+        call = lower_call_allowing_effects(value, scope, expected)
         if isinstance(call, Call):
-            check_result(call, value, scope)
+            check_returns_value(call, value, scope)
         if isinstance(call, Call) and has_effect(call.function):
-            place = _place(target, call, scope)
-            scope.forget_fields()
-            record_assignment(place, call, scope)
+            place = _resolve_target(target, call, scope)
+            scope.invalidate_field_narrowing()
+            narrow_after_assignment(place, call, scope)
             return [CallStmt(call, place, span=span)]
     lowered = dispatch.lower_expr(value, scope, expected)
-    place = _place(target, lowered, scope)
-    record_assignment(place, lowered, scope)
+    place = _resolve_target(target, lowered, scope)
+    narrow_after_assignment(place, lowered, scope)
     return [Assign(place, lowered, span=span)]
 
 
@@ -107,16 +112,16 @@ def _target_type(target: ast.expr, scope: Scope) -> Type | None:
         case ast.Name(id=name):
             return scope.locals.get(name)
         case ast.Attribute(value=value, attr=name) if scope.is_self(value):
-            if name in scope.part.broken:
+            if name in scope.instance.poisoned:
                 raise LoweringError(None)
-            return scope.part.fields.get(name)
+            return scope.instance.fields.get(name)
         case ast.Subscript():
             return lower_place(target, scope).type
         case _:
             return None
 
 
-def _place(target: ast.expr, value: Expr, scope: Scope) -> Place:
+def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
     """Return the type-checked place of a target, declaring a local on first assignment."""
     if isinstance(target, ast.Starred | ast.Constant):
         raise LoweringError(InvalidAssignmentTarget("assigned to", span=scope.span(target)))
@@ -128,16 +133,16 @@ def _place(target: ast.expr, value: Expr, scope: Scope) -> Place:
         place = lower_place(target, scope)
         dispatch.check_type(value, place.type)
         return place
-    local_target(target.id, scope, target)
+    check_assignable_name(target.id, scope, target)
     name = local_name_for(target.id, value.type, scope)
     _check_not_iterator(reject_tuple_constant(value))
     span = scope.span(target)
     declared = scope.locals.get(name)
     if declared is None:
         if is_partial_type(value.type):
-            raise LoweringError(needs_annotation(value.type, name, value.span))
+            raise LoweringError(missing_annotation_error(value.type, name, value.span))
         declared = erase_bounds(value.type)
-        scope.wider[name] = strip_narrowing(value).type
+        scope.unnarrowed_types[name] = strip_narrowing(value).type
     elif not is_assignable(value.type, declared):
         raise LoweringError(redefinition_error(name, declared, value.type, value.span))
     scope.declare(name, declared)
@@ -158,23 +163,25 @@ def _check_not_iterator(value: Expr) -> None:
             hint = "make a list of it: `[... for ...]`, or `list(...)`"
             description = "what gives its elements only once"
             raise LoweringError(
-                Mismatch(format_type(ListType(element)), description, hint, span=value.span)
+                TypeMismatch(format_type(ListType(element)), description, hint, span=value.span)
             )
         case _:
             pass
 
 
-def _popped(target: ast.expr, value: ast.Call, scope: Scope, node: ast.stmt) -> list[Stmt]:
+def _lower_pop_assignment(
+    target: ast.expr, value: ast.Call, scope: Scope, node: ast.stmt
+) -> list[Stmt]:
     function = value.func
     if not (isinstance(function, ast.Attribute) and function.attr == "pop"):
         raise mutation_in_expression_error(value, scope)
     prelude, popped, removal = lower_pop(value, function, scope)
-    place = _place(target, popped, scope)
+    place = _resolve_target(target, popped, scope)
     invalidate_mutated([removal], scope)
     if isinstance(place, LocalPlace):
-        record_assignment(place, popped, scope)
+        narrow_after_assignment(place, popped, scope)
         return [*prelude, Assign(place, popped, span=scope.span(node)), removal]
-    name = fresh("popped", scope)
+    name = fresh_local_name("popped", scope)
     type_ = erase_bounds(popped.type)
     scope.declare(name, type_)
     temporary = LocalPlace(name, type_, span=popped.span)
@@ -187,18 +194,18 @@ def _popped(target: ast.expr, value: ast.Call, scope: Scope, node: ast.stmt) -> 
     ]
 
 
-def _unpacked(
+def _lower_unpacking_assignment(
     target: ast.Tuple | ast.List, value: ast.expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    _check_plain(targets, scope)
+    _reject_starred_targets(targets, scope)
     if isinstance(value, ast.Tuple | ast.List):
         if len(value.elts) != len(targets):
             description = f"{len(value.elts)} values"
             raise LoweringError(
                 UnpackMismatch(str(len(targets)), description, span=scope.span(target))
             )
-        return _parallel_assignment(targets, value.elts, scope, node)
+        return _lower_parallel_assignment(targets, value.elts, scope, node)
     expected = tuple_type((NEVER,) * len(targets)) if isinstance(value, ast.Name) else None
     return _destructure(target, dispatch.lower_expr(value, scope, expected), scope, node)
 
@@ -207,11 +214,11 @@ def _destructure(
     target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    _check_plain(targets, scope)
+    _reject_starred_targets(targets, scope)
     if not isinstance(value.type, RecordType) or len(item_types(value.type) or ()) != len(targets):
         description = f"a value of type {format_type(value.type)}"
         raise LoweringError(UnpackMismatch(str(len(targets)), description, span=scope.span(target)))
-    name = fresh("taken", scope)
+    name = fresh_local_name("taken", scope)
     scope.declare(name, value.type)
     temporary = LocalPlace(name, value.type, span=value.span)
     result: list[Stmt] = [Assign(temporary, value, span=value.span)]
@@ -223,7 +230,7 @@ def _destructure(
     return result
 
 
-def _check_plain(targets: Sequence[ast.expr], scope: Scope) -> None:
+def _reject_starred_targets(targets: Sequence[ast.expr], scope: Scope) -> None:
     for each in targets:
         if isinstance(each, ast.Starred):
             raise LoweringError(StarredArgument(span=scope.span(each)))
@@ -233,19 +240,19 @@ def _assign_item(target: ast.expr, item: Expr, scope: Scope, node: ast.stmt) -> 
     """Assign one unpacked item, destructuring further for a nested target."""
     if isinstance(target, ast.Tuple | ast.List):
         return _destructure(target, item, scope, node)
-    place = _place(target, item, scope)
-    record_assignment(place, item, scope)
+    place = _resolve_target(target, item, scope)
+    narrow_after_assignment(place, item, scope)
     return [Assign(place, item, span=scope.span(node))]
 
 
-def _parallel_assignment(
+def _lower_parallel_assignment(
     targets: list[ast.expr], values: list[ast.expr], scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     """Lower `a, b = x, y`, evaluating all values before assigning any."""
-    if _independent(targets, values):
+    if _can_assign_sequentially(targets, values):
         result: list[Stmt] = []
         for target, value in zip(targets, values, strict=True):
-            result += _assigned(target, value, scope, node)
+            result += _lower_single_assignment(target, value, scope, node)
         return result
     prelude: list[Stmt] = []
     assignments: list[Stmt] = []
@@ -253,11 +260,11 @@ def _parallel_assignment(
     for target, value in zip(targets, values, strict=True):
         lowered_value = dispatch.lower_expr(value, scope, _target_type(target, scope))
         _check_not_iterator(reject_tuple_constant(lowered_value))
-        name = fresh("taken", scope)
+        name = fresh_local_name("taken", scope)
         type_ = erase_bounds(lowered_value.type)
         if is_mutable(type_) and is_partial_type(type_):
             name = target.id if isinstance(target, ast.Name) else "name"
-            raise LoweringError(needs_annotation(type_, name, lowered_value.span))
+            raise LoweringError(missing_annotation_error(type_, name, lowered_value.span))
         scope.declare(name, type_)
         prelude.append(
             Assign(
@@ -272,14 +279,14 @@ def _parallel_assignment(
     return [*prelude, *assignments]
 
 
-def _independent(targets: Sequence[ast.expr], values: Sequence[ast.expr]) -> bool:
+def _can_assign_sequentially(targets: Sequence[ast.expr], values: Sequence[ast.expr]) -> bool:
     """Return whether all targets are names that no value reads."""
     names = [each.id for each in targets if isinstance(each, ast.Name)]
     read = {each.id for value in values for each in ast.walk(value) if isinstance(each, ast.Name)}
     return len(names) == len(targets) and not read & set(names)
 
 
-def lower_annotated(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
+def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     """Lower `name: Type = value`.
 
     Raises: `LoweringError` if the target is not a local or the type is unsupported.
@@ -290,10 +297,12 @@ def lower_annotated(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
             InvalidAssignmentTarget("declared here", hint, span=scope.span(node.target))
         )
     name = node.target.id
-    local_target(name, scope, node.target)
+    check_assignable_name(name, scope, node.target)
     span = scope.span(node.annotation)
     type_ = erase_bounds(
-        analyse_annotation(_evaluated(node.annotation, scope), scope.context, span, bounded=False)
+        analyse_annotation(
+            _evaluate_local_annotation(node.annotation, scope), scope.context, span, bounded=False
+        )
     )
     if node.value is None:
         scope.locals[name] = type_
@@ -306,27 +315,27 @@ def lower_annotated(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     value = dispatch.lower_as(node.value, scope, type_)
     scope.declare(name, type_)
     place = LocalPlace(name, type_, span=scope.span(node.target))
-    record_assignment(place, value, scope)
+    narrow_after_assignment(place, value, scope)
     return [Assign(place, value, span=scope.span(node))]
 
 
-def _evaluated(annotation: ast.expr, scope: Scope) -> object:
+def _evaluate_local_annotation(annotation: ast.expr, scope: Scope) -> object:
     return evaluate_annotation(ast.unparse(annotation), scope.unit.namespace)
 
 
-def lower_augmented(node: ast.AugAssign, scope: Scope) -> list[Stmt]:
+def lower_augmented_assignment(node: ast.AugAssign, scope: Scope) -> list[Stmt]:
     """Lower `place op= value`.
 
     Raises: `LoweringError` if the place's type does not support the operator.
     """
     if isinstance(node.target, ast.Name):
-        local_target(node.target.id, scope, node.target)
+        check_assignable_name(node.target.id, scope, node.target)
         if node.target.id not in scope.locals:
             dispatch.lower_expr(ast.copy_location(ast.Name(node.target.id), node.target), scope)
     prelude, place = hoist_choices(lower_place(node.target, scope), scope)
-    current = dispatch.apply_narrowing(read_of(place), scope)
+    current = dispatch.apply_narrowing(read_place(place), scope)
     value = dispatch.lower_expr(node.value, scope, current.type)
-    result = dispatch.check_type(binary(current, node.op, value, node, scope), place.type)
-    record_assignment(place, result, scope)
+    result = dispatch.check_type(build_binary_op(current, node.op, value, node, scope), place.type)
+    narrow_after_assignment(place, result, scope)
     in_place = is_mutable(current.type)
     return [*prelude, Assign(place, result, in_place=in_place, span=scope.span(node))]

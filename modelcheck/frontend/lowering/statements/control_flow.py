@@ -12,10 +12,14 @@ from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.iterables import has_distinct_elements
 from modelcheck.frontend.lowering.core.messages import format_type_with_article, redefinition_error
-from modelcheck.frontend.lowering.core.narrowing import TypeMap, narrowing_maps, roots_of
+from modelcheck.frontend.lowering.core.narrowing import (
+    TypeMap,
+    narrowing_maps,
+    referenced_variables,
+)
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
-from modelcheck.frontend.lowering.expressions.lvalues import local_name_for, local_target
+from modelcheck.frontend.lowering.expressions.lvalues import check_assignable_name, local_name_for
 from modelcheck.ir.expr import Expr, Items, Keys, MapValues
 from modelcheck.ir.stmt import For, If, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -34,21 +38,21 @@ class FlowState:
     """
 
     assigned: frozenset[str]
-    facts: TypeMap
+    narrowed: TypeMap
     types: Mapping[str, Type]
 
 
-def snapshot(scope: Scope) -> FlowState:
-    return FlowState(frozenset(scope.assigned), dict(scope.facts), dict(scope.locals))
+def save_flow_state(scope: Scope) -> FlowState:
+    return FlowState(frozenset(scope.assigned), dict(scope.narrowed), dict(scope.locals))
 
 
-def restore(scope: Scope, state: FlowState, extra: TypeMap | None = None) -> None:
+def restore_flow_state(scope: Scope, state: FlowState, extra: TypeMap | None = None) -> None:
     """Reset the scope to `state`, adding the narrowed types in `extra`."""
     scope.assigned = set(state.assigned)
-    scope.facts = {**state.facts, **(extra or {})}
+    scope.narrowed = {**state.narrowed, **(extra or {})}
 
 
-def merge_states(ends: list[tuple[FlowState, bool]], before: FlowState) -> FlowState:
+def merge_flow_states(ends: list[tuple[FlowState, bool]], before: FlowState) -> FlowState:
     """Return the meet of the states of the branches that fall through."""
     live_ends = [end for end, falls_through in ends if falls_through]
     if not live_ends:
@@ -58,7 +62,7 @@ def merge_states(ends: list[tuple[FlowState, bool]], before: FlowState) -> FlowS
     for end in live_ends:
         assigned &= end.assigned
         assigned -= {name for name in assigned if end.types.get(name) != types.get(name)}
-    first, *others = (end.facts for end in live_ends)
+    first, *others = (end.narrowed for end in live_ends)
     narrowed = {
         place: type_
         for place, type_ in first.items()
@@ -71,16 +75,18 @@ def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     """Lower an `if`, and return whether control can fall through it."""
     test = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(test)
-    before = snapshot(scope)
-    restore(scope, before, when_true)
+    before = save_flow_state(scope)
+    restore_flow_state(scope, before, when_true)
     then, then_falls_through = dispatch.lower_block(node.body, scope)
-    after_then = snapshot(scope)
-    restore(scope, before, when_false)
+    after_then = save_flow_state(scope)
+    restore_flow_state(scope, before, when_false)
     otherwise, else_falls_through = dispatch.lower_block(node.orelse, scope)
-    after_else = snapshot(scope)
-    restore(
+    after_else = save_flow_state(scope)
+    restore_flow_state(
         scope,
-        merge_states([(after_then, then_falls_through), (after_else, else_falls_through)], before),
+        merge_flow_states(
+            [(after_then, then_falls_through), (after_else, else_falls_through)], before
+        ),
     )
     lowered = If(test, then, otherwise, span=scope.span(node))
     return (lowered,), then_falls_through or else_falls_through
@@ -95,9 +101,9 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
         raise LoweringError(LoopElse("for", span=else_span(node, scope)))
     iterable = lower_iterable(node.iter, scope)
     if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
-        raise LoweringError(LoopOverUnordered(_what(iterable), span=iterable.span))
+        raise LoweringError(LoopOverUnordered(_describe_iterable(iterable), span=iterable.span))
     names, nested = loop_targets(node.target, iterable, scope)
-    before = snapshot(scope)
+    before = save_flow_state(scope)
     _invalidate_narrowing(node, scope)
     names = {local_name_for(name, type_, scope): type_ for name, type_ in names.items()}
     for name, type_ in names.items():
@@ -109,22 +115,22 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
         for subtarget, name in nested
     ]
     body, _ = dispatch.lower_block([*unpacking, *node.body], scope)
-    restore(scope, before)
+    restore_flow_state(scope, before)
     _invalidate_narrowing(node, scope)
     unpack = isinstance(node.target, ast.Tuple | ast.List)
     return (For(tuple(names), unpack, iterable, body, span=scope.span(node)),), True
 
 
 def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> None:
-    local_target(name, scope, target)
+    check_assignable_name(name, scope, target)
     declared = scope.locals.get(name, erase_bounds(type_))
     if not is_assignable(type_, declared):
         raise LoweringError(redefinition_error(name, declared, type_, scope.span(target)))
     scope.declare(name, declared)
-    scope.invalidate("local", name)
+    scope.invalidate_narrowing("local", name)
 
 
-def _what(iterable: Expr) -> str:
+def _describe_iterable(iterable: Expr) -> str:
     match iterable:
         case Keys():
             return "the keys of a dict"
@@ -152,12 +158,12 @@ def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:
     """Discard narrowed types that the loop may write, since it can iterate again."""
     names = set(block_locals([node]))
     fields, calls_helper = written_fields(node, scope)
-    scope.facts = {
+    scope.narrowed = {
         place: type_
-        for place, type_ in scope.facts.items()
+        for place, type_ in scope.narrowed.items()
         if not any(
             (name in names) if kind == "local" else (calls_helper or name in fields)
-            for kind, name in roots_of(place)
+            for kind, name in referenced_variables(place)
         )
     }
 
@@ -169,17 +175,19 @@ def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
     for child in ast.walk(node):
         match child:
             case ast.Attribute(value=ast.Name(), attr=name, ctx=ast.Store()):
-                fields.add(scope.part.path(name))
+                fields.add(scope.instance.qualified_name(name))
             case ast.Subscript(value=receiver, ctx=ast.Store() | ast.Del()):
-                fields |= _fields_in(receiver, scope)
+                fields |= _mentioned_fields(receiver, scope)
             case ast.Call(func=ast.Attribute(value=receiver)):
-                fields |= _fields_in(receiver, scope)
-                calls_helper = calls_helper or scope.has_helpers(receiver)
+                fields |= _mentioned_fields(receiver, scope)
+                calls_helper = calls_helper or scope.is_helper_receiver(receiver)
             case _:
                 pass
     return fields, calls_helper
 
 
-def _fields_in(node: ast.expr, scope: Scope) -> set[str]:
+def _mentioned_fields(node: ast.expr, scope: Scope) -> set[str]:
     attributes = [each for each in ast.walk(node) if isinstance(each, ast.Attribute)]
-    return {scope.part.path(each.attr) for each in attributes if scope.is_self(each.value)}
+    return {
+        scope.instance.qualified_name(each.attr) for each in attributes if scope.is_self(each.value)
+    }

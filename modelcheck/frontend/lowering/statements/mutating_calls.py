@@ -8,8 +8,8 @@ from typing import Final
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget
 from modelcheck.frontend.lowering.calls.method_calls import (
     lower_mutating_method,
-    mutating_methods,
-    unknown_method,
+    mutating_method_names,
+    unknown_method_error,
 )
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
@@ -18,13 +18,13 @@ from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.expressions.lvalues import (
-    fresh,
+    fresh_local_name,
     hoist_choices,
     lower_place,
     place_type,
-    read_of,
+    read_place,
 )
-from modelcheck.frontend.lowering.primitives.lists import pop_index
+from modelcheck.frontend.lowering.primitives.lists import lower_pop_index
 from modelcheck.ir.expr import (
     Constant,
     Expr,
@@ -53,14 +53,16 @@ def lower_mutation(node: ast.Call, function: ast.Attribute, scope: Scope) -> tup
     if function.attr == "pop" and len(node.args) > 1:
         return _lower_discarded_pop(node, function, scope)
     prelude, place = hoist_choices(lower_place(function.value, scope, "changed in place"), scope)
-    current = dispatch.apply_narrowing(read_of(place), scope)
+    current = dispatch.apply_narrowing(read_place(place), scope)
     hoisted, node = _hoist_call_choices(node, function, place, current, scope)
     updated = lower_mutating_method(function.attr, current, node, scope)
     if updated is None:
-        raise unknown_method(current.type, function, scope)
+        raise unknown_method_error(current.type, function, scope)
     if isinstance(place, KeyPlace) and current not in walk(updated):
         # `clear` must still read the place, because its key may be missing.
-        updated = Let(fresh("cleared", scope), current, updated, updated.type, span=updated.span)
+        updated = Let(
+            fresh_local_name("cleared", scope), current, updated, updated.type, span=updated.span
+        )
     return (*prelude, *hoisted, Assign(place, updated, in_place=True, span=scope.span(node)))
 
 
@@ -71,7 +73,7 @@ def _lower_discarded_pop(node: ast.Call, function: ast.Attribute, scope: Scope) 
         popped.default, Literal | Constant | Local | FieldRead
     ):
         return (*prelude, removed)
-    return (*prelude, _store_temporary(fresh("popped", scope), popped, scope), removed)
+    return (*prelude, _store_temporary(fresh_local_name("popped", scope), popped, scope), removed)
 
 
 def _store_temporary(name: str, value: Expr, scope: Scope) -> Assign:
@@ -81,7 +83,7 @@ def _store_temporary(name: str, value: Expr, scope: Scope) -> Assign:
     return Assign(LocalPlace(name, type_, span=value.span), value, span=value.span)
 
 
-_FIRST_USED_TWICE: Final = ("pop", "setdefault", "insert")
+_METHODS_USING_KEY_TWICE: Final = ("pop", "setdefault", "insert")
 
 
 def _hoist_call_choices(
@@ -92,7 +94,7 @@ def _hoist_call_choices(
     The lowered method uses the key twice, but the choice must be made once, after the place is
     read.
     """
-    if function.attr not in _FIRST_USED_TWICE or not node.args:
+    if function.attr not in _METHODS_USING_KEY_TWICE or not node.args:
         return [], node
     key_type = current.type.key if isinstance(current.type, MapType) else INT
     key = dispatch.lower_expr(node.args[0], scope, key_type)
@@ -100,8 +102,8 @@ def _hoist_call_choices(
         return [], node
     prelude: list[Stmt] = []
     if isinstance(place, KeyPlace):
-        prelude.append(_store_temporary(fresh("held", scope), current, scope))
-    name = fresh("chosen", scope)
+        prelude.append(_store_temporary(fresh_local_name("held", scope), current, scope))
+    name = fresh_local_name("chosen", scope)
     prelude.append(_store_temporary(name, key, scope))
     chosen = ast.copy_location(ast.Name(name, ast.Load()), node.args[0])
     call = ast.Call(function, [chosen, *node.args[1:]], node.keywords)
@@ -116,7 +118,7 @@ def is_mutating_call(node: ast.Call, scope: Scope) -> bool:
         place = lower_place(node.func.value, scope)
     except LoweringError:
         return False
-    return node.func.attr in mutating_methods(place_type(place, scope))
+    return node.func.attr in mutating_method_names(place_type(place, scope))
 
 
 def lower_pop(
@@ -127,13 +129,15 @@ def lower_pop(
     Raises: `LoweringError` if the place has no `pop`.
     """
     prelude, place = hoist_choices(lower_place(function.value, scope, "changed in place"), scope)
-    current = dispatch.apply_narrowing(read_of(place), scope)
+    current = dispatch.apply_narrowing(read_place(place), scope)
     hoisted, node = _hoist_call_choices(node, function, place, current, scope)
     span = scope.span(node)
     popped: Expr
     match current.type:
         case MapType(key=key_type, value=value):
-            arguments, _ = match_arguments(node, scope, "d.pop(key, default)", least=1, most=2)
+            arguments, _ = match_arguments(
+                node, scope, "d.pop(key, default)", min_args=1, max_args=2
+            )
             key = dispatch.lower_as(arguments[0], scope, key_type)
             if len(arguments) > 1:
                 default = reject_tuple_constant(dispatch.lower_expr(arguments[1], scope, value))
@@ -143,13 +147,13 @@ def lower_pop(
             else:
                 popped = Lookup(current, key, value, span=span)
         case ListType(element=element):
-            arguments, _ = match_arguments(node, scope, "items.pop(index)", least=0, most=1)
-            popped = Index(current, pop_index(node, scope), element, span=span)
+            arguments, _ = match_arguments(node, scope, "items.pop(index)", min_args=0, max_args=1)
+            popped = Index(current, lower_pop_index(node, scope), element, span=span)
         case _:
-            raise unknown_method(current.type, function, scope)
+            raise unknown_method_error(current.type, function, scope)
     updated = lower_mutating_method("pop", current, node, scope)
     if updated is None:
-        raise unknown_method(current.type, function, scope)
+        raise unknown_method_error(current.type, function, scope)
     return [*prelude, *hoisted], popped, Assign(place, updated, in_place=True, span=span)
 
 
@@ -164,7 +168,7 @@ def lower_delete(place: Place, scope: Scope, node: ast.stmt) -> tuple[Stmt, ...]
         raise LoweringError(InvalidAssignmentTarget("deleted", hint, span=place.span))
     base, key = hoisted_place.base, hoisted_place.key
     span = scope.span(node)
-    current = dispatch.apply_narrowing(read_of(base), scope)
+    current = dispatch.apply_narrowing(read_place(base), scope)
     updated: Expr
     match current.type:
         case BagType():

@@ -19,14 +19,14 @@ from modelcheck.frontend.errors.statements import LoopElse, WhileLoop
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.expressions.lvalues import fresh
+from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.statements.control_flow import (
     else_span,
     lower_for,
     written_fields,
 )
 from modelcheck.frontend.lowering.statements.termination import (
-    Length,
+    LengthFacts,
     may_mutate_in_place,
     monotonic_direction,
 )
@@ -61,15 +61,15 @@ def lower_while(node: ast.While, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
         raise LoweringError(WhileLoop(span=scope.span(node)))
     exit_test = ast.If(ast.UnaryOp(ast.Not(), node.test), [ast.Break()], [])
     iterations = ast.Call(ast.Name("range", ast.Load()), [trip_count], [])
-    target = ast.Name(fresh("round_", scope), ast.Store())
+    target = ast.Name(fresh_local_name("round_", scope), ast.Store())
     loop = ast.For(target, iterations, [exit_test, *node.body], [])
-    _copy_location(exit_test, node.test)
-    _copy_location(iterations, node.test)
-    _copy_location(loop, node)
+    _fill_missing_locations(exit_test, node.test)
+    _fill_missing_locations(iterations, node.test)
+    _fill_missing_locations(loop, node)
     return lower_for(loop, scope)
 
 
-def _copy_location(tree: ast.AST, source: ast.AST) -> None:
+def _fill_missing_locations(tree: ast.AST, source: ast.AST) -> None:
     """Set the location of every generated node in `tree` to that of `source`."""
     for each in ast.walk(tree):
         if isinstance(each, ast.expr | ast.stmt) and not hasattr(each, "lineno"):
@@ -86,8 +86,8 @@ def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
             case ast.Name() | ast.Attribute() | ast.Subscript():
                 size = ast.Call(ast.Name("len", ast.Load()), [condition], [])
                 zero = ast.Constant(0)
-                _copy_location(size, condition)
-                _copy_location(zero, condition)
+                _fill_missing_locations(size, condition)
+                _fill_missing_locations(zero, condition)
                 candidates = (
                     each for each in (_ranking_function(size, ast.Gt, zero, node, scope),)
                 )
@@ -101,7 +101,7 @@ def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
         for trip_count in candidates:
             if trip_count is None:
                 continue
-            _copy_location(trip_count, condition)
+            _fill_missing_locations(trip_count, condition)
             # Only the first conjunct is always evaluated; a later bound must be unable to fail.
             if index == 0 or is_total(dispatch.lower_int(trip_count, scope)):
                 yield trip_count
@@ -111,7 +111,7 @@ def _ranking_function(
     term: ast.expr, relation: type[ast.cmpop], bound: ast.expr, loop: ast.While, scope: Scope
 ) -> ast.expr | None:
     """Return the distance from `term` to `bound` if every iteration reduces it, else `None`."""
-    if _is_elsewhere(term, loop, scope):
+    if _has_varying_key(term, loop, scope):
         return None
     match term:
         case ast.Call(func=ast.Name(id="len"), args=[place], keywords=[]):
@@ -119,7 +119,7 @@ def _ranking_function(
             stays_non_empty = is_not_empty or _implies_positive(relation, bound, scope)
             is_bag = isinstance(dispatch.lower_expr(place, scope).type, BagType)
             direction = monotonic_direction(
-                place, loop.body, scope, Length(stays_non_empty, is_bag)
+                place, loop.body, scope, LengthFacts(stays_non_empty, is_bag)
             )
             if direction < 0 and (relation in {ast.Gt, ast.GtE} or is_not_empty):
                 # A length cannot fall below 0, whatever the bound: once the collection is empty,
@@ -127,19 +127,19 @@ def _ranking_function(
                 return term if stays_non_empty else ast.BinOp(term, ast.Add(), ast.Constant(1))
         case _:
             direction = monotonic_direction(term, loop.body, scope)
-    if direction == 0 or _may_change(bound, loop, scope):
+    if direction == 0 or _may_vary_in_loop(bound, loop, scope):
         return None
     if direction > 0 and relation in {ast.Lt, ast.LtE}:
-        return _distance(bound, term, is_reached=relation is ast.LtE)
+        return _distance_expr(bound, term, is_inclusive=relation is ast.LtE)
     if direction < 0 and relation in {ast.Gt, ast.GtE}:
-        return _distance(term, bound, is_reached=relation is ast.GtE)
+        return _distance_expr(term, bound, is_inclusive=relation is ast.GtE)
     return None
 
 
-def _is_elsewhere(place: ast.expr, loop: ast.While, scope: Scope) -> bool:
+def _has_varying_key(place: ast.expr, loop: ast.While, scope: Scope) -> bool:
     """Return whether `place` may denote another location in a later iteration."""
     keys = (each.slice for each in ast.walk(place) if isinstance(each, ast.Subscript))
-    return any(_may_change(each, loop, scope) for each in keys)
+    return any(_may_vary_in_loop(each, loop, scope) for each in keys)
 
 
 def _implies_positive(relation: type[ast.cmpop], bound: ast.expr, scope: Scope) -> bool:
@@ -151,12 +151,12 @@ def _implies_positive(relation: type[ast.cmpop], bound: ast.expr, scope: Scope) 
     return lower_bound is not None and lower_bound >= (relation is ast.GtE)
 
 
-def _distance(high: ast.expr, low: ast.expr, *, is_reached: bool) -> ast.expr:
+def _distance_expr(high: ast.expr, low: ast.expr, *, is_inclusive: bool) -> ast.expr:
     difference = ast.BinOp(high, ast.Sub(), low)
-    return ast.BinOp(difference, ast.Add(), ast.Constant(1)) if is_reached else difference
+    return ast.BinOp(difference, ast.Add(), ast.Constant(1)) if is_inclusive else difference
 
 
-def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
+def _may_vary_in_loop(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
     """Return whether an expression's value may differ between iterations."""
     names = set(block_locals([loop]))
     fields, calls_helper = written_fields(loop, scope)
@@ -165,7 +165,7 @@ def _may_change(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
             case ast.Name(id=name) if name in names or _is_mutated_in_loop(name, loop, scope):
                 return True
             case ast.Attribute(value=owner, attr=name) if scope.is_self(owner):
-                if calls_helper or scope.part.path(name) in fields:
+                if calls_helper or scope.instance.qualified_name(name) in fields:
                     return True
             case ast.Call(func=ast.Name(id=name)) if name not in {"len", "min", "max"}:
                 return True

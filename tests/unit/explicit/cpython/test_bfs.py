@@ -7,7 +7,7 @@ from typing import Annotated, NamedTuple
 
 import pytest
 from annotated_types import Interval
-from support.manual_programs import program_of
+from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.transition_system import initial_states, successors
 from modelcheck.explicit.engines.reference import Options, explore
@@ -58,7 +58,7 @@ def violation(result: Result, name: str) -> Violated:
     return verdict
 
 
-def actions_of(trace: Trace | None) -> list[str]:
+def action_labels(trace: Trace | None) -> list[str]:
     assert trace is not None
     return [
         " ".join((str(each.action), *(str(getattr(v, "name", v)) for _, v in each.arguments)))
@@ -127,13 +127,13 @@ class Jugs(Spec):
 
 
 def test_the_die_hard_jugs_have_sixteen_states_and_four_litres_after_six_steps() -> None:
-    result = explore(program_of(Jugs), KEEP_GOING)
-    assert result.figures == Statistics(distinct=16, generated=97, depth=7)
+    result = explore(program_from_class(Jugs), KEEP_GOING)
+    assert result.statistics == Statistics(distinct=16, generated=97, depth=7)
     assert result.complete
     assert result.stopped is None
     assert verdicts(result)["small_fits"] == EXHAUSTIVE
     four = violation(result, "not_four")
-    assert actions_of(four.trace) == [
+    assert action_labels(four.trace) == [
         "fill_big",
         "to_small",
         "empty_small",
@@ -142,17 +142,17 @@ def test_the_die_hard_jugs_have_sixteen_states_and_four_litres_after_six_steps()
         "to_small",
     ]
     assert four.trace.steps[-1].state == (3, 4)
-    assert actions_of(violation(result, "one_at_a_time").trace) == ["fill_small", "to_big"]
+    assert action_labels(violation(result, "one_at_a_time").trace) == ["fill_small", "to_big"]
 
 
 def test_a_cover_has_a_shortest_witness_or_none() -> None:
-    covers = {each.name: each.witness for each in explore(program_of(Jugs)).covers}
-    assert actions_of(covers["both_full"]) == ["fill_small", "fill_big"]
+    covers = {each.name: each.witness for each in explore(program_from_class(Jugs)).covers}
+    assert action_labels(covers["both_full"]) == ["fill_small", "fill_big"]
     assert covers["both_at_four"] is None
 
 
 def test_action_counts_include_stuttering_steps() -> None:
-    actions = explore(program_of(Jugs), KEEP_GOING).actions
+    actions = explore(program_from_class(Jugs), KEEP_GOING).actions
     assert actions == tuple(
         ActionCount(name, 16)
         for name in ("fill_small", "fill_big", "empty_small", "empty_big", "to_big", "to_small")
@@ -160,10 +160,10 @@ def test_action_counts_include_stuttering_steps() -> None:
 
 
 def test_the_search_ends_with_the_level_of_the_first_violation() -> None:
-    result = explore(program_of(Jugs))
+    result = explore(program_from_class(Jugs))
     assert not result.complete
     assert result.stopped is Reason.STOPPED
-    assert result.figures == Statistics(distinct=6, generated=19, depth=2)
+    assert result.statistics == Statistics(distinct=6, generated=19, depth=2)
     assert isinstance(verdicts(result)["one_at_a_time"], Violated)
     assert verdicts(result)["not_four"] == Inconclusive(Reason.STOPPED)
 
@@ -192,7 +192,9 @@ class Lamp(Spec):
 
 
 def test_a_violation_in_the_last_level_leaves_no_claim_inconclusive() -> None:
-    result = explore(program_of(Lamp), Options(properties=frozenset({"boolean", "deadlock"})))
+    result = explore(
+        program_from_class(Lamp), Options(properties=frozenset({"boolean", "deadlock"}))
+    )
     assert violation(result, "deadlock").trace.depth == 1
     assert result.complete
     assert verdicts(result)["boolean"] == EXHAUSTIVE
@@ -200,7 +202,7 @@ def test_a_violation_in_the_last_level_leaves_no_claim_inconclusive() -> None:
 
 def test_only_the_selected_properties_are_checked() -> None:
     options = Options(properties=frozenset({"small_fits", "both_full"}))
-    result = explore(program_of(Jugs), options)
+    result = explore(program_from_class(Jugs), options)
     assert verdicts(result) == {"small_fits": EXHAUSTIVE}
     assert [each.name for each in result.covers] == ["both_full"]
     assert result.complete
@@ -245,7 +247,7 @@ class Choices(Spec):
 
 
 def test_each_choice_of_init_is_an_initial_state() -> None:
-    states = [(step.choices, step.state) for step in initial_states(program_of(Choices))]
+    states = [(step.choices, step.state) for step in initial_states(program_from_class(Choices))]
     red = Atom("Colour", "RED", 0)
     assert states == [
         ((None,), (frozenset(), None)),
@@ -254,7 +256,7 @@ def test_each_choice_of_init_is_an_initial_state() -> None:
 
 
 def test_choices_come_in_canonical_order_depth_first() -> None:
-    program = program_of(Choices)
+    program = program_from_class(Choices)
     start = initial_states(program)[0].state
     assert start is not None
     nodes = [Atom("Node", f"Node{index + 1}", index) for index in range(3)]
@@ -268,9 +270,9 @@ def test_choices_come_in_canonical_order_depth_first() -> None:
 
 
 def test_choices_are_counted_as_generated() -> None:
-    result = explore(program_of(Choices))
+    result = explore(program_from_class(Choices))
     # 2 initial states; 3 * 2 choices from the colourless one, 3 * 1 from the red one.
-    assert result.figures == Statistics(distinct=8, generated=11, depth=1)
+    assert result.statistics == Statistics(distinct=8, generated=11, depth=1)
     assert result.properties == ()
 
 
@@ -314,26 +316,26 @@ class Counters(Spec):
 
 
 def test_the_binding_of_a_violation_is_the_first_in_canonical_order() -> None:
-    result = explore(program_of(Counters), KEEP_GOING)
+    result = explore(program_from_class(Counters), KEEP_GOING)
     together = violation(result, "together")
     assert together.trace.depth == 2
     assert [value for _, value in together.binding] == [
         Atom("Node", "Node1", 0),
         Atom("Node", "Node2", 1),
     ]
-    assert actions_of(together.trace) == ["up Node1", "up Node1"]
+    assert action_labels(together.trace) == ["up Node1", "up Node1"]
     assert verdicts(result)["slow"] == EXHAUSTIVE
-    assert result.figures == Statistics(distinct=64, generated=1 + 3 * 3 * 16, depth=9)
+    assert result.statistics == Statistics(distinct=64, generated=1 + 3 * 3 * 16, depth=9)
 
 
 def test_a_step_cover_sees_the_pre_state() -> None:
-    (cover_,) = explore(program_of(Counters), KEEP_GOING).covers
-    assert actions_of(cover_.witness) == ["up Node3", "up Node3"]
+    (cover_,) = explore(program_from_class(Counters), KEEP_GOING).covers
+    assert action_labels(cover_.witness) == ["up Node3", "up Node3"]
     assert cover_.binding == (("node", Atom("Node", "Node3", 2)),)
 
 
 def test_assumptions_are_reported_and_do_not_stop_the_search() -> None:
-    result = explore(program_of(Counters), KEEP_GOING)
+    result = explore(program_from_class(Counters), KEEP_GOING)
     assert result.assumptions == (
         AssumptionResult("enough", holds=True),
         AssumptionResult("too_many", holds=False),
@@ -350,15 +352,15 @@ class Stuck(Counters):
 
 
 def test_a_state_without_a_step_is_a_deadlock_unless_it_is_final() -> None:
-    assert "deadlock" not in verdicts(explore(program_of(Counters), KEEP_GOING))
-    assert violation(explore(program_of(Stuck), KEEP_GOING), "deadlock").trace.depth == 9
+    assert "deadlock" not in verdicts(explore(program_from_class(Counters), KEEP_GOING))
+    assert violation(explore(program_from_class(Stuck), KEEP_GOING), "deadlock").trace.depth == 9
 
 
 def test_deadlock_is_reported_only_if_selected() -> None:
     options = Options(properties=frozenset({"slow"}))
-    assert verdicts(explore(program_of(Stuck), options)) == {"slow": EXHAUSTIVE}
+    assert verdicts(explore(program_from_class(Stuck), options)) == {"slow": EXHAUSTIVE}
     options = Options(properties=frozenset({"deadlock"}))
-    assert list(verdicts(explore(program_of(Stuck), options))) == ["deadlock"]
+    assert list(verdicts(explore(program_from_class(Stuck), options))) == ["deadlock"]
 
 
 class Bounded(Counters):
@@ -374,8 +376,8 @@ class Bounded(Counters):
 
 
 def test_states_outside_of_a_constraint_are_checked_but_neither_stored_nor_expanded() -> None:
-    result = explore(program_of(Bounded), KEEP_GOING)
-    assert result.figures == Statistics(distinct=4, generated=1 + 3 + 9, depth=1)
+    result = explore(program_from_class(Bounded), KEEP_GOING)
+    assert result.statistics == Statistics(distinct=4, generated=1 + 3 + 9, depth=1)
     assert not result.complete
     assert result.stopped is Reason.CONSTRAINT
     assert violation(result, "never_two").trace.depth == 2
@@ -423,13 +425,13 @@ def network_of(spec: Network, _: Process) -> set[Note | Process]:
 
 
 def test_a_record_parameter_ranges_over_the_members_of_its_container() -> None:
-    program = program_of(Network, {("receive", "m"): network_of})
+    program = program_from_class(Network, {("receive", "m"): network_of})
     start = initial_states(program)[0].state
     assert start is not None
     notes = [str(dict(step.arguments)["m"].values[0]) for step in successors(program, start)]  # type: ignore[union-attr]  # a record
     assert notes == ["1", "0", "2"]
     result = explore(program)
-    assert result.figures == Statistics(distinct=8, generated=13, depth=3)
+    assert result.statistics == Statistics(distinct=8, generated=13, depth=3)
     assert result.properties == ()
 
 
@@ -442,7 +444,7 @@ def test_the_members_of_a_container_come_in_canonical_order() -> None:
             self.network = {Note(number, min_process()) for number in range(20, -1, -1)}
             self.received = dict.fromkeys(Process, 0)
 
-    program = program_of(Full, {("receive", "m"): network_of})
+    program = program_from_class(Full, {("receive", "m"): network_of})
     start = initial_states(program)[0].state
     assert start is not None
     members = [dict(step.arguments)["m"] for step in successors(program, start)]
@@ -467,10 +469,10 @@ class Switch(Lamp):
 
 
 def test_a_step_cover_is_searched_for_without_any_step_invariant() -> None:
-    (cover_,) = explore(program_of(Switch), KEEP_GOING).covers
-    assert actions_of(cover_.witness) == ["switch"]
+    (cover_,) = explore(program_from_class(Switch), KEEP_GOING).covers
+    assert action_labels(cover_.witness) == ["switch"]
 
 
 @pytest.mark.parametrize("spec", [Jugs, Counters, Bounded, Choices, Stuck])
 def test_exploring_twice_gives_the_same_result(spec: type[Spec]) -> None:
-    assert explore(program_of(spec)) == explore(program_of(spec))
+    assert explore(program_from_class(spec)) == explore(program_from_class(spec))

@@ -8,7 +8,7 @@ from typing import Annotated, NamedTuple
 
 import pytest
 from annotated_types import Interval, MaxLen
-from support.manual_programs import Hint, type_of
+from support.manual_programs import Hint, type_from_hint
 
 from modelcheck.explicit.cpython.codec import Codec, Codecs, describe_type_error
 from modelcheck.explicit.cpython.freezers import TypeMismatch
@@ -54,8 +54,8 @@ class Group(NamedTuple):
 
 def _codec(hint: Hint) -> tuple[Codec, Type, dict[str, type]]:
     classes: dict[str, type] = {}
-    type_ = type_of(hint, classes)
-    return Codecs(classes).of(type_), type_, classes
+    type_ = type_from_hint(hint, classes)
+    return Codecs(classes).for_type(type_), type_, classes
 
 
 VALUES: list[tuple[Hint, object]] = [
@@ -91,7 +91,7 @@ def test_a_value_thaws_to_what_was_frozen(hint: Hint, value: Hint) -> None:
     thawed = codec.thaw(codec.freeze(value))
     assert thawed == value
     assert type(thawed) is type(value)
-    assert not codec.mutable or value is None or thawed is not value
+    assert not codec.is_mutable or value is None or thawed is not value
 
 
 @pytest.mark.parametrize(("hint", "value"), VALUES)
@@ -182,4 +182,4 @@ def test_a_value_of_the_wrong_type_is_not_converted_to_an_object() -> None:
 
 def test_a_type_that_no_field_can_have_is_an_internal_error() -> None:
     with pytest.raises(InternalError, match="iterable of bool"):
-        Codecs({}).of(IterableType(BOOL, ordered=True))
+        Codecs({}).for_type(IterableType(BOOL, ordered=True))

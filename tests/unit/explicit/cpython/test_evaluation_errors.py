@@ -11,7 +11,7 @@ from typing import Annotated, NamedTuple
 
 import pytest
 from annotated_types import Interval
-from support.manual_programs import program_of
+from support.manual_programs import program_from_class
 
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.lang import (
@@ -54,14 +54,14 @@ class Note(NamedTuple):
     number: Annotated[int, Interval(ge=0, le=1)]
 
 
-def said(call: Callable[[], object]) -> str:
+def exception_message(call: Callable[[], object]) -> str:
     """Return the message of the exception that `call` raises in this version of Python."""
     with pytest.raises((ArithmeticError, ValueError)) as raised:
         call()
     return str(raised.value)
 
 
-def evaluation(result: Result) -> Violated:
+def evaluation_violation(result: Result) -> Violated:
     verdict = next(each.verdict for each in result.properties if each.name == "evaluation")
     assert isinstance(verdict, Violated)
     return verdict
@@ -86,8 +86,8 @@ class Counter(Spec):
 
 
 def test_an_out_of_bounds_step_is_shown_with_its_successor_state() -> None:
-    result = explore(program_of(Counter), KEEP_GOING)
-    violated = evaluation(result)
+    result = explore(program_from_class(Counter), KEEP_GOING)
+    violated = evaluation_violation(result)
     assert violated.message == "count[Node1] is 3, outside 0..2"
     assert violated.trace.depth == 3
     last = violated.trace.steps[-1]
@@ -97,15 +97,15 @@ def test_an_out_of_bounds_step_is_shown_with_its_successor_state() -> None:
 
 
 def test_a_step_that_raises_is_not_generated_and_has_no_successor() -> None:
-    result = explore(program_of(Counter), KEEP_GOING)
+    result = explore(program_from_class(Counter), KEEP_GOING)
     # 9 states; of the 18 steps, 2 * 3 leave the bound.
-    assert result.figures == Statistics(distinct=9, generated=1 + 12, depth=4)
+    assert result.statistics == Statistics(distinct=9, generated=1 + 12, depth=4)
     assert result.complete
     assert result.properties[0].verdict == Holds(Completeness(Method.EXHAUSTIVE, None))
 
 
 def test_a_state_whose_only_step_raises_is_not_a_deadlock() -> None:
-    names = [each.name for each in explore(program_of(Counter), KEEP_GOING).properties]
+    names = [each.name for each in explore(program_from_class(Counter), KEEP_GOING).properties]
     assert names == ["natural", "evaluation"]
 
 
@@ -124,8 +124,8 @@ class Between(Counter):
 
 
 def test_bounds_are_checked_only_at_the_end_of_a_step() -> None:
-    result = explore(program_of(Between))
-    assert result.figures == Statistics(distinct=9, generated=13, depth=4)
+    result = explore(program_from_class(Between))
+    assert result.statistics == Statistics(distinct=9, generated=13, depth=4)
     assert [each.name for each in result.properties] == ["natural"]
 
 
@@ -164,8 +164,8 @@ class Raising(Spec):
     [
         (0, "KeyError: there is no key Note(0) (line "),
         (1, "the door is open (line "),
-        (2, f"ZeroDivisionError: {said(lambda: 1 // 0)} (line "),
-        (3, f"ValueError: {said(lambda: max(()))} (line "),
+        (2, f"ZeroDivisionError: {exception_message(lambda: 1 // 0)} (line "),
+        (3, f"ValueError: {exception_message(lambda: max(()))} (line "),
         (4, "AttributeError: 'Only' object has no attribute 'witch' (line "),
         (5, "KeyError: there is no key Note(0) (line "),
         (6, "which is None, not of type 0..9"),
@@ -180,7 +180,7 @@ def test_an_exception_in_a_step_is_reported_with_its_line(which: int, message: s
             self.which = which
             self.notes = {}
 
-    violated = evaluation(explore(program_of(Only)))
+    violated = evaluation_violation(explore(program_from_class(Only)))
     assert violated.message is not None
     assert violated.message.startswith(message)
     assert violated.trace.steps[-1].error == violated.message
@@ -197,11 +197,11 @@ class Unset(Counter):
 
 
 def test_an_invalid_initial_state_is_reported_and_the_others_are_explored() -> None:
-    result = explore(program_of(Unset), KEEP_GOING)
-    assert evaluation(result).message == "count is not set"
-    assert evaluation(result).trace.depth == 0
-    assert evaluation(result).trace.steps[0].choices == (False,)
-    assert result.figures.distinct == 9
+    result = explore(program_from_class(Unset), KEEP_GOING)
+    assert evaluation_violation(result).message == "count is not set"
+    assert evaluation_violation(result).trace.depth == 0
+    assert evaluation_violation(result).trace.steps[0].choices == (False,)
+    assert result.statistics.distinct == 9
 
 
 class Never(Counter):
@@ -218,11 +218,11 @@ class Never(Counter):
 
 
 def test_without_an_initial_state_no_claim_holds_and_evaluation_is_violated() -> None:
-    result = explore(program_of(Never))
-    violated = evaluation(result)
+    result = explore(program_from_class(Never))
+    violated = evaluation_violation(result)
     assert violated.message == "@init gives no initial state"
     assert violated.trace.depth == 0
-    assert (result.stopped, result.figures) == (None, Statistics(0, 0, 0))
+    assert (result.stopped, result.statistics) == (None, Statistics(0, 0, 0))
     (small,) = [each.verdict for each in result.properties if each.name == "small"]
     assert small == Inconclusive(Reason.EVALUATION)
 
@@ -244,8 +244,8 @@ class Claims(Between):
 
 
 def test_a_claim_that_raises_violates_evaluation_and_is_inconclusive() -> None:
-    result = explore(program_of(Claims), KEEP_GOING)
-    violated = evaluation(result)
+    result = explore(program_from_class(Claims), KEEP_GOING)
+    violated = evaluation_violation(result)
     assert violated.message is not None
     assert violated.message.startswith("divides raises ZeroDivisionError: ")
     assert [value.name for _, value in violated.binding] == ["Node1"]  # type: ignore[union-attr]  # an element
@@ -258,7 +258,7 @@ def test_a_claim_that_raises_violates_evaluation_and_is_inconclusive() -> None:
 
 
 def test_a_cover_that_raises_for_one_binding_may_be_reached_with_another() -> None:
-    (cover_,) = explore(program_of(Claims), KEEP_GOING).covers
+    (cover_,) = explore(program_from_class(Claims), KEEP_GOING).covers
     assert cover_.witness is not None
     assert cover_.witness.depth == 3
 
@@ -276,7 +276,7 @@ class RaisingAround(Between):
 
 
 def test_constraints_and_final_states_that_raise_violate_evaluation() -> None:
-    constrained = evaluation(explore(program_of(RaisingAround), KEEP_GOING))
+    constrained = evaluation_violation(explore(program_from_class(RaisingAround), KEEP_GOING))
     assert constrained.message is not None
     assert constrained.message.startswith("small raises ZeroDivisionError")
     assert constrained.trace.depth == 2
@@ -288,7 +288,7 @@ def test_constraints_and_final_states_that_raise_violate_evaluation() -> None:
         def small(self) -> bool:
             return True
 
-    finished = evaluation(explore(program_of(Final), KEEP_GOING))
+    finished = evaluation_violation(explore(program_from_class(Final), KEEP_GOING))
     assert finished.message is not None
     assert finished.message.startswith("full raises KeyError: there is no key None")
     assert finished.trace.depth == 4
@@ -312,7 +312,9 @@ def test_require_or_old_in_an_invariant_is_an_evaluation_error() -> None:
         ("natural", "natural raises Disabled: only steps have guards"),
         ("grows", "grows raises OutsideRunError: old(...) speaks of the step that is being"),
     ):
-        violated = evaluation(explore(program_of(Guarded), Options(properties=frozenset({name}))))
+        violated = evaluation_violation(
+            explore(program_from_class(Guarded), Options(properties=frozenset({name})))
+        )
         assert violated.message is not None
         assert violated.message.startswith(message)
 
@@ -326,7 +328,7 @@ class Strange(Counter):
 
 
 def test_a_state_that_cannot_be_represented_is_omitted_from_the_trace() -> None:
-    violated = evaluation(explore(program_of(Strange)))
+    violated = evaluation_violation(explore(program_from_class(Strange)))
     assert violated.message == "count holds a str, not of type 0..2"
     assert violated.trace.steps[-1].state is None
 
@@ -347,7 +349,7 @@ def test_a_step_that_does_not_replay_is_an_internal_error() -> None:
             return sum(self.count.values()) == 0
 
     with pytest.raises(InternalError, match="step 1 of the trace for natural: up"):
-        explore(program_of(Flaky))
+        explore(program_from_class(Flaky))
 
 
 def test_a_violation_that_does_not_replay_is_an_internal_error() -> None:
@@ -361,7 +363,7 @@ def test_a_violation_that_does_not_replay_is_an_internal_error() -> None:
             return next(answers, True)
 
     with pytest.raises(InternalError, match="does not reproduce the result"):
-        explore(program_of(Flaky))
+        explore(program_from_class(Flaky))
 
 
 class Late(Between):
@@ -382,7 +384,7 @@ class Late(Between):
 
 
 def test_the_evaluation_error_with_the_shorter_trace_is_reported() -> None:
-    violated = evaluation(explore(program_of(Late)))
+    violated = evaluation_violation(explore(program_from_class(Late)))
     assert violated.trace.depth == 0
     assert violated.message is not None
     assert violated.message.startswith("full raises KeyError")
@@ -407,13 +409,13 @@ def box_of(spec: Domain, node: Node) -> set[Note]:
 
 
 def test_a_parameter_domain_that_raises_is_an_error_of_the_step() -> None:
-    program = program_of(Domain, {("take", "note"): box_of})
+    program = program_from_class(Domain, {("take", "note"): box_of})
     result = explore(program, KEEP_GOING)
-    violated = evaluation(result)
+    violated = evaluation_violation(result)
     assert violated.message is not None
     assert violated.message.startswith("KeyError: there is no key Node1")
     assert [name for name, _ in violated.trace.steps[-1].arguments] == ["node"]
-    assert result.figures == Statistics(distinct=1, generated=2, depth=0)
+    assert result.statistics == Statistics(distinct=1, generated=2, depth=0)
 
 
 SCRIPT = """

@@ -7,13 +7,13 @@ from typing import Annotated, NamedTuple
 
 import pytest
 from annotated_types import Interval
-from support.manual_programs import program_of
+from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
-from modelcheck.explicit.traces.replay import Accepted, Refused, replay
+from modelcheck.explicit.traces.replay import AcceptedTrace, RejectedStep, replay_trace
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.lang import Ordered, Spec, action, init, invariant, oneof, require
 from modelcheck.semantics.results.verdict import Violated
@@ -77,7 +77,7 @@ def keep(node: Value, number: int, first: int, second: int) -> Step:
 START = Step(None, (), (0,), (frozenset(), kept(0, 0)))
 SEND = Step("send", (), (2,), (frozenset({note(2)}), kept(0, 0)))
 KEEP = keep(ONE, 2, 2, 0)
-RUN = Trace((START, SEND, KEEP))
+TRACE = Trace((START, SEND, KEEP))
 
 
 def notes_of(spec: Network, _: Node) -> set[Note]:
@@ -86,27 +86,29 @@ def notes_of(spec: Network, _: Node) -> set[Note]:
 
 @pytest.fixture
 def program() -> Program:
-    return program_of(Network, {("keep", "note"): notes_of})
+    return program_from_class(Network, {("keep", "note"): notes_of})
 
 
 def test_a_valid_trace_is_accepted(program: Program) -> None:
-    assert replay(spec_model(program), RUN) == Accepted(RUN)
+    assert replay_trace(spec_model(program), TRACE) == AcceptedTrace(TRACE)
 
 
 def test_missing_choices_are_inferred_from_the_states(program: Program) -> None:
-    without = Trace(tuple(replace(each, choices=()) for each in RUN.steps))
-    assert replay(spec_model(program), without) == Accepted(RUN)
+    without = Trace(tuple(replace(each, choices=()) for each in TRACE.steps))
+    assert replay_trace(spec_model(program), without) == AcceptedTrace(TRACE)
 
 
 def test_missing_choices_and_states_are_inferred_from_the_later_steps(program: Program) -> None:
-    without = Trace(tuple(replace(each, choices=(), state=None) for each in RUN.steps))
-    assert replay(spec_model(program), without) == Accepted(RUN)
+    without = Trace(tuple(replace(each, choices=(), state=None) for each in TRACE.steps))
+    assert replay_trace(spec_model(program), without) == AcceptedTrace(TRACE)
 
 
 def test_every_counterexample_is_accepted(program: Program) -> None:
     for each in explore(program, Options(keep_going=True)).properties:
         assert isinstance(each.verdict, Violated)
-        assert replay(spec_model(program), each.verdict.trace) == Accepted(each.verdict.trace)
+        assert replay_trace(spec_model(program), each.verdict.trace) == AcceptedTrace(
+            each.verdict.trace
+        )
 
 
 @pytest.mark.parametrize(
@@ -166,20 +168,20 @@ def test_every_counterexample_is_accepted(program: Program) -> None:
 def test_the_first_step_that_is_not_allowed_is_named(
     program: Program, steps: tuple[Step, ...], number: int, message: str
 ) -> None:
-    rejection = replay(spec_model(program), Trace(steps))
-    assert isinstance(rejection, Refused)
+    rejection = replay_trace(spec_model(program), Trace(steps))
+    assert isinstance(rejection, RejectedStep)
     assert (rejection.step, rejection.action) == (number, steps[number].action)
-    assert rejection.why.message == message
+    assert rejection.reason.message == message
 
 
-def entered(program: Program, number: int) -> DebugCall:
-    entry = prepare_step(program, RUN, number)
+def prepare_debug_call(program: Program, number: int) -> DebugCall:
+    entry = prepare_step(program, TRACE, number)
     assert isinstance(entry, DebugCall)
     return entry
 
 
 def test_a_prepared_step_starts_from_its_pre_state(program: Program) -> None:
-    entry = entered(program, 2)
+    entry = prepare_debug_call(program, 2)
     first, second = Node
     assert vars(entry.instance) == {"notes": {Note(2)}, "kept": {first: 0, second: 0}}
     assert entry.arguments == (first, Note(2))
@@ -188,14 +190,14 @@ def test_a_prepared_step_starts_from_its_pre_state(program: Program) -> None:
 
 
 def test_a_prepared_step_makes_the_recorded_choices(program: Program) -> None:
-    entry = entered(program, 1)
+    entry = prepare_debug_call(program, 1)
     entry.context.run(entry.method, *entry.arguments)
     assert entry.instance.notes == {Note(2)}
     assert "Network" in repr(entry.instance)
 
 
 def test_a_prepared_init_starts_with_no_field_set(program: Program) -> None:
-    entry = entered(program, 0)
+    entry = prepare_debug_call(program, 0)
     assert not vars(entry.instance)
     entry.context.run(entry.method, *entry.arguments)
     assert set(entry.instance.kept.values()) == {0}
@@ -203,7 +205,7 @@ def test_a_prepared_init_starts_with_no_field_set(program: Program) -> None:
 
 def test_a_rejected_step_cannot_be_prepared(program: Program) -> None:
     rejection = prepare_step(program, Trace((START, SEND, SEND)), 2)
-    assert isinstance(rejection, Refused)
+    assert isinstance(rejection, RejectedStep)
     assert rejection.step == 2
     assert isinstance(prepare_step(program, Trace((START, SEND, SEND)), 1), DebugCall)
 
@@ -229,8 +231,8 @@ class Board(Spec):
 def test_recorded_choices_are_replayed_without_enumerating_the_others() -> None:
     settings = tuple(number % 3 == 0 for number in range(40))
     trace = Trace((Step(None, (), (), None), Step("set_all", (), settings, None)))
-    outcome = replay(spec_model(program_of(Board)), trace)
-    assert isinstance(outcome, Accepted)
+    outcome = replay_trace(spec_model(program_from_class(Board)), trace)
+    assert isinstance(outcome, AcceptedTrace)
     last = outcome.trace.steps[-1]
     assert last.choices == settings
     assert last.state is not None

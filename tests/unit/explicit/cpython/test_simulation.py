@@ -7,12 +7,12 @@ from itertools import count
 from typing import Annotated
 
 from annotated_types import Interval
-from support.manual_programs import program_of
+from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
-from modelcheck.explicit.traces.replay import Accepted, replay
+from modelcheck.explicit.traces.replay import AcceptedTrace, replay_trace
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -77,13 +77,13 @@ def verdicts(result: Result) -> dict[str, object]:
 
 def test_the_seed_determines_the_result() -> None:
     runs = SimulationOptions(runs=50, max_length=20, seed=3)
-    assert simulate(program_of(Walk), runs) == simulate(program_of(Walk), runs)
+    assert simulate(program_from_class(Walk), runs) == simulate(program_from_class(Walk), runs)
     other = SimulationOptions(runs=50, max_length=20, seed=4)
-    assert simulate(program_of(Walk), runs) != simulate(program_of(Walk), other)
+    assert simulate(program_from_class(Walk), runs) != simulate(program_from_class(Walk), other)
 
 
 def test_a_simulation_reports_violations_and_proves_nothing() -> None:
-    result = simulate(program_of(Walk), SimulationOptions(runs=200, max_length=20, seed=1))
+    result = simulate(program_from_class(Walk), SimulationOptions(runs=200, max_length=20, seed=1))
     assert result.method is Method.SIMULATION
     assert not result.complete
     assert result.stopped is Reason.SIMULATION
@@ -92,27 +92,29 @@ def test_a_simulation_reports_violations_and_proves_nothing() -> None:
     near, deadlock = verdicts(result)["near"], verdicts(result)["deadlock"]
     assert isinstance(near, Violated)
     assert isinstance(deadlock, Violated)
-    assert replay(spec_model(program_of(Walk)), near.trace) == Accepted(near.trace)
+    assert replay_trace(spec_model(program_from_class(Walk)), near.trace) == AcceptedTrace(
+        near.trace
+    )
     assert result.covers[0].witness is not None
 
 
 def test_the_shortest_of_many_counterexamples_is_reported() -> None:
-    near = verdicts(simulate(program_of(Walk), SimulationOptions(runs=400, max_length=20, seed=1)))[
-        "near"
-    ]
+    near = verdicts(
+        simulate(program_from_class(Walk), SimulationOptions(runs=400, max_length=20, seed=1))
+    )["near"]
     assert isinstance(near, Violated)
     assert near.trace.depth == 3
 
 
 def test_the_lengths_of_all_walks_are_reported() -> None:
-    result = simulate(program_of(Walk), SimulationOptions(runs=100, max_length=4, seed=1))
+    result = simulate(program_from_class(Walk), SimulationOptions(runs=100, max_length=4, seed=1))
     lengths = dict(result.lengths)
     assert sum(lengths.values()) == 100
     assert max(lengths) == 4
     steps = sum(length * count for length, count in Counter(lengths).items())
-    assert result.figures.generated == 100 + steps
+    assert result.statistics.generated == 100 + steps
     assert result.actions[0].taken == steps
-    assert result.figures.depth == 4
+    assert result.statistics.depth == 4
 
 
 def test_a_walk_stops_at_a_state_excluded_by_a_constraint() -> None:
@@ -123,7 +125,9 @@ def test_a_walk_stops_at_a_state_excluded_by_a_constraint() -> None:
         def low(self) -> bool:
             return max(self.at.values()) <= 2
 
-    result = simulate(program_of(Narrow), SimulationOptions(runs=100, max_length=20, seed=1))
+    result = simulate(
+        program_from_class(Narrow), SimulationOptions(runs=100, max_length=20, seed=1)
+    )
     assert max(length for length, _ in result.lengths) == 5
 
 
@@ -136,7 +140,7 @@ def test_a_step_that_raises_ends_its_walk() -> None:
             self.at[node] += 2
 
     evaluation = verdicts(
-        simulate(program_of(Careless), SimulationOptions(runs=50, max_length=20, seed=1))
+        simulate(program_from_class(Careless), SimulationOptions(runs=50, max_length=20, seed=1))
     )
     violated = evaluation["evaluation"]
     assert isinstance(violated, Violated)
@@ -158,7 +162,7 @@ def test_shrinking_may_end_in_a_different_evaluation_error() -> None:
             return 1 // (6 - self.at[node]) < 2
 
     results = [
-        simulate(program_of(Uneven), SimulationOptions(1, max_length=20, seed=seed))
+        simulate(program_from_class(Uneven), SimulationOptions(1, max_length=20, seed=seed))
         for seed in range(8)
     ]
     evaluations = [verdicts(each).get("evaluation") for each in results]
@@ -196,7 +200,7 @@ class Far(Spec):
 
 
 def test_stuttering_steps_are_not_taken() -> None:
-    result = simulate(program_of(Far), SimulationOptions(runs=5, max_length=50, seed=1))
+    result = simulate(program_from_class(Far), SimulationOptions(runs=5, max_length=50, seed=1))
     taken = {each.name: each.taken for each in result.actions}
     assert taken["rest"] == 0
     assert taken["up"] > 0
@@ -204,7 +208,7 @@ def test_stuttering_steps_are_not_taken() -> None:
 
 def test_a_counterexample_is_shrunk_to_the_necessary_steps() -> None:
     (low, *_) = simulate(
-        program_of(Far), SimulationOptions(runs=5, max_length=80, seed=1)
+        program_from_class(Far), SimulationOptions(runs=5, max_length=80, seed=1)
     ).properties
     assert isinstance(low.verdict, Violated)
     assert [each.action for each in low.verdict.trace.steps] == [None, *["up"] * 9]
@@ -214,7 +218,7 @@ def test_a_counterexample_is_shrunk_to_the_necessary_steps() -> None:
 def test_a_zero_time_limit_stops_a_simulation() -> None:
     limits = Limits(seconds=0)
     result = simulate(
-        program_of(Walk), SimulationOptions(runs=50, max_length=20, seed=1, limits=limits)
+        program_from_class(Walk), SimulationOptions(runs=50, max_length=20, seed=1, limits=limits)
     )
     assert result.stopped is Reason.TIME
 
@@ -231,6 +235,8 @@ def test_an_interruption_ends_a_simulation() -> None:
                 raise KeyboardInterrupt
             return True
 
-    result = simulate(program_of(Interrupted), SimulationOptions(runs=1000, max_length=20, seed=1))
+    result = simulate(
+        program_from_class(Interrupted), SimulationOptions(runs=1000, max_length=20, seed=1)
+    )
     assert result.stopped is Reason.INTERRUPTED
     assert verdicts(result)["natural"] == Inconclusive(Reason.INTERRUPTED)
