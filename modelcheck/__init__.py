@@ -1,7 +1,7 @@
 """A model checker for distributed protocols that are written as typed Python classes.
 
-`from modelcheck import *` gives the words of the language; `check`, and what it gives and raises,
-are asked for by name.
+`from modelcheck import *` imports the specification language.  Import `check`, its result types
+and its exceptions by name.
 """
 
 from __future__ import annotations

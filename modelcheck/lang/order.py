@@ -28,7 +28,7 @@ Place: TypeAlias = tuple[Any, ...]  # components are only compared with those of
 
 
 def place_of(value: _Any) -> Place:
-    """Return the sort key of `value`, consistent with `ir.values.order_key`.
+    """Return the sort key of `value`, consistent with `ir.values.canonical_key`.
 
     Raises: `TypeError` if it is not a value of the language.
     """

@@ -32,7 +32,7 @@ class BitField:
 class PackedStates:
     """`size` packed states in one buffer; `is_complete` if these are all reachable states.
 
-    `cells` locates each integer leaf of the state, in the order of `leaves`.
+    `cells` locates each integer leaf of the state, in the order of `type_leaves`.
     """
 
     size: int

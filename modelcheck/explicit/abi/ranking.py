@@ -1,7 +1,7 @@
 """Rank and unrank values in canonical order, to index bit sets and maps.
 
 Ranks follow the canonical order of values, so iterating by rank agrees with the Python engine. A
-record's first field is the most significant, union members are ordered as by `order_key`, and
+record's first field is the most significant, union members are ordered by `canonical_key`, and
 smaller sets and maps come first.
 """
 

@@ -8,7 +8,7 @@ duplicates.
     sent = sent | {Vote(a, 3)}            sent = sorted(sent + [Vote(a, 3)]), deduplicated
     v in sent                             v in sent
 
-The semantics are unchanged; a state that exceeds the capacity raises `Outgrown`.
+The semantics are unchanged; a state that exceeds the capacity raises `SparseSetOverflow`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The Python engine for a spec: sequential BFS, plus vacuity and liveness checks."""
+"""The Python engine: sequential BFS, plus vacuity and liveness checks."""
 
 from __future__ import annotations
 

@@ -60,7 +60,7 @@ class SequentialBFS:
     def __init__(
         self, model: Model, claims: Claims, options: Options, monitor: LimitMonitor
     ) -> None:
-        """Prepare a search for the hits of `claims`."""
+        """Prepare a search for violations and cover witnesses of `claims`."""
         self._model = model
         self._claims = claims
         self._options = options
@@ -200,10 +200,10 @@ class SequentialBFS:
         """Observe the actions and targets of a state that has successors."""
 
     def _on_complete(self) -> None:
-        """Observe that every reachable state was expanded."""
+        """Run after every reachable state has been expanded."""
 
     def _add_details(self, result: Result, /) -> Result:
-        """Return the result with whatever the hooks have observed."""
+        """Return `result`, extended with the data that the hooks collected."""
         return result
 
     # Results
@@ -225,7 +225,7 @@ class SequentialBFS:
 
     def _result_from(self, hits: HitLog[_HitLocation], stopped: Reason | None) -> Result:
         signature, names = self._model.signature, self._options.properties
-        # Nothing holds of a model without states; its evaluation error shows why it has none.
+        # Without states no claim may hold vacuously; the evaluation error explains the cause.
         incomplete = stopped if self._states else stopped or Reason.EVALUATION
         counts = zip(signature.actions, self._action_counts, strict=True)
         depth = len(self._path_to(len(self._states) - 1)) - 1 if self._states else 0

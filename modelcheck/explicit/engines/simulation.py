@@ -27,7 +27,7 @@ def simulate(
     observer: ProgressObserver | None = None,
     make_stepper: Callable[[TransitionSystem], Stepper] | None = None,
 ) -> Result:
-    """Apply `run_random_walks` to a spec.  Its liveness claims are inconclusive."""
+    """Check `program` on random walks.  Liveness claims are reported as inconclusive."""
     monitor = LimitMonitor(options.limits, observer)
     try:
         model, stepper = monitor.run_with_limits(lambda: spec_model(program)), None

@@ -31,8 +31,8 @@ class StateStore(ABC):
     ) -> tuple[Status, int]:
         """Insert the new states among `batch[start:end]`, in order, and evaluate their claims.
 
-        Returns `DONE` and `end`, or why the state at the returned position needs the caller: the
-        table is `FULL`, the state `LIMIT` is reached, or its claims are `HARD`.
+        Returns `DONE` and `end`, or why the state at the returned position needs the caller:
+        `STORE_FULL`, `STATE_LIMIT_REACHED` or `CLAIM_BAILOUT`.
         """
 
     @abstractmethod

@@ -268,7 +268,7 @@ def compile_sweep_functions(
 
 
 def _define_find_state_id(module: LLVMObject, words: int, *, has_orbits: bool) -> None:
-    """Emit `number(search, state)`: the id of the state's canonical form, or `NOWHERE`."""
+    """Emit `number(search, state)`: the id of the state's canonical form, or `NOT_FOUND`."""
 
     def emit(code: FunctionBuilder, search: Array, state: Array) -> None:
         if has_orbits:

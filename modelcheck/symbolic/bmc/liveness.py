@@ -302,7 +302,7 @@ class LassoSearch:
 def encode_ltl(
     formula: said.Formula, truths: Sequence[Sequence[Formula]], position_count: int, loop: int
 ) -> list[Formula]:
-    """Encode the truth of `formula` at each position of a lasso, as `semantics.lasso` defines it.
+    """Encode the truth of `formula` at each position of a lasso, as `truth_by_position` does.
 
     `truths[p][i]` is the truth of proposition `p` at position `i`.  Positions from `loop` repeat.
     """

@@ -1,6 +1,6 @@
 """Symbolic evaluation of IR expressions under path conditions, unrolling loops.
 
-Mirrors `semantics.evaluate` case by case.  Both branches of a conditional are evaluated, each under
+Mirrors the IR interpreter case by case.  Both branches of a conditional are evaluated, each under
 its path condition, and a loop is unrolled over every element that it might visit.
 """
 

@@ -1,6 +1,6 @@
 """Translate IR expressions to first-order logic over uninterpreted sorts.
 
-Mirrors `semantics.evaluate` case by case, with quantifiers where the other engines iterate.
+Mirrors the IR interpreter case by case, with quantifiers where the other engines iterate.
 """
 
 from __future__ import annotations

@@ -265,7 +265,7 @@ class ModelFinder:
         return bool(violated)
 
     def _is_true(self, node: NnfFormula, model: Term, pairs: Pairs) -> bool:
-        """Evaluate `formula` in `model`, with quantifiers ranging over the named elements."""
+        """Evaluate `node` in `model`, with quantifiers ranging over the named elements."""
         match node:
             case QuantifierFree(formula):
                 ground = formula if isinstance(formula, bool) else Substitution(pairs)(formula)
