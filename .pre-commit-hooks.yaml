@@ -1,6 +1,6 @@
 - id: modelcheck
   name: check specs
-  description: Check the specs of a folder with their broken twins; `args` names it.
+  description: Check the specs and their variants in the folder that `args` names.
   entry: mc check --variant all --quiet
   args: [specs]
   language: python

@@ -1,5 +1,5 @@
-# Every check with the newest release of everything that the project uses.  It tells early what a
-# release breaks: a clone is tested with the versions of tests/versions.txt.
+# Run all checks with the latest release of every dependency, to detect breakage early.  Other
+# workflows use the versions pinned in tests/versions.txt.
 name: newest releases
 
 on:

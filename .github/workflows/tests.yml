@@ -26,7 +26,7 @@ jobs:
           java-version: "21"
       - run: tests/run
         env:
-          NEEDS_TLC: "1" # else its tests are skipped where there is no Java
+          NEEDS_TLC: "1" # fail instead of skipping the TLC tests if Java is missing
 
   lowest-versions:
     runs-on: ubuntu-latest

@@ -1,4 +1,4 @@
-# What every push compares of a part, compared of all: see tests/support/thoroughness.py.
+# Run in full the comparisons that each push only samples; see tests/support/thoroughness.py.
 name: thorough
 
 on:
@@ -21,5 +21,5 @@ jobs:
       - run: python -m pytest -n auto --dist loadgroup
         env:
           FUZZ_SPECS: "500"
-      - run: python -m pyright # it sees a little that pyrefly does not, and takes ten times as long
+      - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower
         if: always()

@@ -1,18 +1,18 @@
 name: Check specs
-description: Check protocols that are written as typed Python classes, and show their runs in the pull request.
+description: Model-check protocols written as typed Python classes, and show counterexamples in the pull request.
 
 inputs:
   specs:
-    description: The folder with the specs, or a file
+    description: A spec file, or a folder of specs
     default: specs
   gate:
-    description: Hold the specs to their manifests (`true`), or check them with their broken twins (`false`)
+    description: Check the specs against their manifests (`true`), or check the specs and their variants (`false`)
     default: "false"
   options:
-    description: More options of `mc`, with blanks or line breaks between them, as in `--time 60 --memory 2G`
+    description: Extra options for `mc`, separated by whitespace, such as `--time 60 --memory 2G`
     default: ""
   python-version:
-    description: The Python to run in
+    description: The Python version to use
     default: "3.13"
 
 runs:
