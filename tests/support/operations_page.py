@@ -23,12 +23,12 @@ TABLES: Final = {
 NODES: Final = {each.__name__: each for each in get_args(Expr)}
 ENGINES: Final = {
     "interpreter": ("semantics/interpreter/expressions.py", "evaluate"),
-    "code generator": ("explicit/codegen/lowering/expressions.py", "_dispatch"),
+    "code generator": ("explicit/codegen/lowering/expressions.py", "_emit_by_node_type"),
     "SMT encoder": ("symbolic/encoding/expressions.py", "evaluate"),
 }
 """Each engine's expression dispatcher."""
 
-_WRAPPING: Final = {"TypedValue": -1, "Truth": -1, "_unwrap_partial": 0}
+_WRAPPING: Final = {"TypedValue": -1, "SymbolicBool": -1, "_unwrap_partial": 0}
 """Wrapper calls, and the index of the argument that each wraps."""
 _TRIVIAL_NODES: Final = ("Generator", "Literal", "Local", "TupleOf")
 """Nodes too common to be worth listing."""

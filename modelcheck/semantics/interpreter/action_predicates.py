@@ -1,4 +1,4 @@
-"""Evaluate `evaluate_happened` and `evaluate_possible` (ENABLED in TLA+) by running the action."""
+"""Evaluate `happened` and `possible` (ENABLED in TLA+) by running the action."""
 
 from __future__ import annotations
 
