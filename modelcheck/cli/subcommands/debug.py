@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc debug specs/isis.py::WithoutTieBreak           the counterexample's last step
+  mc debug specs/isis.py::WithoutTieBreak           the last step of its trace
   mc debug specs/isis.py --property done --step 1   step 1 of a cover's trace
   mc debug specs/isis.py::WithoutTieBreak --property total_order --step 7
   mc debug specs/isis.py --model large --property overtaken

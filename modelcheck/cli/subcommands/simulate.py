@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 _EPILOG = """\b
 Examples:
   mc simulate specs/isis.py                        100 random traces
-  mc simulate specs/isis.py --runs 5000 --seed 7   more traces, with another seed
-  mc simulate specs/isis.py -p Receiver=5          a model too large for `mc check`
+  mc simulate specs/isis.py --runs 5000 --seed 7   more traces, another seed
+  mc simulate specs/isis.py -p Receiver=5          too large for `mc check`
 
 If no violation is found, the verdict is inconclusive and the exit code is 20.
 """

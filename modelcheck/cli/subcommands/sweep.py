@@ -35,7 +35,7 @@ _EPILOG = """\b
 Examples:
   mc sweep specs/isis.py -p Receiver=1..3
   mc sweep specs/bracha.py -p N=3..7 -p F=0..2 -p T=F
-  mc sweep specs/bracha.py -p N=3..9 --memory 2G    larger cells are inconclusive
+  mc sweep specs/bracha.py -p N=3..9 --memory 2G   larger cells: inconclusive
 
 The first range gives the columns, the second the rows.  Limits apply to each cell.
 
