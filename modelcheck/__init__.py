@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 else:
 
     def __getattr__(name: str) -> object:
-        """Give what is asked for, and load it only then."""
+        """Import a public name on first access."""
         from importlib import import_module
 
         if name in FOR_PROGRAMS:

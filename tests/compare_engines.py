@@ -19,8 +19,7 @@ from typing import Final, TypeAlias
 
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.specs import GeneratedSpec, random_spec
-from support.oracles import engine_comparison as both_engines
-from support.oracles import method_comparison as methods
+from support.oracles import engine_comparison, method_comparison
 
 LONG_SPEC_INTERVAL: Final = 16
 """One spec in this many is long."""
@@ -43,7 +42,7 @@ Compare: TypeAlias = Callable[[GeneratedSpec, Path, int], Counter[str]]
 def compare_all(
     seed: int,
     specs: int,
-    compare: Compare = both_engines.compare_engines,
+    compare: Compare = engine_comparison.compare_engines,
     *,
     with_temporal: bool = False,
 ) -> Counter[str]:
@@ -73,12 +72,14 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--proofs", action="store_true", help="compare with BMC and induction")
     options = parser.parse_args(arguments)
     if options.proofs:
-        with methods.limited_z3():
-            compare = methods.compare_methods_on_generated
+        with method_comparison.limited_z3():
+            compare = method_comparison.compare_methods_on_generated
             tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
     else:
         compare = (
-            both_engines.compare_engines_temporal if options.runs else both_engines.compare_engines
+            engine_comparison.compare_engines_temporal
+            if options.runs
+            else engine_comparison.compare_engines
         )
         tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))

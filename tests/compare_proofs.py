@@ -27,7 +27,7 @@ from typing import Final
 from fuzz import partial_operations, protocols, ranked_protocols, threshold_protocols
 from fuzz.source import specs
 from fuzz.source.draw import RandomSource, seeded_randint
-from support.oracles import method_comparison as methods
+from support.oracles import method_comparison
 from tabulate import tabulate
 
 from modelcheck.commands.check import check
@@ -80,7 +80,7 @@ def _generate_small_spec(rng: RandomSource) -> specs.GeneratedSpec:
                 fields = lower(load_spec_file(path, {}), generated.name).module.fields
             except SpecError:
                 continue
-        if sum(bit_width(each.type) for each in fields) <= methods.MAX_STATE_BITS:
+        if sum(bit_width(each.type) for each in fields) <= method_comparison.MAX_STATE_BITS:
             return generated
 
 
@@ -347,7 +347,7 @@ def compare_all(
     """Compare `count` specs, and return a tally per family."""
     tallies = {name: Counter[str]() for name in suite.names}
     finished = _load_checkpoint(checkpoint)
-    with methods.limited_z3(), _reduced_proof_budget(), TemporaryDirectory() as folder:
+    with method_comparison.limited_z3(), _reduced_proof_budget(), TemporaryDirectory() as folder:
         for number in range(count):
             tally = finished.get(number)
             if tally is None:

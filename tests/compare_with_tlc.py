@@ -27,8 +27,7 @@ from support.graph_specs import render_graph_spec
 from support.graph_tla import CONFIG, render_graph_module, with_state_propositions
 from support.oracles.tlc import run_tlc
 from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
-from support.spec_library import SPECS
-from support.spec_library import spec_names as library_names
+from support.spec_library import SPECS, spec_names
 from support.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 
 from modelcheck.explicit.engines.reference import explore
@@ -83,7 +82,7 @@ def compare_library_specs(names: list[str], workers: int) -> int:
         (path, name)
         for path in paths
         if not names or path.stem in files
-        for name in library_names(path)
+        for name in spec_names(path)
         if not names or {path.stem, _qualified_name(path, name)} & set(names)
     ]
     rows: list[ComparisonRow] = []

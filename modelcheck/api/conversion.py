@@ -24,7 +24,7 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Violated
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from modelcheck.ir.values import Value as Inner
+    from modelcheck.ir.values import Value as IRValue
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Binding, Trace
@@ -110,7 +110,7 @@ def _convert_binding(binding: Binding) -> Map[str, Value]:
     return Map((name, to_public_value(each)) for name, each in binding)
 
 
-def to_public_value(ir_value: Inner) -> Value:
+def to_public_value(ir_value: IRValue) -> Value:
     """Convert an IR value to a public one; sort elements and enum members become their names."""
     match ir_value:
         case None | bool() | int():

@@ -37,7 +37,7 @@ from modelcheck.semantics.results.verdict import (
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult
-from modelcheck.symbolic.bmc.safety import run_bmc as explore
+from modelcheck.symbolic.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.symbolic.encoding.encoder import (
     MAX_EXPANDED_BINDINGS,
     SpecialisedTransitions,
@@ -163,7 +163,9 @@ def _check_safety(
                 normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
             )
             system = steps.build_system(normal)
-            return explore(system, bounds, budget.clock, budget.start_length, budget.tick), steps
+            return run_safety_bmc(
+                system, bounds, budget.clock, budget.start_length, budget.tick
+            ), steps
     except CancelledError as error:
         return _empty_result(error.reason), None
     except MemoryError:

@@ -128,9 +128,9 @@ def _check_spec_and_variants(
         yield outcome
 
     for variant in variants:
-        parameters = applicable_parameters(context.given, variant)
+        parameters = applicable_parameters(context.parameters, variant)
         variant_context = replace(
-            context, given=parameters, spec=variant, start=time.perf_counter()
+            context, parameters=parameters, spec=variant, start=time.perf_counter()
         )
         variant_engine = partial(_search_exhaustively, variant_context, request, search)
         try:

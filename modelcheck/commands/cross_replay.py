@@ -10,7 +10,7 @@ from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
 from modelcheck.explicit.traces.cross_replay import CrossReplayResult
-from modelcheck.explicit.traces.cross_replay import cross_replay as attempt
+from modelcheck.explicit.traces.cross_replay import cross_replay as cross_replay_steps
 from modelcheck.explicit.traces.monitor import SafetyMonitor
 from modelcheck.explicit.traces.replay import ActionDisabled, RejectedStep
 from modelcheck.frontend.loader.parameter_overrides import format_override
@@ -71,7 +71,7 @@ def cross_replay(
     if not is_compatible(saved, module):
         raise ConfigError(ReportSpecMismatch(saved.path, saved.spec, module.name))
     steps = adapt_steps(saved, module)
-    result = attempt(spec.program, steps)
+    result = cross_replay_steps(spec.program, steps)
     status = None if result.refused else _claim_status(spec, saved, result)
     notes = tuple(_parameter_notes(parameters))
     return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes)

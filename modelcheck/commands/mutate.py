@@ -64,7 +64,7 @@ class _MutationPlan:
 
     spec: str
     target: Target
-    given: RawParameters
+    parameters: RawParameters
     module: Typed
     source: SourceFile
     mutations: tuple[Mutation, ...]
@@ -99,7 +99,10 @@ def mutate(
     ]
     batches = {
         (number, begin): _Batch(
-            each.target, each.given, request.limits, each.mutations[begin : begin + _BATCH_SIZE]
+            each.target,
+            each.parameters,
+            request.limits,
+            each.mutations[begin : begin + _BATCH_SIZE],
         )
         for number, each in enumerate(plans)
         if isinstance(each, _MutationPlan)
@@ -153,7 +156,9 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
     cutoff = check_baseline(spec, request.limits)
     module, source = spec.loaded.module, spec.loaded.file.source
     mutations = find_mutations(module, source)
-    return _MutationPlan(spec.spec, target, spec.given, module, source, mutations, floor, cutoff)
+    return _MutationPlan(
+        spec.spec, target, spec.parameters, module, source, mutations, floor, cutoff
+    )
 
 
 def _load_first_spec(target: Target, parameters: RawParameters) -> PreparedSpec:

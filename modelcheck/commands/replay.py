@@ -35,7 +35,7 @@ from modelcheck.explicit.traces.replay import (
     RejectedStep,
     StateMismatch,
 )
-from modelcheck.explicit.traces.replay import replay_trace as replay
+from modelcheck.explicit.traces.replay import replay_trace as replay_on_model
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
@@ -262,7 +262,7 @@ def replay_trace(loaded: LoadedTrace) -> AcceptedTrace | RejectedStep:
 
     The last step of a lasso must return to the start of its cycle.
     """
-    result = replay(spec_model(loaded.spec.program), loaded.trace)
+    result = replay_on_model(spec_model(loaded.spec.program), loaded.trace)
     if isinstance(result, RejectedStep) or loaded.loop is None:
         return result
     *_, last = result.trace.steps
@@ -282,7 +282,7 @@ def explain_disabled_step(
         return []
 
     loaded, steps = loaded_trace.spec.loaded, loaded_trace.trace.steps
-    prefix = replay(spec_model(loaded_trace.spec.program), Trace(steps[: refused.step]))
+    prefix = replay_on_model(spec_model(loaded_trace.spec.program), Trace(steps[: refused.step]))
     state = prefix.trace.steps[-1].state if isinstance(prefix, AcceptedTrace) else None
     if state is None:
         return []

@@ -169,7 +169,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
             *vacuity_notes(expected, unreduced),
         ),
         found=_entries_if_complete(job, actual),
-        says=tuple(_docstring_summaries(unreduced)),
+        descriptions=tuple(_docstring_summaries(unreduced)),
         lemmas=tuple(each.name for each in unreduced.module.claims if each.lemma),
     )
     if not lacks_orbits:

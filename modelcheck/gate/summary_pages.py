@@ -68,7 +68,7 @@ def _spec_summaries(folder: Path, runs: Iterable[tuple[Job, GateRow]]) -> Iterat
         spec_runs = list(group)
         main = [(job, row) for job, row in spec_runs if not job.is_variant]
         first, row = main[0]
-        descriptions = dict(row.says)
+        descriptions = dict(row.descriptions)
         yield SpecSummary(
             (Path(folder.resolve().name) / path.relative_to(folder)).as_posix(),
             first.class_name,
@@ -112,7 +112,7 @@ def _model_summary(job: Job, row: GateRow) -> ModelSummary:
 
 def _variant_summary(job: Job, row: GateRow) -> VariantSummary:
     return VariantSummary(
-        job.class_name, dict(row.says).get("", ""), _names_under_key(row, "violated")
+        job.class_name, dict(row.descriptions).get("", ""), _names_under_key(row, "violated")
     )
 
 

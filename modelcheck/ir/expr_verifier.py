@@ -126,7 +126,7 @@ class Scope:
         """Return an error located in this scope's body."""
         return VerifierError(self.body, message, span=span)
 
-    def binding(self, *names: str) -> Scope:
+    def with_locals(self, *names: str) -> Scope:
         """Return this scope extended with `names`."""
         return replace(self, locals=self.locals | set(names))
 
@@ -153,7 +153,7 @@ def verify_generators(
         )
         if message is not None:
             yield scope.error(message, generator.span)
-        scope = scope.binding(*generator.targets)
+        scope = scope.with_locals(*generator.targets)
         for condition in generator.conditions:
             yield from verify_expr(condition, scope, BoolType())
     yield scope
@@ -183,11 +183,11 @@ def _verify_subexpressions(expr: Expr, scope: Scope) -> Iterator[VerifierError]:
             yield from _verify_children(replace(expr, generators=()), inner_scope)
         case Let(name, value, body):
             yield from verify_expr(value, scope)
-            yield from verify_expr(body, scope.binding(name))
+            yield from verify_expr(body, scope.with_locals(name))
         case Fold(names, initial, targets, iterable, step, until):
             for operand in (*initial, iterable):
                 yield from verify_expr(operand, scope)
-            inner_scope = scope.binding(*names, *targets)
+            inner_scope = scope.with_locals(*names, *targets)
             yield from verify_expr(step, inner_scope, expr.type)
             if until is not None:
                 yield from verify_expr(until, inner_scope, BoolType())

@@ -75,7 +75,7 @@ def _call_nodes(function: Function) -> Iterator[Call]:
 
 def _verify_function(function: Function, scope: Scope) -> Iterator[VerifierError]:
     yield from _verify_parameters(function.parameters, scope)
-    inner_scope = scope.binding(*(each.name for each in function.parameters))
+    inner_scope = scope.with_locals(*(each.name for each in function.parameters))
     verifier = _FunctionVerifier(function, inner_scope)
     yield from verifier.verify_block(function.body, in_loop=False)
 
@@ -84,7 +84,7 @@ def _verify_parameters(parameters: tuple[Parameter, ...], scope: Scope) -> Itera
     for parameter in parameters:
         if parameter.domain is not None:
             yield from verify_expr(parameter.domain, scope)
-        scope = scope.binding(parameter.name)
+        scope = scope.with_locals(parameter.name)
 
 
 class _FunctionVerifier:
@@ -116,7 +116,7 @@ class _FunctionVerifier:
                 yield from verify_expr(iterable, self._scope)
                 message = verify_targets(targets, iterable.type, unpack=unpack)
                 yield from [] if message is None else [self._scope.error(message, statement.span)]
-                self._scope = self._scope.binding(*targets)
+                self._scope = self._scope.with_locals(*targets)
                 yield from self.verify_block(body, in_loop=True)
             case Break() | Continue():
                 if not in_loop:
@@ -153,7 +153,7 @@ class _FunctionVerifier:
                 if name not in self._scope.fields:
                     yield self._scope.error(f"there is no field {name}", place.span)
             case LocalPlace(name):
-                self._scope = self._scope.binding(name)
+                self._scope = self._scope.with_locals(name)
             case KeyPlace(base, key):
                 yield from self._verify_subscript_base(base)
                 yield from verify_expr(key, self._scope)
@@ -183,14 +183,14 @@ def _verify_normal_module(normal: NormalModule) -> Iterator[VerifierError]:
 
 def _verify_guarded_command(step: GuardedCommand, scope: Scope) -> Iterator[VerifierError]:
     yield from _verify_parameters(step.parameters, scope)
-    scope = scope.binding(*(each.name for each in step.parameters))
+    scope = scope.with_locals(*(each.name for each in step.parameters))
     for clause in step.clauses:
         match clause:
             case Bind(name, value):
                 yield from verify_expr(value, replace(scope, stage=Stage.CHOICE))
                 if name in scope.locals or name in scope.fields:
                     yield scope.error(f"{name} is bound twice", clause.span)
-                scope = scope.binding(name)
+                scope = scope.with_locals(name)
             case Guard(test) | FailIf(test):
                 yield from verify_expr(test, scope, BOOL)
             case _:
@@ -205,5 +205,5 @@ def _verify_guarded_command(step: GuardedCommand, scope: Scope) -> Iterator[Veri
 
 
 def _verify_normal_claim(claim: NormalClaim, scope: Scope) -> Iterator[VerifierError]:
-    inner_scope = scope.binding(*(each.name for each in claim.parameters))
+    inner_scope = scope.with_locals(*(each.name for each in claim.parameters))
     yield from verify_expr(claim.condition, inner_scope, BOOL)

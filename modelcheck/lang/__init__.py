@@ -16,6 +16,16 @@ from modelcheck.lang.formulas import (
     implies,
     leads_to,
 )
+from modelcheck.lang.intrinsics import (
+    Disabled,
+    fail,
+    happened,
+    old,
+    oneof,
+    possible,
+    require,
+    subsets,
+)
 from modelcheck.lang.marks import (
     Spec,
     action,
@@ -30,16 +40,6 @@ from modelcheck.lang.marks import (
     step_invariant,
     temporal,
     variant,
-)
-from modelcheck.lang.running import (
-    Disabled,
-    fail,
-    happened,
-    old,
-    oneof,
-    possible,
-    require,
-    subsets,
 )
 from modelcheck.lang.sorts import Ordered, Symmetric
 from modelcheck.lang.values import Ghost, Map, each, one, the

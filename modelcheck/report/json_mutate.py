@@ -46,7 +46,7 @@ def _mutant_json(result: MutationResult, mutant: Mutant) -> Json:
         "column": change.span.column,
         "before": "\n".join(before),
         "after": "\n".join(after),
-        "fate": mutant.fate.value,
+        "fate": mutant.status.value,
         "by": list(mutant.killed_by),
         "lacks": mutant.lacks_trace,
         "trace": None if trace is None else trace_json(trace, result.module),

@@ -140,7 +140,7 @@ def _is_reproducible(outcome: Outcome) -> bool:
 
 def _command_arguments(outcome: Outcome) -> str:
     """Return the shell-quoted spec and the options that reproduce the search."""
-    options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.given)
+    options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.parameters)
     sorts = (each.type for each in outcome.module.named)
     # With symmetry reduction, the search may find a different trace of the same length.
     if outcome.result.symmetry.group_order == 1 and any(

@@ -77,9 +77,9 @@ def test_a_parameter_given_twice_is_an_error_with_a_model_too(
 
 def test_debug_uses_the_parameters_of_the_model() -> None:
     result = find_trace("room.py::Bright", (), "one_lamp", model="large")
-    assert result.spec.given == (("Lamp", "3"),)
+    assert result.spec.parameters == (("Lamp", "3"),)
     overridden = find_trace("room.py::Bright", (("Lamp", "4"),), "one_lamp", model="large")
-    assert overridden.spec.given == (("Lamp", "4"),)
+    assert overridden.spec.parameters == (("Lamp", "4"),)
 
 
 def test_a_saved_trace_cannot_be_combined_with_a_model(capsys: pytest.CaptureFixture[str]) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.commands import sweep as sweeping
+from modelcheck.commands import sweep
 from modelcheck.commands.check import check
 from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.common.runner import SpecResult
@@ -223,7 +223,7 @@ def test_ctrl_c_keeps_the_cells_that_are_done(
             raise KeyboardInterrupt
         return check(request)
 
-    monkeypatch.setattr(sweeping, "check", interrupting_check)
+    monkeypatch.setattr(sweep, "check", interrupting_check)
     assert poll == "poll.py"
     cells = sweep_cells(capsys, "-p", "N=3..7")
     verdicts = [(each["verdict"], each["reason"]) for each in cells.values()]

@@ -176,7 +176,7 @@ def best_lasso_by_enumeration(
         (arguments,) = [
             each
             for each in all_bindings(claim.head, program.classes)
-            if machine.binding(claim.parameters, each) == claim_result.verdict.binding
+            if machine.to_binding(claim.parameters, each) == claim_result.verdict.binding
         ]
         states = [machine.instances.intern_values(each.state or ()) for each in shown.steps]
         instance, has_ended = (

@@ -38,9 +38,9 @@ from modelcheck.symbolic.values.flattening import (
     decode_leaves,
     flatten,
     key_domain,
+    type_leaves,
     unflatten,
 )
-from modelcheck.symbolic.values.flattening import type_leaves as leaves
 from modelcheck.symbolic.values.types import lift
 
 PHASE: Final = EnumType("Phase", ("IDLE", "BUSY", "DONE"))
@@ -75,11 +75,11 @@ def test_each_value_has_exactly_one_canonical_leaf_assignment(
     type_: Type, numbers: IntEncoding
 ) -> None:
     algebra = Algebra.for_types(numbers, (PHASE, NODE))
-    type_leaves = leaves(type_, "value")
+    leaves = type_leaves(type_, "value")
     decoded = [
         decode_leaves(type_, iter(assignment), lambda name, at: algebra.atoms[name][at])
-        for assignment in product(*map(_leaf_values, type_leaves))
-        if _is_canonical(type_, type_leaves, assignment, algebra)
+        for assignment in product(*map(_leaf_values, leaves))
+        if _is_canonical(type_, leaves, assignment, algebra)
     ]
     every: tuple[Value, ...] = key_domain(type_)
     assert len(decoded) == len(every)
@@ -108,12 +108,12 @@ def _leaf_values(leaf: Leaf) -> list[bool | int]:
 
 
 def _is_canonical(
-    type_: Type, type_leaves: tuple[Leaf, ...], assignment: tuple[bool | int, ...], algebra: Algebra
+    type_: Type, leaves: tuple[Leaf, ...], assignment: tuple[bool | int, ...], algebra: Algebra
 ) -> bool:
     """Return whether a leaf assignment survives unflattening and flattening."""
     pieces: list[LeafTerm] = [
         bool(part) if isinstance(leaf, BoolLeaf) else concrete(part)
-        for leaf, part in zip(type_leaves, assignment, strict=True)
+        for leaf, part in zip(leaves, assignment, strict=True)
     ]
     written = flatten(type_, unflatten(type_, iter(pieces), algebra), algebra)
     assert written.fits is True

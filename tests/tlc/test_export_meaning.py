@@ -6,8 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.engines import load_program
-from support.oracles.tlc import TlcResult, needs_tlc
-from support.oracles.tlc import run_tlc as ask_tlc
+from support.oracles.tlc import TlcResult, needs_tlc, run_tlc
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.reference import explore
@@ -18,7 +17,7 @@ SPECS = Path(__file__).with_name("export_specs")
 
 def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
     assert run(["export", spec, "-o", str(folder), "--symmetry", "off"]) == 0
-    return ask_tlc(folder, f"{module}.tla", f"{module}.cfg")
+    return run_tlc(folder, f"{module}.tla", f"{module}.cfg")
 
 
 @needs_tlc

@@ -23,7 +23,7 @@ from modelcheck.manifests.errors import (
 )
 from modelcheck.report.ci.markdown import join_markdown_sections
 from modelcheck.report.formats import render_outcome
-from modelcheck.report.markdown.escaping import COMMENT_LIMIT
+from modelcheck.report.markdown.markup import COMMENT_LIMIT
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal.layout import RenderOptions

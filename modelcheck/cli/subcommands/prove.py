@@ -198,7 +198,7 @@ def command(
         wants_certificate=certificate is not None,
         find=find,
         memory_bytes=memory,
-        tell=print_note,
+        on_note=print_note,
     )
     reporter = Reporter(
         writer,

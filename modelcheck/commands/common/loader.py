@@ -44,7 +44,7 @@ class PreparedSpec:
 
     spec: str
     loaded: LoadedSpec = field(repr=False)
-    given: RawParameters
+    parameters: RawParameters
     seconds: float
 
     @property
@@ -211,7 +211,9 @@ def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
     file, (spec_class,) = load_target(target, overrides)
     seconds = time.perf_counter() - start
     prepared = prepare_spec(target, overrides, file, spec_class)
-    return PreparedSpec(prepared.spec, prepared.loaded, prepared.given, prepared.seconds + seconds)
+    return PreparedSpec(
+        prepared.spec, prepared.loaded, prepared.parameters, prepared.seconds + seconds
+    )
 
 
 def find_variants(file: LoadedFile, base: SpecClass) -> Iterator[SpecClass]:

@@ -90,7 +90,7 @@ class SpecContext:
     """A spec class in a loaded file, with its limits and the time when work on it started."""
 
     target: Target
-    given: RawParameters
+    parameters: RawParameters
     file: LoadedFile
     spec: SpecClass
     limits: Limits
@@ -244,7 +244,7 @@ def compute_outcome(
     load_s = time.perf_counter() - context.start
 
     def prepare() -> tuple[PreparedSpec, tuple[AssumptionResult, ...]]:
-        spec = prepare_spec(context.target, context.given, context.file, context.spec)
+        spec = prepare_spec(context.target, context.parameters, context.file, context.spec)
         return spec, check_assumptions(spec.program)
 
     name = f"{context.target.path}::{context.spec.name}"
@@ -288,7 +288,7 @@ def compute_outcome(
         exit_code=exit_code,
         seconds=Timings(load_s + spec.seconds, end - start, end - context.start),
         engine=result.engine,
-        given=spec.given,
+        parameters=spec.parameters,
         skipped_lemmas=skipped_results,
     )
 

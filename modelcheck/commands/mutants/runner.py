@@ -87,7 +87,7 @@ class MutantRunner:
         text = f"{apply_edit(loaded.file.source, mutation.span, mutation.text)}\n{_EXTRA_IMPORT}\n"
         try:
             file = load_spec_file(
-                self.path, dict(self.spec.given), shown=loaded.file.path, text=text
+                self.path, dict(self.spec.parameters), shown=loaded.file.path, text=text
             )
             mutant = lower(file, name)
         except (SpecError, ConfigError):

@@ -23,7 +23,7 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     if not values:
         return spec
     path, _, name = spec.spec.rpartition("::")
-    parameters = {**dict(spec.given), **{each: str(value) for each, value in values.items()}}
+    parameters = {**dict(spec.parameters), **{each: str(value) for each, value in values.items()}}
     target = Target(Path(path), name)
     file, (cls,) = load_target(target, tuple(parameters.items()))
     return prepare_spec(target, tuple(parameters.items()), file, cls)

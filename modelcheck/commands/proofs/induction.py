@@ -19,12 +19,12 @@ from modelcheck.symbolic.induction.k_induction import (
     Proved,
     candidate_lemmas,
     claim_goals,
+    find_cti,
     find_size_without_init,
     houdini,
     no_error_goal,
     prove_by_induction,
 )
-from modelcheck.symbolic.induction.k_induction import find_cti as in_the_way
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 
@@ -99,7 +99,7 @@ class InductionProver:
         """Find a counterexample to the induction of `open_goal`, assuming all candidates."""
         if open_goal.over_steps or open_goal.name == EVALUATION:
             return None
-        failure = in_the_way(context, open_goal, candidates)
+        failure = find_cti(context, open_goal, candidates)
         return failure and replace(
             failure, violated_lemma=None if open_goal.name == goal.name else open_goal.name
         )

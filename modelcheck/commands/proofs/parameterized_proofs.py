@@ -28,7 +28,7 @@ from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.symbolic.first_order.induction import InductionProver as Induction
+from modelcheck.symbolic.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
 from modelcheck.symbolic.first_order.queries import VerificationConditions, verification_conditions
 from modelcheck.symbolic.first_order.signature import sort_size_constant
@@ -100,7 +100,7 @@ class ParameterizedProver:
     def outcomes(self) -> Mapping[str, Outcome]:
         """The outcome of each claim, cross-checked against the smallest models."""
         conditions = self.conditions
-        induction = Induction(conditions, self.deadline)
+        induction = FirstOrderProver(conditions, self.deadline)
         induction.check_consistency()
         if not all(each.holds for each in check_assumptions(self.spec.program)):
             answer = induction.check_assumptions()

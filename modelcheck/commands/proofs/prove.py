@@ -95,10 +95,10 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
     # With symbolic parameters, the assumptions need not hold for the default values.
     check_request = CheckRequest(
         request.spec,
-        request.given,
+        request.parameters,
         model=request.model,
         regardless=bool(request.for_all),
-        on_note=request.tell,
+        on_note=request.on_note,
     )
     return run_engine(check_request, partial(_prove_spec, request))
 
@@ -169,10 +169,10 @@ class _ProofSession:
         """Check that nothing sets a symbolic parameter (MC363, MC367)."""
         variant = self.file.get_spec(self.module.name).variant
         own = {} if variant is None else dict(variant.parameters)
-        given = dict(self.request.given)
+        parameters = dict(self.request.parameters)
         names = self.request.for_all
         fixed = [SymbolicConstantFixed(self.spec.spec, n, str(own[n])) for n in names if n in own]
-        both = [SymbolicConstantGiven(n, given[n]) for n in names if n in given]
+        both = [SymbolicConstantGiven(n, parameters[n]) for n in names if n in parameters]
         if fixed or both:
             raise ConfigError(*fixed, *both)
 

@@ -83,7 +83,7 @@ def build_certificate(
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
-        parameters=spec.given,
+        parameters=spec.parameters,
         unknowns=tuple(system.parameters),
         assumptions=tuple((each.name, show_expr(each.condition)) for each in assumptions),
         claims=tuple(name for name in wanted if name in proved),
@@ -111,7 +111,7 @@ def build_parameterized_certificate(
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
-        parameters=spec.given,
+        parameters=spec.parameters,
         unknowns=prover.names,
         assumptions=tuple((each.name, show_expr(each.condition)) for each in assumptions),
         claims=tuple(name for name in wanted if name in proved),
@@ -186,9 +186,9 @@ def _load_certified_spec(
     if file.hash != certificate.spec_hash:
         raise ConfigError(StaleCertificate(str(path), requested))
     target = Target(target.path, name)
-    given: RawParameters = certificate.parameters
-    file, (spec_class,) = load_target(target, given)
-    return prepare_spec(target, given, file, spec_class), file
+    parameters: RawParameters = certificate.parameters
+    file, (spec_class,) = load_target(target, parameters)
+    return prepare_spec(target, parameters, file, spec_class), file
 
 
 def _describe_difference(stored: Certificate, regenerated: Certificate) -> str | None:

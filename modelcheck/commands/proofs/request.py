@@ -19,7 +19,7 @@ class ProveRequest:
     """
 
     spec: str
-    given: tuple[tuple[str, str], ...] = ()
+    parameters: tuple[tuple[str, str], ...] = ()
     properties: tuple[str, ...] = ()
     k: int = 3
     for_all: tuple[str, ...] = ()
@@ -29,7 +29,7 @@ class ProveRequest:
     """Whether to build certificates."""
     find: bool = False
     memory_bytes: int | None = None
-    tell: NoteCallback = ignore_note
+    on_note: NoteCallback = ignore_note
 
     @property
     def method(self) -> Method:

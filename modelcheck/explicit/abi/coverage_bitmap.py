@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
-COVERAGE_SYMBOL: Final = "unasked"
+COVERAGE_SYMBOL: Final = "coverage_bitmap"
 """The LLVM symbol of the bitmap."""
 
 

@@ -130,15 +130,17 @@ def for_each_action_instance(
     action: Action,
     choices: Value,
     emit_step: Callable[[list[Value]], None],
-    given: tuple[Value, ...] = (),
+    leading_ranks: tuple[Value, ...] = (),
 ) -> None:
-    """Emit loops over an action's arguments and choices; `given` ranks its leading arguments."""
+    """Emit loops over an action's arguments and choices, after those in `leading_ranks`."""
 
     def for_all_choices(arguments: list[Value]) -> None:
         for_each_choice_vector(context.emitter, choices, lambda: emit_step(arguments))
 
     body = for_all_choices if may_choose(action.function.body) else emit_step
-    for_each_binding(context, scope, action.function.parameters[len(given) :], body, given)
+    for_each_binding(
+        context, scope, action.function.parameters[len(leading_ranks) :], body, leading_ranks
+    )
 
 
 def _emit_action_function(unit: CompilationUnit, action: Action) -> LLVMObject:

@@ -271,7 +271,7 @@ def _emit_action_predicate(
         )
         fits, value = try_convert(emitter, argument, parameter.type)
         with emitter.if_then(fits):
-            named = inner.binding({parameter.name: value})
+            named = inner.with_bindings({parameter.name: value})
             bind(named, (*ranks, rank(emitter, value)))
 
     bind(Scope(fields), ())

@@ -1,6 +1,6 @@
 """Emit updates of the clause-coverage bitmap used for vacuity detection.
 
-The global `[n x i64] @unasked` has one bit per probe, which is cleared when the probe is hit. A
+The global `[n x i64] @coverage_bitmap` has one bit per probe, which is cleared on a hit. A
 claim accumulates its hits in local words and writes to the shared bitmap only for a first hit,
 which is rare.
 """

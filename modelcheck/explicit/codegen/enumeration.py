@@ -23,7 +23,7 @@ from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.expr import Call, Convert, Expr, OneOf
 from modelcheck.ir.stmt import Parameter, Stmt
 from modelcheck.ir.traversal import walk
-from modelcheck.ir.type_relations.accessors import element_type as elements
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import IterableType, ListType, SetType
 
 
@@ -32,18 +32,18 @@ def for_each_binding(
     scope: Scope,
     parameters: tuple[Parameter, ...],
     body: Callable[[list[Value]], None],
-    given: tuple[Value, ...] = (),
+    leading_ranks: tuple[Value, ...] = (),
 ) -> None:
     """Emit nested loops over the parameters' values; `body` receives their ranks."""
     if not parameters:
-        body(list(given))
+        body(list(leading_ranks))
         return
     emitter = context.emitter
     first, *rest = parameters
 
     def bind(value: TypedValue, value_rank: Value) -> None:
-        inner = scope.binding({first.name: value})
-        for_each_binding(context, inner, tuple(rest), body, (*given, value_rank))
+        inner = scope.with_bindings({first.name: value})
+        for_each_binding(context, inner, tuple(rest), body, (*leading_ranks, value_rank))
 
     if first.domain is None:
         size = emitter.constant(checked_cardinality(first.type))
@@ -73,7 +73,7 @@ def _for_each_distinct_element(
 ) -> None:
     """Emit a loop over the distinct elements of a list, in canonical order."""
     emitter = context.emitter
-    element = elements(inferred_type(domain, scope))
+    element = element_type(inferred_type(domain, scope))
     ranks = SortedArray(emitter, capacity)
     for_each(
         context,

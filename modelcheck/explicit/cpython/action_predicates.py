@@ -8,7 +8,7 @@ from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState
 from modelcheck.explicit.cpython.state_proxies import PATH_ATTRIBUTE, STATE_ATTRIBUTE
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.model import StepError
-from modelcheck.lang.running import OutsideRunError
+from modelcheck.lang.intrinsics import OutsideRunError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.domains import Arguments

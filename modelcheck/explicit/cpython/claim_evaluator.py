@@ -139,7 +139,7 @@ class ClaimEvaluator(Claims):
         return hits
 
     def _to_hit(self, claim: BoundClaim, outcome: ClaimOutcome) -> Hit:
-        binding = self._system.binding(claim.claim.function.parameters, outcome.arguments)
+        binding = self._system.to_binding(claim.claim.function.parameters, outcome.arguments)
         if outcome.raised is not None:
             return Hit("evaluation", ClaimKind.EVALUATION, binding, outcome.raised, claim.name)
         return Hit(claim.name, claim.claim.kind, binding)

@@ -7,7 +7,7 @@ from types import CodeType
 
 from modelcheck.explicit.cpython.value_conversion import PyObject, format_object
 from modelcheck.lang import Disabled
-from modelcheck.lang.running import Failure
+from modelcheck.lang.intrinsics import Failure
 
 
 def describe_exception(error: Exception, body: PyObject) -> str:

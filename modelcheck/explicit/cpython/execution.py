@@ -22,8 +22,8 @@ from modelcheck.explicit.cpython.state_proxies import (
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
-from modelcheck.lang.running import OutsideRunError, current_run
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:

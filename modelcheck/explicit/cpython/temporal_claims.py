@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.cpython.error_messages import describe_exception
-from modelcheck.lang.formulas import Formula as Word
+from modelcheck.lang.formulas import Formula as LangFormula
 from modelcheck.passes.premises import witness_claim
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.ltl.formula import (
@@ -94,7 +94,7 @@ class WitnessQuery(TemporalInstance):
         """Ground the negated premise."""
         self.name, self.premise, self.arguments = claim.name, premise, arguments
         self._system = system
-        binding = system.binding(claim.parameters, arguments)
+        binding = system.to_binding(claim.parameters, arguments)
         self._ground = ground_claim(witness_claim(claim, premise), binding)
         self.formula = self._ground.formula
 
@@ -116,7 +116,7 @@ class WitnessQuery(TemporalInstance):
 
 def _number_propositions(claim: PyObject, conditions: list[Callable[[], bool]]) -> Formula:
     """Convert a claim to a formula, appending its atomic propositions to `conditions`."""
-    if not isinstance(claim, Word):
+    if not isinstance(claim, LangFormula):
         conditions.append(claim)
         return Proposition(len(conditions) - 1)
     operands = [_number_propositions(each, conditions) for each in claim.claims]

@@ -204,7 +204,7 @@ class TransitionSystem:
         actions = self.program.module.actions
         choice_values = tuple(to_value(each) for each in choices)
         binding = (
-            self.binding(actions[index].function.parameters, arguments)
+            self.to_binding(actions[index].function.parameters, arguments)
             if index != INIT_ACTION
             else ()
         )
@@ -214,7 +214,7 @@ class TransitionSystem:
         return Step(action, binding, choice_values, self.instances.to_values(outcome))
 
     @staticmethod
-    def binding(parameters: tuple[PyObject, ...], arguments: Arguments) -> Binding:
+    def to_binding(parameters: tuple[PyObject, ...], arguments: Arguments) -> Binding:
         """Pair the arguments, as values, with the names of the leading parameters."""
         pairs = zip(parameters, arguments, strict=False)
         return tuple((each.name, to_value(argument)) for each, argument in pairs)

@@ -108,27 +108,27 @@ class _SpecSearch(SequentialBFS):
             liveness = self._check_liveness(stopped)
             return merge_results(self.build_result(stopped), liveness)
 
-    def _checks_steps(self) -> bool:
+    def checks_steps(self) -> bool:
         return self._evaluator.checks_steps or self._coverage.needs_steps
 
-    def _on_state(self, state: InternedState, /) -> None:
+    def on_state(self, state: InternedState, /) -> None:
         if self._unreached_finals:
             view = self._system.instances.instance_over(state)
             self._unreached_finals = [
                 final for final in self._unreached_finals if not final.is_true_in(view)
             ]
 
-    def _on_step(self, before: InternedState, after: InternedState, /) -> None:
+    def on_step(self, before: InternedState, after: InternedState, /) -> None:
         if self._coverage.needs_steps:
             self._coverage.observe(after, before)
 
-    def _on_expanded(self, state: InternedState, edges: list[tuple[int, InternedState]], /) -> None:
+    def on_expanded(self, state: InternedState, edges: list[tuple[int, InternedState]], /) -> None:
         self._deadlock_detector.record_state(state, edges, lambda: self._evaluator.is_final(state))
 
-    def _on_complete(self) -> None:
+    def on_complete(self) -> None:
         self._coverage.finish(self._states)
 
-    def _add_details(self, result: Result, /) -> Result:
+    def add_details(self, result: Result, /) -> Result:
         return replace(
             result,
             refinement_coverage=self._evaluator.abstract_action_coverage(),

@@ -109,7 +109,7 @@ class SequentialBFS:
         self._level_starts.append(self._expanded)
         if self._excluded or self._excluded_by_step:
             return Reason.CONSTRAINT
-        self._on_complete()
+        self.on_complete()
         return None
 
     def _expand(self, state_id: int) -> None:
@@ -122,14 +122,14 @@ class SequentialBFS:
             after = transition[3]
             if not isinstance(after, StepError):
                 edges.append((transition[0], after))
-                if self._checks_steps() and after not in checked:
+                if self.checks_steps() and after not in checked:
                     checked.add(after)
                     self._record(self._claims.check_step(state, after), state_id, transition)
-                    self._on_step(state, after)
+                    self.on_step(state, after)
             self._visit(state_id, transition)
             self._poll_limits()
         if edges:
-            self._on_expanded(state, edges)
+            self.on_expanded(state, edges)
         if is_stuck:
             self._record(self._claims.check_deadlock(state), state_id, None)
 
@@ -164,7 +164,7 @@ class SequentialBFS:
         if is_initial:
             self._initial.append(state)
         hits = errors + claims.check_state(state)
-        self._on_state(state)
+        self.on_state(state)
         self._record(
             hits + claims.check_initial_state(state) if is_initial else hits, parent, transition
         )
@@ -187,22 +187,22 @@ class SequentialBFS:
 
     # Hooks
 
-    def _checks_steps(self) -> bool:
+    def checks_steps(self) -> bool:
         return self._claims.checks_steps
 
-    def _on_state(self, _state: ModelState, /) -> None:
+    def on_state(self, _state: ModelState, /) -> None:
         """Observe a new state, which a constraint may exclude."""
 
-    def _on_step(self, _before: ModelState, _after: ModelState, /) -> None:
-        """Observe a distinct step, while `_checks_steps` is true."""
+    def on_step(self, _before: ModelState, _after: ModelState, /) -> None:
+        """Observe a distinct step, while `checks_steps` is true."""
 
-    def _on_expanded(self, _state: ModelState, _edges: list[tuple[int, ModelState]], /) -> None:
+    def on_expanded(self, _state: ModelState, _edges: list[tuple[int, ModelState]], /) -> None:
         """Observe the actions and targets of a state that has successors."""
 
-    def _on_complete(self) -> None:
+    def on_complete(self) -> None:
         """Run after every reachable state has been expanded."""
 
-    def _add_details(self, result: Result, /) -> Result:
+    def add_details(self, result: Result, /) -> Result:
         """Return `result`, extended with the data that the hooks collected."""
         return result
 
@@ -240,7 +240,7 @@ class SequentialBFS:
             assumptions=self._model.check_assumptions(),
             excluded_states=len(self._excluded) + len(self._excluded_by_step),
         )
-        return self._add_details(result)
+        return self.add_details(result)
 
     def _choose_best_traces(self) -> None:
         if not self._hits.displayed_keys(self._options):

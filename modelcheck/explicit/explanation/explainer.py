@@ -24,7 +24,7 @@ from modelcheck.explicit.explanation.point_of_no_return import (
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.ir.temporal import Temporal
 from modelcheck.semantics.results.trace_analysis import NecessaryStep, TraceAnalysis
-from modelcheck.semantics.results.trace_analysis import PointOfNoReturn as Lost
+from modelcheck.semantics.results.trace_analysis import PointOfNoReturn as ReportedPoint
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
@@ -139,7 +139,7 @@ def _build_analysis(
     lost = None
     if point is not None:
         alternatives = tuple(tuple(map(machine.to_step, path)) for path in point.alternatives)
-        lost = Lost(numbers[point.position], point.is_first, alternatives)
+        lost = ReportedPoint(numbers[point.position], point.is_first, alternatives)
     return TraceAnalysis(
         minimised=oracle.property_result(
             subtrace, Trace(tuple(map(machine.to_step, subtrace.transitions)))

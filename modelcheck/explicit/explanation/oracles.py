@@ -169,7 +169,7 @@ class LivenessOracle:
         return tuple(
             StarvedAction(
                 actions[action_id].name,
-                machine.binding(actions[action_id].function.parameters, arguments),
+                machine.to_binding(actions[action_id].function.parameters, arguments),
                 min(enabled_steps),
                 next(
                     (numbers[each] for each in positions if numbers[each] not in enabled_steps),

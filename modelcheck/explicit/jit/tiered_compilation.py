@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import cache as once
 from functools import partial
 from typing import Final
 
@@ -76,17 +76,17 @@ def compile_spec(
     id_format = state_id_format(layout.words, layout.used_bits, max_bytes)
     config = KernelConfig(layout.words, id_format, group.order > 1, bool(bits.steps))
 
-    @once
+    @functools.cache
     def kernel_text() -> str:
 
         return ir_modules.kernel_ir(config)
 
-    @once
+    @functools.cache
     def actions_text() -> str:
 
         return ir_modules.actions_ir(module, group)
 
-    @once
+    @functools.cache
     def claims_text() -> str:
 
         return ir_modules.claims_ir(module, group)

@@ -327,10 +327,12 @@ def _check_claim(
         instance = TemporalInstance(machine, claim, arguments, start)
         lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
         if lasso is not None:
-            return LivenessViolation(instance, lasso, machine.binding(claim.parameters, arguments))
+            return LivenessViolation(
+                instance, lasso, machine.to_binding(claim.parameters, arguments)
+            )
         prefix = shortest_bad_prefix(context, instance) if find_prefix else None
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
-            binding = machine.binding(claim.parameters, arguments)
+            binding = machine.to_binding(claim.parameters, arguments)
             shortest = Violated(trace_through(machine, prefix), binding)
     return shortest or NoLasso(context.fairness.kinds_by_name(used_fairness))
 

@@ -96,7 +96,7 @@ class AbstractFairnessClaim(TemporalInstance):
         function = (
             methods.get(self._constraint.name) or module.action(self._constraint.name).function
         )
-        return self._abstract_fairness.abstract.binding(
+        return self._abstract_fairness.abstract.to_binding(
             function.parameters, self._constraint.arguments
         )
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import Module, Refinement
-    from modelcheck.ir.temporal import FairnessConstraint as FairSet
+    from modelcheck.ir.temporal import FairnessConstraint as FairnessDeclaration
     from modelcheck.semantics.results.vacuity import LivenessVacuityCause
     from modelcheck.semantics.trace import Trace
 
@@ -187,7 +187,7 @@ def _fairness_sets_with_faults(module: Module) -> set[str]:
             case _:
                 return False
 
-    def may_contain_fault(method: FairSet) -> bool:
+    def may_contain_fault(method: FairnessDeclaration) -> bool:
         first, *_ = method.function.body
         return not (isinstance(first, Return) and excludes_faults(first.value))
 

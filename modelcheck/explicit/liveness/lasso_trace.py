@@ -73,7 +73,7 @@ def _fairness_note(
     module = machine.program.module
     methods = {each.name: each.function for each in module.fair}
     function = methods.get(constraint.name) or module.action(constraint.name).function
-    binding = machine.binding(function.parameters, constraint.arguments)
+    binding = machine.to_binding(function.parameters, constraint.arguments)
     taken_at = next(
         (n for n, each in enumerate(taken, 1) if fairness.contains_step(constraint, *each)), None
     )

@@ -8,7 +8,7 @@ from modelcheck.explicit.cpython.domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.passes.stuttering import reads_state
 from modelcheck.semantics.ltl.formula import antecedents
-from modelcheck.semantics.ltl.grounding import ground_claim as grounded
+from modelcheck.semantics.ltl.grounding import ground_claim
 from modelcheck.semantics.results.vacuity import (
     ConstantGuard,
     EmptyFairSet,
@@ -32,7 +32,7 @@ def failed_antecedents(context: LivenessContext, claim: Temporal) -> Iterator[Va
     for arguments in filter(
         finder.is_representative_binding, all_bindings(claim.head, machine.program.classes)
     ):
-        ground = grounded(claim, machine.binding(claim.parameters, arguments))
+        ground = ground_claim(claim, machine.to_binding(claim.parameters, arguments))
         named = ((n, ground.conditions[n].condition) for n in antecedents(ground.formula))
         pending = [(n, each) for n, each in named if reads_state(each) and not is_met.get(each)]
         if pending:

@@ -15,8 +15,8 @@ from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to
 from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import Value
+from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
-from modelcheck.lang.running import OutsideRunError, current_run
 from modelcheck.semantics.trace import Binding, State, Trace
 
 

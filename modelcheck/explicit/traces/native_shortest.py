@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.transition_system import Outcome
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.explicit.jit.cache import Cache
-    from modelcheck.explicit.jit.tiered_compilation import CompiledSpec as SpecCode
+    from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
     from modelcheck.explicit.search.fallback import ReferenceFallback
     from modelcheck.explicit.search.initial_states import InitialStates
     from modelcheck.explicit.search.interface import SearchResult
@@ -234,7 +234,7 @@ class NativePathOracle:
 
 
 def compile_sweep_functions(
-    code: SpecCode, spec_engine: LLVMObject, cache: Cache
+    code: CompiledSpec, spec_engine: LLVMObject, cache: Cache
 ) -> SweepFunctions:
     """Compile the sweeps against the spec's functions in `spec_engine`.
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
-    from modelcheck.explicit.jit.tiered_compilation import CompiledSpec as SpecCode
+    from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
     from modelcheck.explicit.search.interface import SearchResult
 
 _MAX_SUCCESSORS: Final = 1 << 12
@@ -36,7 +36,7 @@ _BATCH_SIZE: Final = 1 << 18
 """The number of states per native call."""
 
 
-def prune_to_fixpoint(result: SearchResult, code: SpecCode, final: int) -> None:
+def prune_to_fixpoint(result: SearchResult, code: CompiledSpec, final: int) -> None:
     """Unflag all candidates but the hidden deadlocks; `final` masks the `@final` bits."""
     _engine, clear = _compile_pruner(code)  # the engine owns the function
     words = code.layout.words
@@ -59,7 +59,7 @@ def prune_to_fixpoint(result: SearchResult, code: SpecCode, final: int) -> None:
 
 
 def _compile_pruner(
-    code: SpecCode,
+    code: CompiledSpec,
 ) -> tuple[LLVMObject, Callable[[int, int, int, int, int, int], int]]:
     """Return an engine and its function `clear`, which counts the candidates it removes."""
     spec = code.kernel.engine

@@ -148,7 +148,7 @@ def _translate_choice(
         inner_scope = scope.with_term(bind.name, variable)
         chosen = infix_operation(variable, r"\in", options, Precedence.COMPARE)
         return [chosen, *_translate_clauses(rest, others, kind, inner_scope)]
-    name, inner_scope = scope.binding(bind.name)
+    name, inner_scope = scope.bind_variable(bind.name)
     body = _conjoin(_translate_clauses(rest, updates, kind, inner_scope))
     return [
         binder(concat(rf"\E {name} \in ", options.parenthesized_for(Precedence.MERGE), " :"), body)

@@ -55,7 +55,7 @@ class Scope:
         """Translate `expr` in this scope."""
         return self.translator(expr, self)
 
-    def binding(self, name: str) -> tuple[str, Scope]:
+    def bind_variable(self, name: str) -> tuple[str, Scope]:
         """Bind `name` to a fresh rigid variable; return its TLA+ name and the new scope."""
         tla_name, inner_scope = self.fresh_name(name)
         return tla_name, inner_scope.with_term(name, Term(tla_name), is_rigid=True)
@@ -64,7 +64,7 @@ class Scope:
         """Return the scope in which `parameters` are bound."""
         scope = self
         for each in parameters:
-            scope = scope.binding(each.name)[1].with_bounds(each.name, each.type)
+            scope = scope.bind_variable(each.name)[1].with_bounds(each.name, each.type)
         return scope
 
     def fresh_name(self, hint: str) -> tuple[str, Scope]:

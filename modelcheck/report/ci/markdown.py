@@ -6,7 +6,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.ci.problems import collect_problems
-from modelcheck.report.markdown.escaping import (
+from modelcheck.report.markdown.markup import (
     COMMENT_LIMIT,
     code_block,
     code_span,

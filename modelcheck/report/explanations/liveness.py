@@ -24,8 +24,7 @@ from modelcheck.semantics.ltl.formula import (
     Implies,
     Proposition,
 )
-from modelcheck.semantics.ltl.grounding import GroundFormula, trace_to_lasso
-from modelcheck.semantics.ltl.grounding import ground_claim as grounded
+from modelcheck.semantics.ltl.grounding import GroundFormula, ground_claim, trace_to_lasso
 from modelcheck.semantics.ltl.lasso import Lasso, satisfies
 
 if TYPE_CHECKING:
@@ -42,7 +41,7 @@ def explain_liveness_violation(
 ) -> list[str]:
     """Return lines that explain why the trace violates the temporal claim `name`."""
     (claim,) = [each for each in module.temporal if each.name == name]
-    ground, loop = grounded(claim, violated.binding), violated.loop
+    ground, loop = ground_claim(claim, violated.binding), violated.loop
     start = violated.trace.depth if loop is None else loop.start
     try:
         lasso = trace_to_lasso(module, ground, violated.trace, start)

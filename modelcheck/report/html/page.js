@@ -114,10 +114,10 @@ for (const panel of document.querySelectorAll(".body")) {
     i = Math.max(0, Math.min(last, i));
     const step = trace.steps[i], isViolated = trace.broken.includes(i) && !loops;
     slider.value = i;
-    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.who} ${step.action} ${step.given}${isViolated ? "; the claim is violated" : ""}`);
+    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.actor} ${step.action} ${step.arguments}${isViolated ? "; the claim is violated" : ""}`);
     const heading = bar.querySelector("h2");
     heading.ariaLive = document.activeElement === slider ? "off" : "polite";  // the slider announces its own value
-    heading.replaceChildren(`Step ${i}: ${step.who ? step.who + " " : ""}${step.action} `, element("code", "", step.given));
+    heading.replaceChildren(`Step ${i}: ${step.actor ? step.actor + " " : ""}${step.action} `, element("code", "", step.arguments));
     for (const button of bar.querySelectorAll("button")) {
       const to = adjacentStep(i, +button.dataset.by);
       button.disabled = to < 0 || to > last;
@@ -131,7 +131,7 @@ for (const panel of document.querySelectorAll(".body")) {
       each.classList.toggle("later", +each.dataset.from > i);
     }
     side.replaceChildren(
-      element("p", "says", step.says),
+      element("p", "says", step.description),
       ...(step.error ? [element("p", "false", step.error)] : []),
       element("h3", "", i ? "state and changes" : "initial state"),
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),

@@ -120,10 +120,10 @@ def _trace_json(view: TraceView) -> Markup:
     states = [each.cells for each in view.steps]
     steps: list[Json] = [
         {
-            "who": _actor_name(view, each),
+            "actor": _actor_name(view, each),
             "action": each.action,
-            "given": each.arguments,
-            "says": each.description,
+            "arguments": each.arguments,
+            "description": each.description,
             "error": each.error,
             "ran": [[number, list(lines)] for number, lines in each.executed],
             "set": _changed_cells(before, each.cells),

@@ -35,13 +35,13 @@ _MAX_LABELED_PER_NAME: Final = 2
 
 @dataclass(frozen=True, slots=True)
 class Arrow:
-    """A message's polyline; `fate` is `got`, `lost` or `open`, and `until` is its last step.
+    """A message's polyline; `status` is `got`, `lost` or `open`, and `until` is its last step.
 
     It `is_relevant` if it leads to a violating step or to one with key changes.
     """
 
     what: str
-    fate: str
+    status: str
     is_relevant: bool
     sent: int
     until: int
@@ -147,12 +147,12 @@ def _layout_arrow(view: TraceView, message: Message, height: int) -> Arrow:
             round(x + (to_x - x) * _LOST_FRACTION, 2),
             round(y + (to_y - y) * _LOST_FRACTION),
         )
-    fate = "open" if message.taken is None else "lost" if message.is_lost else "got"
+    status = "open" if message.taken is None else "lost" if message.is_lost else "got"
     until = len(view.steps) if message.taken is None else message.taken
-    is_relevant = fate == "got" and (
+    is_relevant = status == "got" and (
         until in view.violating_steps or bool(view.steps[until].key_changes)
     )
-    return Arrow(message.what, fate, is_relevant, message.sent, until, tuple(points))
+    return Arrow(message.what, status, is_relevant, message.sent, until, tuple(points))
 
 
 def _detour_points(view: TraceView, start: Point, end: Point) -> list[Point]:

@@ -97,7 +97,7 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
 def _variant_status(outcome: Outcome) -> str:
     if outcome.declared is None:
         return ""
-    return "not as declared" if outcome.differs else "as declared"
+    return "not as declared" if outcome.differs_from_declaration else "as declared"
 
 
 def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.report.markdown.escaping import code_span, escape, markdown_table
+from modelcheck.report.markdown.markup import code_span, escape, markdown_table
 
 
 @dataclass(frozen=True)
@@ -21,7 +21,7 @@ class ClaimSummary:
     """
 
     name: str
-    says: str
+    description: str
     except_in: tuple[str, ...]
     proof: str = ""
 
@@ -40,7 +40,7 @@ class VariantSummary:
     """A variant, its description, and the claims that it violates."""
 
     name: str
-    says: str
+    description: str
     breaks: tuple[str, ...]
 
 
@@ -50,10 +50,10 @@ class SpecSummary:
 
     file: str
     name: str
-    says: str
+    description: str
     claims: tuple[ClaimSummary, ...]
     models: tuple[ModelSummary, ...]
-    twins: tuple[VariantSummary, ...]
+    variants: tuple[VariantSummary, ...]
 
 
 TITLE: Final = "What holds"
@@ -72,9 +72,14 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
     """Return the Markdown page. The output is deterministic."""
     blocks = [f"# {TITLE}", INTRODUCTION, GENERATED_NOTICE, totals_text(specs)]
     for each in specs:
-        blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.says)}"]
+        blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.description)}"]
         claims = [
-            (f"`{item.name}`", escape(item.says), escape(holds_in_text(item)), escape(item.proof))
+            (
+                f"`{item.name}`",
+                escape(item.description),
+                escape(holds_in_text(item)),
+                escape(item.proof),
+            )
             for item in each.claims
         ]
         blocks += _table_if_nonempty(("holds", "what it says", "where", "proved"), claims)
@@ -88,8 +93,12 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
         ]
         blocks += _table_if_nonempty(("model", "parameters", "states"), models)
         variants = [
-            (f"`{item.name}`", escape(item.says), ", ".join(f"`{name}`" for name in item.breaks))
-            for item in each.twins
+            (
+                f"`{item.name}`",
+                escape(item.description),
+                ", ".join(f"`{name}`" for name in item.breaks),
+            )
+            for item in each.variants
         ]
         blocks += _table_if_nonempty(("twin", "what it does", "breaks"), variants)
     return "\n\n".join(blocks) + "\n"
@@ -99,7 +108,7 @@ def totals_text(specs: Sequence[SpecSummary]) -> str:
     """Return the numbers of specs, claims, models and variants."""
     claims = sum(len(each.claims) for each in specs)
     models = sum(len(each.models) for each in specs)
-    variants = sum(len(each.twins) for each in specs)
+    variants = sum(len(each.variants) for each in specs)
     return f"{len(specs)} specs, {claims} claims, {models} models, {variants} twins."
 
 

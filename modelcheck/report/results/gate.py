@@ -18,8 +18,8 @@ class GateRow:
     `result` and `figures` come from the search without symmetry reduction, and `orbits` counts the
     distinct states with it; each is `None` if unknown. `stopped` says why the search ended early,
     and `notes` are caveats about the check. `found` is the manifest table that matches a complete
-    search. `is_cached` marks a cached row. `says` has the descriptions of the claims that hold,
-    and that of the class under "". `lemmas` names the lemmas among them.
+    search. `is_cached` marks a cached row. `descriptions` has the descriptions of the claims that
+    hold, and that of the class under "". `lemmas` names the lemmas among them.
     """
 
     spec: str
@@ -34,7 +34,7 @@ class GateRow:
     notes: tuple[str, ...] = ()
     found: dict[str, TomlValue] | None = None
     is_cached: bool = False
-    says: tuple[tuple[str, str], ...] = ()
+    descriptions: tuple[tuple[str, str], ...] = ()
     lemmas: tuple[str, ...] = ()
 
     @property

@@ -57,7 +57,7 @@ class Mutant:
     """
 
     change: Mutation
-    fate: MutantStatus
+    status: MutantStatus
     killed_by: tuple[str, ...] = ()
     trace: Trace | None = None
     lacks_trace: bool = False
@@ -81,7 +81,7 @@ class MutationResult:
 
     def with_status(self, *statuses: MutantStatus) -> tuple[Mutant, ...]:
         """Return the mutants that have one of `statuses`."""
-        return tuple(each for each in self.mutants if each.fate in statuses)
+        return tuple(each for each in self.mutants if each.status in statuses)
 
     @property
     def scored_count(self) -> int:

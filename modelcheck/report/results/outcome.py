@@ -62,8 +62,8 @@ class Outcome:
 
     `spec` names the class as a user types it, `specs/isis.py::Isis`. `sources` maps the paths of
     spans to their files. `reason` says why the verdict is inconclusive, or why `holds` is not a
-    success. `given` has the command's parameters as typed. `declared` is set for a variant that is
-    checked against its declaration. `model` names the selected model of the spec's manifest.
+    success. `parameters` has the `-p` values as typed. `declared` is set for a variant that
+    is checked against its declaration. `model` names the selected model of the spec's manifest.
     """
 
     spec: str
@@ -76,14 +76,14 @@ class Outcome:
     exit_code: int
     seconds: Timings
     engine: str = "python"
-    given: tuple[tuple[str, str], ...] = ()
+    parameters: tuple[tuple[str, str], ...] = ()
     declared: ExpectedViolations | None = None
     model: str | None = None
     skipped_lemmas: tuple[PropertyResult, ...] = ()
     """Verdicts on a variant's lemmas, which are listed in JSON and affect nothing else."""
 
     @property
-    def differs(self) -> bool:
+    def differs_from_declaration(self) -> bool:
         """Whether this is a variant whose violations are known to differ from its declaration.
 
         A missing violation counts only after a complete search.

@@ -7,8 +7,12 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.values import Atom
 from modelcheck.report.json_values import DecodeError, decode, describe_json
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
-from modelcheck.report.saved_traces.reader import _action_function, _is_list, _is_object
-from modelcheck.report.saved_traces.reader import _decode_choices as _choices
+from modelcheck.report.saved_traces.reader import (
+    _action_function,
+    _decode_choices,
+    _is_list,
+    _is_object,
+)
 from modelcheck.semantics.trace import ProjectedStep
 from modelcheck.source.diagnostic import ConfigError
 
@@ -76,7 +80,7 @@ def _untyped_value(raw: object) -> Value:
 def _try_decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     """Decode the choices, or return none if they do not fit the function's `oneof`s."""
     try:
-        return _choices(raw if _is_list(raw) else [], function)
+        return _decode_choices(raw if _is_list(raw) else [], function)
     except DecodeError:
         return ()
 

@@ -94,7 +94,7 @@ def verdict_line(outcome: Outcome, options: RenderOptions) -> str:
     if outcome.declared is not None and outcome.exit_code == 0:
         word = options.paint("as declared", Style.GOOD)
         return f"{escape_controls(outcome.spec)}: {word} ({', '.join(outcome.declared.breaks)})"
-    if outcome.differs:
+    if outcome.differs_from_declaration:
         word = options.paint("not as declared", Style.BAD)
         return f"{escape_controls(outcome.spec)}: {word} ({outcome.reason})"
     violated = ", ".join(
@@ -117,7 +117,9 @@ _VERDICT_STYLES = {
 
 def unused_parameters_text(outcome: Outcome) -> str | None:
     """Return a warning about `-p` parameters that the spec does not depend on, if there are any."""
-    unused = [f"`{name}`" for name, _ in outcome.given if name in outcome.module.unused_parameters]
+    unused = [
+        f"`{name}`" for name, _ in outcome.parameters if name in outcome.module.unused_parameters
+    ]
     name = outcome.module.name
     return f"nothing in {name} depends on {' or '.join(unused)}" if unused else None
 

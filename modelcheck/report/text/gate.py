@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import chain, groupby
 from typing import TYPE_CHECKING
 
-from modelcheck.report.markdown.escaping import (
+from modelcheck.report.markdown.markup import (
     COMMENT_LIMIT,
     code_span,
     escape,

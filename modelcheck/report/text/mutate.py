@@ -54,11 +54,11 @@ def mutation_summary(result: MutationResult) -> str:
 def _survivor_blocks(
     result: MutationResult, mutant: Mutant, options: RenderOptions
 ) -> Iterator[str]:
-    if mutant.fate not in {MutantStatus.UNNOTICED, MutantStatus.UNDECIDED}:
+    if mutant.status not in {MutantStatus.UNNOTICED, MutantStatus.UNDECIDED}:
         return
     change, rows = mutant.change, LabeledRows(options)
     location = f"{escape_controls(change.span.path)}:{change.span.line}"
-    rows.headline(mutant.fate.value, change.kind.value, location, Style.BAD)
+    rows.headline(mutant.status.value, change.kind.value, location, Style.BAD)
     before, after = diff_lines(result.source, change.span, change.text)
     rows.add_lines("", [f"-{escape_controls(each)}" for each in before])
     rows.add_lines("", [f"+{escape_controls(each)}" for each in after])

@@ -34,7 +34,9 @@ def variant_table(
     files = [each.spec.partition("::")[0] for each in outcomes]
     paths = {each.partition("::")[0] for each in rejected}
     lines = _grouped_table_lines(outcomes, options, files if len({*files, *paths}) > 1 else None)
-    differing = [f"{each.module.name} {each.reason}" for each in outcomes if each.differs]
+    differing = [
+        f"{each.module.name} {each.reason}" for each in outcomes if each.differs_from_declaration
+    ]
     differing += [f"{each} was rejected, see above" for each in rejected]
     for text in differing:
         lines += textwrap.wrap(
@@ -112,7 +114,10 @@ def _status_cell(outcome: Outcome, options: RenderOptions) -> str:
         return options.paint("as declared", Style.GOOD)
     if outcome.verdict is OverallVerdict.INCONCLUSIVE:
         return options.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
-    if outcome.verdict in {OverallVerdict.HOLDS, OverallVerdict.WITHIN} and not outcome.differs:
+    if (
+        outcome.verdict in {OverallVerdict.HOLDS, OverallVerdict.WITHIN}
+        and not outcome.differs_from_declaration
+    ):
         return options.paint(outcome.reason or "", Style.BAD)
     return options.paint("not as declared", Style.BAD)
 

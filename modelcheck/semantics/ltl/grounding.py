@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.ir import temporal as written
+from modelcheck.ir import temporal
 from modelcheck.ir.expr import Quantifier
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.expressions import evaluate, evaluate_bool, iterate
@@ -49,7 +49,7 @@ class GroundFormula:
     conditions: tuple[GroundAtom, ...]
 
 
-def ground_claim(claim: written.Temporal, binding: Binding) -> GroundFormula:
+def ground_claim(claim: temporal.Temporal, binding: Binding) -> GroundFormula:
     """Return the propositional formula of `claim` for one binding of its parameters."""
     conditions: dict[GroundAtom, int] = {}
     formula = _ground_formula(claim.formula, Env({}, dict(binding)), conditions)
@@ -57,29 +57,29 @@ def ground_claim(claim: written.Temporal, binding: Binding) -> GroundFormula:
 
 
 def _ground_formula(
-    formula: written.Formula, env: Env, conditions: dict[GroundAtom, int]
+    formula: temporal.Formula, env: Env, conditions: dict[GroundAtom, int]
 ) -> Formula:
     match formula:
-        case written.StatePredicate(condition=condition):
+        case temporal.StatePredicate(condition=condition):
             atom = GroundAtom(condition, tuple(env.locals.items()))
             return Proposition(conditions.setdefault(atom, len(conditions)))
-        case written.TemporalOp(quantifier=quantifier, of=of):
+        case temporal.TemporalOp(quantifier=quantifier, of=of):
             inner = _ground_formula(of, env, conditions)
             return Always(inner) if quantifier is Quantifier.ALL else Eventually(inner)
-        case written.Implies(first=first, then=then):
+        case temporal.Implies(first=first, then=then):
             return Implies(
                 _ground_formula(first, env, conditions), _ground_formula(then, env, conditions)
             )
-        case written.Junction(quantifier=quantifier, of=parts):
+        case temporal.Junction(quantifier=quantifier, of=parts):
             return _make_junction(
                 quantifier, tuple(_ground_formula(each, env, conditions) for each in parts)
             )
-        case written.QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
+        case temporal.QuantifiedFormula(quantifier=quantifier, generators=generators, of=of):
             envs = _comprehension_envs(generators, env)
             return _make_junction(
                 quantifier, tuple(_ground_formula(of, each, conditions) for each in envs)
             )
-        case written.FormulaCall(parameters=parameters, arguments=arguments, of=of):
+        case temporal.FormulaCall(parameters=parameters, arguments=arguments, of=of):
             names = [each.name for each in parameters]
             inner = env.for_call(names, [evaluate(each, env) for each in arguments], old=False)
             return _ground_formula(of, inner, conditions)

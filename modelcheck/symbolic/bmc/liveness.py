@@ -21,7 +21,7 @@ from modelcheck.passes.atomic_propositions import ground_proposition_claims, tak
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.transition_system import DomainError, enumerate_bindings
-from modelcheck.semantics.ltl import formula as said
+from modelcheck.semantics.ltl import formula as ltl
 from modelcheck.semantics.ltl.bad_prefix import has_bad_prefix, refuted_positions
 from modelcheck.semantics.ltl.grounding import ground_claim
 from modelcheck.semantics.trace import Binding, Trace
@@ -56,7 +56,7 @@ class LtlQuery:
 
     name: str
     binding: Binding
-    formula: said.Formula
+    formula: ltl.Formula
     at_stutter: tuple[ClaimInstance, ...]
     after_step: tuple[ClaimInstance, ...]
 
@@ -300,37 +300,37 @@ class LassoSearch:
 
 
 def encode_ltl(
-    formula: said.Formula, truths: Sequence[Sequence[Formula]], position_count: int, loop: int
+    formula: ltl.Formula, truths: Sequence[Sequence[Formula]], position_count: int, loop: int
 ) -> list[Formula]:
     """Encode the truth of `formula` at each position of a lasso, as `truth_by_position` does.
 
     `truths[p][i]` is the truth of proposition `p` at position `i`.  Positions from `loop` repeat.
     """
 
-    def encode(operand: said.Formula) -> list[Formula]:
+    def encode(operand: ltl.Formula) -> list[Formula]:
         return encode_ltl(operand, truths, position_count, loop)
 
     def fold_suffixes(
-        operand: said.Formula, join: Callable[[Iterable[Formula]], Formula]
+        operand: ltl.Formula, join: Callable[[Iterable[Formula]], Formula]
     ) -> list[Formula]:
         encoded = encode(operand)
         return [join(encoded[min(position, loop) :]) for position in range(position_count)]
 
     match formula:
-        case said.Proposition(number=number):
+        case ltl.Proposition(number=number):
             return [*truths[number]]
-        case said.Always(of=operand):
+        case ltl.Always(of=operand):
             return fold_suffixes(operand, conj_all)
-        case said.Eventually(of=operand):
+        case ltl.Eventually(of=operand):
             return fold_suffixes(operand, disj_all)
-        case said.Implies(first=first, then=then):
+        case ltl.Implies(first=first, then=then):
             return [implies(*pair) for pair in zip(encode(first), encode(then), strict=True)]
-        case said.Conjunction(of=operands):
+        case ltl.Conjunction(of=operands):
             encoded = [encode(part) for part in operands]
             return [
                 conj_all(part[position] for part in encoded) for position in range(position_count)
             ]
-        case said.Disjunction(of=operands):
+        case ltl.Disjunction(of=operands):
             encoded = [encode(part) for part in operands]
             return [
                 disj_all(part[position] for part in encoded) for position in range(position_count)

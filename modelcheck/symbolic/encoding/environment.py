@@ -9,7 +9,7 @@ from typing import Protocol
 from modelcheck.symbolic.smt.integers import SymbolicInt
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, disj, disj_all, neg, z3
 from modelcheck.symbolic.values.algebra import Algebra
-from modelcheck.symbolic.values.collections import unpack as part_values
+from modelcheck.symbolic.values.collections import unpack as unpack_items
 from modelcheck.symbolic.values.flattening import BoolLeaf, IntLeaf, Leaf
 from modelcheck.symbolic.values.types import Symbolic
 
@@ -102,7 +102,7 @@ class SymbolicEnv:
         """Return the environment with `targets` bound to `element`, unpacked if `unpack`."""
         if not unpack:
             return self.with_local(targets[0], element)
-        return self.with_locals(targets, part_values(element, self.algebra))
+        return self.with_locals(targets, unpack_items(element, self.algebra))
 
     def _copy_with(self, local_values: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
         shared = self.algebra, self.constants, self.fields, self.side_conditions, self.before

@@ -21,7 +21,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom, MapValue, Record, sorted_canonically
-from modelcheck.ir.values import Value as Known
+from modelcheck.ir.values import Value as ConcreteValue
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
 from modelcheck.symbolic.first_order.type_predicates import has_type, in_bounds, widen_bounds
 from modelcheck.symbolic.first_order.values import (
@@ -142,7 +142,7 @@ class Signature:
             )
         return SortElement(named_terms[atom.index])
 
-    def lift(self, value: Known, type_: Type) -> Value:
+    def lift(self, value: ConcreteValue, type_: Type) -> Value:
         """Convert a concrete value of type `type_` to a symbolic one."""
         match value, type_:
             case _, UnionType(kinds):

@@ -12,7 +12,7 @@ from markdown_it import MarkdownIt
 
 from modelcheck.cli.main import run
 from modelcheck.report.ci.markdown import join_markdown_sections, markdown_error_section
-from modelcheck.report.markdown.escaping import (
+from modelcheck.report.markdown.markup import (
     code_block,
     code_span,
     escape,

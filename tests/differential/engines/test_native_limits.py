@@ -14,7 +14,7 @@ import pytest
 from support.engines import explore_native, load_program
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
-from modelcheck.commands.common.engines import explore as explore_by
+from modelcheck.commands.common.engines import explore as explore_with_engine
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.explicit.abi.errors import Unsupported
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
@@ -167,7 +167,7 @@ def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
     monkeypatch.setenv(CACHE_DIR_ENV, "")
     path = write_counting_spec(tmp_path, COVER, 63)
     spec = prepare_single_spec(str(path), ())
-    actual = explore_by(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
+    actual = explore_with_engine(spec, Options(keep_going=True), EngineOptions(Engine.AUTO))
     why = "it has 63 covers, finals and constraints, and the limit is 62"
     instead = "check a few at a time with `--property`"
     line = (

@@ -18,7 +18,7 @@ from modelcheck.commands.common import loader
 from modelcheck.explicit.cpython.program import Program
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as reference
+from modelcheck.explicit.engines.reference import explore as explore_in_python
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.liveness.result import LivenessMemo
 from modelcheck.explicit.symmetry.group import symmetry_group
@@ -129,7 +129,7 @@ def test_symmetry_does_not_hide_order_dependent_exceptions(name: str) -> None:
     off = explore(program, options, native_options(is_symmetric=False))
     assert comparable_summary(on, options) == comparable_summary(off, options)
     assert (on.note is None) is (name == "Chosen")
-    assert reference(program, options).properties == off.properties
+    assert explore_in_python(program, options).properties == off.properties
 
 
 @pytest.mark.parametrize("name", ["PerfectLinks", "SendingOnce"])

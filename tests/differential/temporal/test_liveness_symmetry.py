@@ -12,7 +12,7 @@ import pytest
 from support.engines import load_program, native_options
 
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import explore as explore_class
+from modelcheck.explicit.engines.reference import explore as explore_in_python
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
@@ -81,4 +81,4 @@ def test_symmetric_elements_keep_their_identity_along_a_behaviour(
     assert result.symmetry.group_order > 1
     assert result.liveness_states == size + 1
     assert verdict_types(result) == expected
-    assert verdict_types(explore_class(program, Options())) == expected
+    assert verdict_types(explore_in_python(program, Options())) == expected

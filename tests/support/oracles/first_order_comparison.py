@@ -28,7 +28,7 @@ from modelcheck.ir.module import Bind, GuardedCommand, Module, NormalClaim
 from modelcheck.ir.traversal import Node, walk
 from modelcheck.ir.types import IterableType, MapType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Atom, MapValue, Record, format_value
-from modelcheck.ir.values import Value as Known
+from modelcheck.ir.values import Value as ConcreteValue
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
@@ -252,7 +252,7 @@ class FiniteInstance:
             for each, value in zip(self.module.fields, state, strict=True)
         )
 
-    def equals_concrete(self, value: Value, concrete: Known, type_: Type) -> Formula:
+    def equals_concrete(self, value: Value, concrete: ConcreteValue, type_: Type) -> Formula:
         """Return the formula that a symbolic value equals a concrete one."""
         if isinstance(type_, UnionType):
             type_ = next(each for each in type_.options if is_instance(concrete, each))
@@ -293,7 +293,7 @@ class FiniteInstance:
             case _:
                 return value == NONE_VALUE and concrete is None
 
-    def to_symbolic(self, value: Known) -> Value:
+    def to_symbolic(self, value: ConcreteValue) -> Value:
         match value:
             case bool():
                 return SymbolicBool(value)

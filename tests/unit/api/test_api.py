@@ -137,7 +137,7 @@ def test_a_notebook_shows_the_html_report_in_an_iframe() -> None:
 
 
 def test_every_command_line_option_has_an_api_argument() -> None:
-    renamed = {"given": "parameters", "properties": "claims", "seconds": "time"}
+    renamed = {"properties": "claims", "seconds": "time"}
     report_options = {"form", "path", "as_json", "quiet", "color", "full"}
     options = {str(each.name) for each in command.params} - report_options
     arguments = {*signature(modelcheck.check).parameters}

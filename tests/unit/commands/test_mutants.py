@@ -34,7 +34,9 @@ WEAK_SPEC = replace_once(SPEC, "return len(self.on) <= 1", "return len(self.on) 
 
 def test_each_mutant_is_killed_by_a_claim_or_a_cover(tmp_path: Path) -> None:
     result = run_mutation(write_room_spec(tmp_path))
-    statuses = [(mutated_line(result, each), each.fate, each.killed_by) for each in result.mutants]
+    statuses = [
+        (mutated_line(result, each), each.status, each.killed_by) for each in result.mutants
+    ]
     assert statuses == [
         ("require(True)", MutantStatus.NOTICED, ("one_lamp",)),
         ("require(len(self.on) == -1)", MutantStatus.NOTICED, ("light",)),

@@ -10,7 +10,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.proofs import parameterized_proofs, smt_encoding
-from modelcheck.commands.proofs import prove as session
+from modelcheck.commands.proofs import prove as prove_module
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
@@ -350,7 +350,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     refuted: set[str] = set()
-    solve = session.prove_by_induction
+    solve = prove_module.prove_by_induction
 
     def time_out_on_retry(theory: Any, goal: Any, most_k: int) -> Any:
         if goal.name in refuted:
@@ -360,7 +360,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
             refuted.add(goal.name)
         return proof
 
-    monkeypatch.setattr(session, "prove_by_induction", time_out_on_retry)
+    monkeypatch.setattr(prove_module, "prove_by_induction", time_out_on_retry)
     text = COUNTER.format(starts=True, least=0, bound=1)
     assert prove(tmp_path, text, "N").exit_code == ExitCode.SAFETY
 

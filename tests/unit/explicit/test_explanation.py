@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Annotated, Any, Final
 
 from annotated_types import Interval
-from support.engines import load_program as program_of_file
+from support.engines import load_program
 from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.execution import use_context
@@ -223,7 +223,7 @@ def explain_lasso(folder: Path, text: str) -> TraceAnalysis:
     """Explain a lasso that closes the door and then repeats `call` forever."""
     path = folder / "turns.py"
     path.write_text(text, encoding="utf-8")
-    program = program_of_file(path, "Turns")
+    program = load_program(path, "Turns")
     trace = replay_calls(
         program, ("close",), ("call",), ("serve", ONE), ("call",), ("call",), ("call",)
     )

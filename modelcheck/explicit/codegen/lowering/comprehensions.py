@@ -33,7 +33,7 @@ from modelcheck.explicit.codegen.values.representation import (
 )
 from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.expr import Concat, Convert, Expr, MapComprehension, MapLiteral, Sorted
-from modelcheck.ir.type_relations.accessors import element_type as elements
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import BagType, ListType, MapType, SetType
 
 
@@ -61,7 +61,7 @@ def _build_collection(
     emitter = context.emitter
     type_ = storage_type(expr, scope)
     result = zeroed_variable(emitter, type_)
-    element = elements(type_)
+    element = element_type(type_)
 
     def add_element(item: TypedValue) -> None:
         store_variable(

@@ -37,7 +37,7 @@ class Scope:
             **{name: value.type for name, value in self.bound.items()},
         }
 
-    def binding(self, names: Mapping[str, TypedValue]) -> Scope:
+    def with_bindings(self, names: Mapping[str, TypedValue]) -> Scope:
         """Return a scope extended with comprehension variables."""
         return replace(self, bound={**self.bound, **names})
 

@@ -160,7 +160,9 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
             bound = scope.bound.get(name)
             return bound if bound is not None else load_variable(emitter, scope.locals[name])
         case Let(name, value, body):
-            return context.emit_value(body, scope.binding({name: context.emit_value(value, scope)}))
+            return context.emit_value(
+                body, scope.with_bindings({name: context.emit_value(value, scope)})
+            )
         case Call():
             return inline_helper(context, expr, scope)
         case OneOf(options):

@@ -42,7 +42,7 @@ from modelcheck.ir.expr import (
     Subsets,
 )
 from modelcheck.ir.iteration_order import has_defined_order
-from modelcheck.ir.type_relations.accessors import element_type as elements
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import (
     INT,
     BagType,
@@ -166,7 +166,7 @@ def _for_each_in_range(
     rounded = checked_arith(emitter, "sadd", distance, rounding, type_, type_)
     is_nonempty = builder.icmp_signed(">", distance, zero)
     count = builder.select(is_nonempty, builder.sdiv(rounded, stride), zero)
-    type_ = elements(inferred_type(expr, scope))
+    type_ = element_type(inferred_type(expr, scope))
     emitter.for_range(
         count, lambda n: body(TypedValue(type_, (builder.add(start, builder.mul(n, step)),)))
     )
@@ -183,7 +183,7 @@ def build_subset_unranker(
 ) -> SubsetUnranker:
     """Return an unranker over the operand's elements, in iteration or canonical order."""
     emitter = context.emitter
-    element = elements(inferred_type(expr.operand, scope))
+    element = element_type(inferred_type(expr.operand, scope))
     type_ = SetType(element, frozen=True)
     seen = zeroed_variable(emitter, type_)
     subsets = SubsetUnranker(emitter, type_)
@@ -230,7 +230,7 @@ def emit_generators(
 
     def iteration(element: TypedValue) -> None:
         names = destructure(first.targets, element, unpack=first.unpack)
-        _emit_filters(context, first.conditions, scope.binding(names), tuple(rest), inner)
+        _emit_filters(context, first.conditions, scope.with_bindings(names), tuple(rest), inner)
 
     loop_without_early_exit(context, first.iterable, scope, iteration)
 

@@ -30,7 +30,7 @@ from modelcheck.explicit.codegen.values.representation import (
 from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Constant, Expr, ListLiteral, Literal, SetLiteral, Subsets
-from modelcheck.ir.type_relations.accessors import element_type as elements
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import IntType, SetType, Type
 
 _MAX_TABLE_SPAN: Final = (1 << 32) - 1
@@ -49,7 +49,7 @@ def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedVa
     numbers = _integer_literals(options)
     if numbers and numbers[-1] - numbers[0] <= _MAX_TABLE_SPAN:
         return _choose_constant(context, numbers)
-    element = elements(inferred_type(options, scope))
+    element = element_type(inferred_type(options, scope))
     if cardinality(element) > MAX_COLLECTION_BITS:
         return _choose_from_sorted_array(context, options, element, scope)
     type_ = SetType(element, frozen=True)

@@ -22,8 +22,7 @@ from modelcheck.explicit.liveness.native.emptiness import (
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import is_orbit_minimum
 from modelcheck.passes.premises import ANY_BEHAVIOUR, witness_claim
-from modelcheck.semantics.ltl.grounding import GroundFormula
-from modelcheck.semantics.ltl.grounding import ground_claim as grounded
+from modelcheck.semantics.ltl.grounding import GroundFormula, ground_claim
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -183,7 +182,7 @@ class NativeLassoFinder:
         claim = witness_claim(claims[instance.name], instance.premise)
         names = (each.name for each in claim.parameters)
         binding = tuple(zip(names, map(to_value, instance.arguments), strict=True))
-        ground = grounded(claim, binding)
+        ground = ground_claim(claim, binding)
         tables = tabulate_automaton(BuchiAutomaton(negate(ground.formula)), len(ground.conditions))
         self._graph.set_propositions(
             [self._predicates.proposition_entry(each) for each in ground.conditions]

@@ -120,7 +120,7 @@ def _branch_outcomes(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Term | No
             definitions, inner_scope = define_local(name, value, [body], scope)
             return let_in(definitions, outcomes(body, inner_scope))
         case Let(name, value, body):
-            bound_name, inner_scope = scope.binding(name)
+            bound_name, inner_scope = scope.bind_variable(name)
             head = concat(
                 rf"{bound_name} \in ",
                 possible_values(value, scope).parenthesized_for(Precedence.MERGE),
@@ -250,7 +250,7 @@ def _map_over_first_choice(expr: Expr, scope: Scope, outcomes: _Outcomes) -> Ter
         return node
 
     rest = replace_children(expr, replace_first_choice)
-    bound_name, inner_scope = scope.binding(name)
+    bound_name, inner_scope = scope.bind_variable(name)
     heads = concat(
         rf"{bound_name} \in ",
         possible_values(choices[0], scope).parenthesized_for(Precedence.MERGE),

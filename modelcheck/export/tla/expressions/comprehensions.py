@@ -180,7 +180,7 @@ def _generator_variable(
     iterable = strip_collection_narrowing(generator.iterable)
     if isinstance(iterable, Items) and generator.unpack:
         key, value = generator.targets
-        name, inner_scope = scope.binding(key)
+        name, inner_scope = scope.bind_variable(key)
         inner_scope = inner_scope.with_alias(
             value, _deferred_lookup(partial(scope.translator, iterable.operand), name), scope
         )
@@ -222,7 +222,7 @@ def _deferred_lookup(
 def bind_element(generator: Generator, scope: Scope) -> tuple[str, Scope]:
     """Return a variable for the elements of `generator`, and a scope with its targets."""
     if not generator.unpack:
-        return scope.binding(generator.targets[0])
+        return scope.bind_variable(generator.targets[0])
     name, inner_scope = scope.fresh_name("_".join(generator.targets))
     return name, bind_targets(generator, lambda _: Term(name), inner_scope)
 

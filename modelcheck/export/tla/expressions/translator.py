@@ -355,7 +355,7 @@ def _apply_state_function(
             continue
         local = Local(f"argument.{index + 1}", each.type)
         value = braces(inner_scope(each).text)
-        name, inner_scope = inner_scope.binding(local.name)
+        name, inner_scope = inner_scope.bind_variable(local.name)
         heads.append(concat(rf"{name} \in ", value.text))
         actuals.append(local)
     term = apply_to(tuple(actuals), replace(inner_scope, primed=False, old_value=None))

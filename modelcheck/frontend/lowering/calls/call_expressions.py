@@ -27,13 +27,13 @@ from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
 from modelcheck.frontend.lowering.primitives.iterator_builtins import lower_fromkeys
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
+    import_hint,
     is_sort_or_enum,
     lookup_qualified,
     lower_domain,
     spelling_hint,
     suggest_self_member,
 )
-from modelcheck.frontend.lowering.resolution.name_resolution import import_hint as to_import
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
     is_record_class,
@@ -157,8 +157,8 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
             member = suggest_self_member(name, scope)
             if member is not None:
                 hint = f"write `{member}`"
-            elif import_hint := to_import(name):
-                hint = import_hint
+            elif suggestion := import_hint(name):
+                hint = suggestion
             elif not hint.startswith("did you"):
                 hint = f"define it as a method, or as a function of the module: `def {name}(...)`"
                 hint = REPLACEMENTS.get(name, hint)
