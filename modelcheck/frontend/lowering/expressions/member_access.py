@@ -61,7 +61,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom
-from modelcheck.lang import old as old_word
+from modelcheck.lang import old as old_intrinsic
 from modelcheck.source.span import Span
 
 _LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
@@ -146,7 +146,7 @@ def is_old_self(node: ast.expr, scope: Scope) -> bool:
 
     Raises: `LoweringError` if `old` has another argument or is not allowed here.
     """
-    if not (isinstance(node, ast.Call) and lookup_qualified(node.func, scope) is old_word):
+    if not (isinstance(node, ast.Call) and lookup_qualified(node.func, scope) is old_intrinsic):
         return False
     span = scope.span(node)
     if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
