@@ -28,7 +28,7 @@ from modelcheck.ir.module import Module
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.manifests.manifest import Expectation, Manifest
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, manifest_path, read_manifest
-from modelcheck.report.descriptions import first_paragraph
+from modelcheck.report.docstring_summaries import first_paragraph
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds
 

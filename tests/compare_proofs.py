@@ -31,9 +31,9 @@ from support.oracles import method_comparison
 from tabulate import tabulate
 
 from modelcheck.commands.check import check
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.loader import prepare_single_spec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest

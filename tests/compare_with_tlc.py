@@ -30,7 +30,7 @@ from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
 from support.spec_library import SPECS, spec_names
 from support.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 
-from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
 

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping
 from numbers import Real
 from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 
+from modelcheck.api.child_process import check_in_child
 from modelcheck.api.errors import CheckError
-from modelcheck.api.messages import WorkerRequest
-from modelcheck.api.process import check_in_child
 from modelcheck.api.spec_source import locate_source
+from modelcheck.api.worker_protocol import WorkerRequest
 from modelcheck.frontend.loader.parameter_overrides import format_override
 
 if TYPE_CHECKING:

@@ -9,14 +9,14 @@ from contextlib import chdir
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.api.conversion import to_check_result
 from modelcheck.api.errors import CheckError, Finding
+from modelcheck.api.result_conversion import to_check_result
 from modelcheck.commands.check import check
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.exit_status import exit_code_for_error
 from modelcheck.commands.common.loader import read_diagnostic_sources, resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.frontend.loader.parameter_overrides import format_override
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.saved_traces.errors import NoResult
@@ -26,7 +26,7 @@ from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
-    from modelcheck.api.messages import WorkerRequest, WorkerResponse
+    from modelcheck.api.worker_protocol import WorkerRequest, WorkerResponse
 
 
 def handle_request(request: WorkerRequest) -> WorkerResponse:

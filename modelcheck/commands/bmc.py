@@ -10,13 +10,13 @@ from typing import Final
 
 from modelcheck.commands.bmc_liveness import check_liveness_bounded
 from modelcheck.commands.check import check_with_search
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import SpecResult
+from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.commands.proofs.errors import NotEncodable
+from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import module_signature, spec_model
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results

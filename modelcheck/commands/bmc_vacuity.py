@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.liveness.fair_vacuity import VacuityCheck

@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeAlias
 
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engines import explore, preload_engines
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
@@ -20,8 +21,7 @@ from modelcheck.commands.common.loader import (
     variant_parameters,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import (
+from modelcheck.commands.common.spec_runner import (
     SpecContext,
     SpecResult,
     compute_outcome,
@@ -38,7 +38,7 @@ from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.state_constraints import relative_to_constraints
+from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 

@@ -6,18 +6,18 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
 from modelcheck.explicit.traces.cross_replay import CrossReplayResult
 from modelcheck.explicit.traces.cross_replay import cross_replay as cross_replay_steps
-from modelcheck.explicit.traces.monitor import SafetyMonitor
 from modelcheck.explicit.traces.replay import ActionDisabled, RejectedStep
+from modelcheck.explicit.traces.safety_monitor import SafetyMonitor
 from modelcheck.frontend.loader.parameter_overrides import format_override
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.report.explanations.guards import explain_false_guard
-from modelcheck.report.saved_traces.adapter import adapt_steps, is_compatible
+from modelcheck.report.saved_traces.cross_spec_adapter import adapt_steps, is_compatible
 from modelcheck.report.saved_traces.errors import ReportSpecMismatch
 from modelcheck.report.saved_traces.reader import SavedTrace, trace_subject
 from modelcheck.report.text.cross_replay import CrossReplaySummary

@@ -26,7 +26,7 @@ from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.commands.common.request import NoteCallback
+    from modelcheck.commands.common.check_request import NoteCallback
     from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
     from modelcheck.manifests.parameters import RawParameters
 

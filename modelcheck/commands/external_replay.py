@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.errors import UnreadableTrace
 from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided, infer_actions
-from modelcheck.export.tla.encoding import choose_encoding
+from modelcheck.export.tla.union_representation import choose_encoding
 from modelcheck.export.tla.value_encoding import fields_by_variable
 from modelcheck.export.traces.decoder import decode_value, rename_identifiers
 from modelcheck.export.traces.parser import parse_trace

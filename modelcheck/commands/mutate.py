@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from modelcheck.commands.common.check_request import NoteCallback, ignore_note
 from modelcheck.commands.common.engines import default_workers, preload_engines
 from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import (
@@ -17,7 +18,6 @@ from modelcheck.commands.common.loader import (
     resolve_targets,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import NoteCallback, ignore_note
 from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.commands.mutants.runner import MutantRunner, check_baseline
 from modelcheck.host.supervisor import ChildCrash, run_in_parallel

@@ -24,11 +24,11 @@ from modelcheck.commands.common.loader import (
     relevant_lemmas,
     resolve_single_target,
 )
-from modelcheck.commands.common.runner import validate_claim_names
+from modelcheck.commands.common.spec_runner import validate_claim_names
 from modelcheck.commands.cross_replay import CrossReplay, cross_replay
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_claim, prepare_step
+from modelcheck.explicit.traces.debugger_setup import DebugCall, prepare_claim, prepare_step
 from modelcheck.explicit.traces.replay import (
     AcceptedTrace,
     ActionDisabled,

@@ -14,7 +14,7 @@ from modelcheck.commands.common.loader import (
     ignore_note,
     relevant_lemmas,
 )
-from modelcheck.commands.common.runner import (
+from modelcheck.commands.common.spec_runner import (
     SpecContext,
     SpecResult,
     compute_outcome,

@@ -13,6 +13,7 @@ from math import prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.check import check
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.common.engines import preload_engines
 from modelcheck.commands.common.errors import InvalidSweepRange, NothingToSweep, TooManyCells
@@ -20,7 +21,6 @@ from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.isolation import stream_isolated
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.explicit.hits import ClaimInfo, Hit
+    from modelcheck.explicit.claim_hits import ClaimInfo, Hit
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.verdict import AssumptionResult
     from modelcheck.semantics.trace import State, Step

@@ -19,7 +19,7 @@ from typing import Final, TypeAlias, cast
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.user_modules import is_component_module
-from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
+from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import scope_statements
 from modelcheck.lang import Spec
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field, replace
 from modelcheck.frontend.checks.driver import run_checks
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
-from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.declarations.refinement_mapping import (
@@ -26,7 +26,7 @@ from modelcheck.frontend.lowering.declarations.spec_class import (
     lower_spec_init,
     lower_temporal_claims,
 )
-from modelcheck.frontend.lowering.declarations.state_size import check_state_size
+from modelcheck.frontend.lowering.declarations.state_size_limit import check_state_size
 from modelcheck.frontend.lowering.declarations.unused_methods import find_unused_methods
 from modelcheck.frontend.lowering.declarations.variants import check_variant
 from modelcheck.frontend.lowering.expression_visitor import lower_expression

@@ -11,12 +11,12 @@ from modelcheck.commands.common.isolation import call_isolated
 from modelcheck.commands.common.loader import applicable_parameters
 from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.gate.cache import source_digest
-from modelcheck.gate.collection import (
+from modelcheck.gate.job import Job
+from modelcheck.gate.job_collection import (
     default_variant_expectation,
     error_row,
     load_spec_and_variants,
 )
-from modelcheck.gate.job import Job
 from modelcheck.gate.request import GateRequest
 from modelcheck.gate.runner import GateObserver, cached_rows, run_jobs
 from modelcheck.gate.summary_pages import read_page, render_summary_pages
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
     from pathlib import Path
 
-    from modelcheck.manifests.folder import FolderManifest
+    from modelcheck.manifests.folder_config import FolderManifest
     from modelcheck.manifests.manifest import Expectation, Manifest
     from modelcheck.source.toml import TomlValue
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.manifests.discovery import format_paths
-from modelcheck.manifests.folder import FOLDER_MANIFEST, FolderManifest
+from modelcheck.manifests.folder_config import FOLDER_MANIFEST, FolderManifest
 from modelcheck.manifests.parser import manifest_path
 
 if TYPE_CHECKING:

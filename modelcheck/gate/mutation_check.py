@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.mutate import MutateRequest, mutate
-from modelcheck.gate.collection import error_row
+from modelcheck.gate.job_collection import error_row
 from modelcheck.manifests.errors import IncompleteCheck, ValueMismatch
 from modelcheck.report.results.gate import GateRow
 from modelcheck.source.exit_codes import ExitCode

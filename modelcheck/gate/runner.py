@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.check import check_with_search
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import (
     default_workers,
@@ -24,12 +25,10 @@ from modelcheck.commands.common.engines import (
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.store.memory import MemoryBudget
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.gate.cache import load_cached_row, store_cached_row
-from modelcheck.gate.collection import collect_jobs, error_row, locate_in_manifest
 from modelcheck.gate.comparison import (
     ActualResult,
     find_mismatches,
@@ -39,6 +38,7 @@ from modelcheck.gate.comparison import (
     vacuity_notes,
 )
 from modelcheck.gate.job import Job
+from modelcheck.gate.job_collection import collect_jobs, error_row, locate_in_manifest
 from modelcheck.gate.manifest_entries import manifest_entries
 from modelcheck.gate.mutation_check import check_mutation_scores
 from modelcheck.gate.proof_check import failed_proofs
@@ -47,12 +47,12 @@ from modelcheck.gate.summary_pages import stale_pages
 from modelcheck.host.supervisor import ChildCrash, call_in_child, run_in_parallel
 from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import IncompleteCheck
-from modelcheck.manifests.folder import FolderManifest
+from modelcheck.manifests.folder_config import FolderManifest
 from modelcheck.manifests.parser import read_manifest
-from modelcheck.report.descriptions import claim_docstring, first_paragraph
+from modelcheck.report.docstring_summaries import claim_docstring, first_paragraph
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.state_constraints import relative_to_constraints
+from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from modelcheck.gate.job import Job
-    from modelcheck.manifests.folder import FolderManifest
+    from modelcheck.manifests.folder_config import FolderManifest
     from modelcheck.report.results.gate import GateRow
     from modelcheck.source.diagnostic import Diagnostic
 

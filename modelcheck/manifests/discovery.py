@@ -12,7 +12,7 @@ from typing import Final
 from modelcheck.frontend.errors.loading import FolderWithoutSpecs, UnreadableFile
 from modelcheck.frontend.loader.discovery import Undetermined, defines_spec
 from modelcheck.frontend.syntax.base_classes import BaseClassResolver
-from modelcheck.manifests.folder import FOLDER_MANIFEST, FolderManifest, read_folder_manifest
+from modelcheck.manifests.folder_config import FOLDER_MANIFEST, FolderManifest, read_folder_manifest
 from modelcheck.source.diagnostic import ConfigError
 
 _IGNORED_DIRS: Final = ("__pycache__", "node_modules", "site-packages")

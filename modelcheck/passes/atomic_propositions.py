@@ -19,7 +19,7 @@ from modelcheck.ir.temporal import (
     TemporalOp,
 )
 from modelcheck.ir.types import BOOL
-from modelcheck.passes.stuttering import is_step_dependent, specialise_to_stutter
+from modelcheck.passes.stuttering_specialisation import is_step_dependent, specialise_to_stutter
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

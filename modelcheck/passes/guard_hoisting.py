@@ -35,7 +35,7 @@ from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, LocalPlace, Re
 from modelcheck.ir.traversal import Node, is_expr, walk
 from modelcheck.ir.types import MapType, Type
 from modelcheck.passes.expr_properties import is_nondeterministic, is_partial_operator
-from modelcheck.passes.guard_weakening import weaken_to_partial_map
+from modelcheck.passes.partial_map_guards import weaken_to_partial_map
 from modelcheck.passes.simplify import substitute
 
 if TYPE_CHECKING:

@@ -20,7 +20,7 @@ from modelcheck.ir.temporal import (
     Temporal,
     TemporalOp,
 )
-from modelcheck.passes.stuttering import reads_state
+from modelcheck.passes.stuttering_specialisation import reads_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.passes.effects import block_effects
-from modelcheck.passes.stuttering import uses_action_predicates
+from modelcheck.passes.stuttering_specialisation import uses_action_predicates
 from modelcheck.passes.unobserved_actions import read_set
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, assert_never
 from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_values import Json, encode
-from modelcheck.report.traces.choices import ChoiceLabeler
+from modelcheck.report.traces.choice_labels import ChoiceLabeler
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
 if TYPE_CHECKING:

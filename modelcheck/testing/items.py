@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from modelcheck.api.child_process import check_in_child
 from modelcheck.api.errors import CheckError, Finding
-from modelcheck.api.messages import WorkerRequest
-from modelcheck.api.process import check_in_child
+from modelcheck.api.worker_protocol import WorkerRequest
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from _pytest._code import ExceptionInfo  # pytest gives it no public name
 
-    from modelcheck.api.messages import WorkerResponse
     from modelcheck.api.result import CheckResult
+    from modelcheck.api.worker_protocol import WorkerResponse
 
 
 class SpecFailure(Exception):

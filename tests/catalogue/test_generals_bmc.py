@@ -12,7 +12,7 @@ import pytest
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.bmc import check_bounded
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Violated
 

@@ -8,7 +8,7 @@ import pytest
 from support.engines import load_program
 
 from modelcheck.explicit.engines.native import NativeOptions, explore
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Completeness, Holds, Method

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.api.messages import WorkerRequest
 from modelcheck.api.worker import handle_request
+from modelcheck.api.worker_protocol import WorkerRequest
 from modelcheck.testing import plugin
 from modelcheck.testing.marks import parse_marks
 

@@ -11,8 +11,8 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.commands import sweep
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import SpecResult
+from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.commands.sweep import parse_grid
 from modelcheck.source.diagnostic import ConfigError
 

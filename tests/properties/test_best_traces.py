@@ -16,14 +16,14 @@ import pytest
 from compare_engines import generate_seeded_spec
 from support.engines import explore_native, load_program
 
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
-from modelcheck.explicit.cpython.domains import all_bindings
-from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
-from modelcheck.explicit.engines.reference import explore
+from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.liveness.lasso_validation import lasso_violates
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.options import Options

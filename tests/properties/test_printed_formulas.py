@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.thoroughness import example_count
 
-from modelcheck.symbolic.chc.python_printer import to_python
+from modelcheck.symbolic.chc.formula_to_python import to_python
 from modelcheck.symbolic.chc.variable_names import SourceName
 from modelcheck.symbolic.smt.terms import Formula, Term, is_true_in, z3
 

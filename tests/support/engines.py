@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.commands.common import loader
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import NativeOptions, explore
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.jit.cache import default_cache
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.frontend.loader.loader import load_spec_file

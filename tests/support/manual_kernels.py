@@ -9,7 +9,7 @@ from functools import cache
 from itertools import pairwise
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
-from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
+from modelcheck.explicit.abi.kernel_structs import DEADLOCK, RAISED
 from modelcheck.explicit.abi.state_ids import IDS_32, StateIdFormat
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function

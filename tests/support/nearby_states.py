@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from modelcheck.commands.common.loader import build_program
-from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.frontend.pipeline import LoadedSpec

@@ -11,10 +11,10 @@ from functools import lru_cache
 from pathlib import Path
 
 from modelcheck.commands.check import check
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.lang.marks import MARK, Mark, Role

@@ -18,8 +18,8 @@ from modelcheck.cli.options import (
 )
 from modelcheck.cli.output import print_note
 from modelcheck.cli.param_types import DurationType, SizeType
-from modelcheck.cli.report_command import ReportCommand
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.cli.report_on_failure import ReportCommand
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ def command(
     SPEC is `path.py`, `path.py::Class`, or a folder of specs.
     """
     require_z3()
-    from modelcheck.cli.reporter import Reporter
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.bmc import check_bounded
 
     limits = Limits(depth=max_depth, seconds=seconds, memory_bytes=memory)

@@ -19,8 +19,8 @@ from modelcheck.cli.options import (
     spec_argument,
 )
 from modelcheck.cli.output import print_note
-from modelcheck.cli.report_command import ReportCommand
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.cli.report_on_failure import ReportCommand
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ def command(
 
     SPEC is `path.py`, `path.py::Class`, or a folder of specs.
     """
-    from modelcheck.cli.reporter import Reporter
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.check import check
 
     options = parse_engine_options(engine, symmetry, workers)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from types import FrameType, TracebackType
 
-    from modelcheck.explicit.traces.debug_entry import DebugCall
+    from modelcheck.explicit.traces.debugger_setup import DebugCall
     from modelcheck.manifests.parameters import RawParameters
 
 _EPILOG = """\b

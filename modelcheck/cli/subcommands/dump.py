@@ -56,7 +56,7 @@ def _render_stage(spec: PreparedSpec, stage: str) -> str:
         case "typed":
             return show_typed(module)
         case "layout":
-            from modelcheck.explicit.abi.layout import format_layout, state_layout
+            from modelcheck.explicit.abi.state_layout import format_layout, state_layout
 
             return format_layout(state_layout(module))
         case "llvm":

@@ -17,7 +17,7 @@ from modelcheck.cli.options import (
 )
 from modelcheck.cli.output import append_github_summary, print_diagnostics, print_note
 from modelcheck.cli.param_types import NonEmptyStringType
-from modelcheck.cli.report_command import ReportCommand
+from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.host.interrupts import sigterm_as_interrupt
 from modelcheck.report.format_names import CI_FORMATS

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.frontend.syntax.outline import spec_locations
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.errors import (

@@ -15,7 +15,7 @@ from modelcheck.cli.options import (
     spec_argument,
 )
 from modelcheck.cli.output import print_diagnostics, print_note
-from modelcheck.cli.report_command import ReportCommand
+from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.semantics.results.verdict import Limits

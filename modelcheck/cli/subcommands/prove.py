@@ -21,10 +21,10 @@ from modelcheck.cli.options import (
 from modelcheck.cli.output import check_writable, emit, print_note, write_report
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
 from modelcheck.cli.param_types import NameListType, NonEmptyStringType
-from modelcheck.cli.report_command import ReportCommand
+from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import ReportWriter
 from modelcheck.commands.common.errors import ExclusiveOptions
-from modelcheck.commands.common.runner import SpecResult
+from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
@@ -172,7 +172,7 @@ def command(
 ) -> int:
     """Prove the claims of SPEC by induction, with its lemmas."""
     require_z3()
-    from modelcheck.cli.reporter import Reporter
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.common.loader import resolve_single_target
     from modelcheck.commands.proofs.prove import prove_all
     from modelcheck.commands.proofs.request import ProveRequest

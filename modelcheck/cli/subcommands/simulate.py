@@ -17,7 +17,7 @@ from modelcheck.cli.options import (
 )
 from modelcheck.cli.output import print_note
 from modelcheck.cli.param_types import DurationType
-from modelcheck.cli.report_command import ReportCommand
+from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def command(
     writer: ReportWriter,
 ) -> int:
     """Run random simulations of SPEC. The same seed gives the same traces."""
-    from modelcheck.cli.reporter import Reporter
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.simulate import SimulateRequest, simulate
 
     limits = Limits(seconds=seconds)

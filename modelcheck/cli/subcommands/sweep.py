@@ -17,7 +17,7 @@ from modelcheck.cli.options import (
     spec_argument,
 )
 from modelcheck.cli.output import print_diagnostics, print_error
-from modelcheck.cli.report_command import ReportCommand
+from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine

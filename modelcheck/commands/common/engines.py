@@ -19,9 +19,9 @@ from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.explicit.abi.errors import Unsupported
+    from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.engines.random_walk import SimulationOptions
-    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.options import Options
 
 MAX_WORKERS: Final = 8
@@ -49,7 +49,7 @@ def explore(
     try:
         return _explore_with_fallback(spec, options, engine_options, observer)
     except STOP_EXCEPTIONS as error:
-        from modelcheck.explicit.engines.reference import empty_result  # slow to load
+        from modelcheck.explicit.engines.python_engine import empty_result  # slow to load
 
         return empty_result(spec.program, options, stop_reason(error))
 
@@ -68,7 +68,7 @@ def run_simulation(
         or native_unavailable_reason()
     ):
         return simulate(program, options, observer)
-    from modelcheck.explicit.abi.errors import Unsupported
+    from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.engines.native_simulation import NativeStepper
 
     native, start = native_options(EngineOptions()), time.monotonic()
@@ -87,7 +87,7 @@ def llvm_text(spec: PreparedSpec) -> str:
     """
     reason = native_unavailable_reason()
     if reason is None:
-        from modelcheck.explicit.abi.errors import Unsupported
+        from modelcheck.explicit.abi.fallback_exceptions import Unsupported
         from modelcheck.explicit.codegen.entry_points import compile_actions, compile_claims
 
         try:
@@ -103,7 +103,7 @@ def llvm_text(spec: PreparedSpec) -> str:
 
 def preload_engines() -> None:
     """Import the engines and LLVM once, so that forked children need not; it starts no thread."""
-    import_module("modelcheck.explicit.engines.reference")
+    import_module("modelcheck.explicit.engines.python_engine")
     if native_unavailable_reason() is None:
         import_module("modelcheck.explicit.engines.native")
 
@@ -159,7 +159,7 @@ def _explore_with_fallback(
 def _explore_in_python(
     spec: PreparedSpec, options: Options, observer: ProgressObserver | None
 ) -> Result:
-    from modelcheck.explicit.engines.reference import explore  # slow to load
+    from modelcheck.explicit.engines.python_engine import explore  # slow to load
 
     return explore(spec.program, options, observer)
 
@@ -172,7 +172,7 @@ def _explore_natively(
 ) -> Result | Unsupported:
     """Return the result, or the reason why the native engine cannot run the spec."""
     # Imported here so that the Python engine does not pay for loading LLVM.
-    from modelcheck.explicit.abi.errors import Unsupported
+    from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.engines import native
     from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE
 
@@ -198,7 +198,7 @@ def _explore_natively(
 def native_options(engine_options: EngineOptions) -> NativeOptions:
     """Translate the engine options into the native engine's configuration."""
     from modelcheck.explicit.jit.cache import default_cache  # see above
-    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
 
     workers = engine_options.workers or default_workers()
     return NativeOptions(workers, engine_options.uses_symmetry, default_cache())

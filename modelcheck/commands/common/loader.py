@@ -7,14 +7,14 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from modelcheck.commands.common.check_request import NoteCallback, ignore_note
 from modelcheck.commands.common.errors import (
     ExpectedSingleSpec,
     ParameterFixedByVariant,
     UnknownVariant,
     VariantOfVariant,
 )
-from modelcheck.commands.common.request import NoteCallback, ignore_note
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.frontend.errors.loading import RepeatedParameter
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass, load_spec_file
 from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides

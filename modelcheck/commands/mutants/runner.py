@@ -10,12 +10,12 @@ from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.exit_status import BaselineError, spec_status
 from modelcheck.commands.common.loader import build_program
-from modelcheck.commands.mutants.errors import FailingBaseline
-from modelcheck.commands.mutants.state_graph import (
+from modelcheck.commands.mutants.equivalence import (
     build_state_graph,
     find_distinguishing_path,
     trace_from_path,
 )
+from modelcheck.commands.mutants.errors import FailingBaseline
 from modelcheck.explicit.limits import MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import load_spec_file
@@ -23,7 +23,7 @@ from modelcheck.frontend.pipeline import lower
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.digest import module_digest
 from modelcheck.report.results.mutants import Mutant, MutantStatus
-from modelcheck.semantics.results.state_constraints import relative_to_constraints
+from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.edits import apply_edit
@@ -34,8 +34,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.commands.mutants.state_graph import StateGraph
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.commands.mutants.equivalence import StateGraph
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.report.results.mutants import Mutation
     from modelcheck.semantics.results.verdict import Limits, Result
 

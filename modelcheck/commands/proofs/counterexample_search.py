@@ -9,7 +9,7 @@ from typing import Final
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.symbolic.smt.solver import Deadline
 

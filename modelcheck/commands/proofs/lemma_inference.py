@@ -32,13 +32,13 @@ from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
 from modelcheck.symbolic.strengthening.atoms import AtomTable, instantiate_templates
 from modelcheck.symbolic.strengthening.bit_slicing import make_evaluator
+from modelcheck.symbolic.strengthening.ic3_search import strengthen
 from modelcheck.symbolic.strengthening.lemma_dependencies import build_proof_graph
 from modelcheck.symbolic.strengthening.lemma_printer import print_lemmas
 from modelcheck.symbolic.strengthening.predicate_templates import (
     mine_templates,
     templates_as_claims,
 )
-from modelcheck.symbolic.strengthening.search import strengthen
 
 _TIMEOUT_PER_CLAIM_S: Final = 60.0
 """The time limit per claim when there is no overall limit."""

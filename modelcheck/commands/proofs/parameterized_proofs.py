@@ -30,10 +30,13 @@ from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
-from modelcheck.symbolic.first_order.queries import VerificationConditions, verification_conditions
 from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
 from modelcheck.symbolic.first_order.values import SymbolicInt
+from modelcheck.symbolic.first_order.verification_conditions import (
+    VerificationConditions,
+    verification_conditions,
+)
 from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,

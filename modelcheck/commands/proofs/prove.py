@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import SpecResult, run_engine, validate_claim_names
+from modelcheck.commands.common.spec_runner import SpecResult, run_engine, validate_claim_names
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
 from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
@@ -52,7 +52,7 @@ from modelcheck.semantics.results.verdict import (
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.chc.variable_names import is_counter_system
-from modelcheck.symbolic.first_order.obligations import proof_outline
+from modelcheck.symbolic.first_order.certificate_obligations import proof_outline
 from modelcheck.symbolic.induction.k_induction import (
     EVALUATION,
     Goal,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import native_options, native_unavailable_reason
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.engines.reference_reachable_states import reference_reachable_states
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.verdict import Limits
 

@@ -42,14 +42,17 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.semantics.results.certificate_check import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.first_order.obligations import generate_scripts, sizes_obligation
-from modelcheck.symbolic.induction.k_induction import ProofContext, claim_goals, no_error_goal
-from modelcheck.symbolic.induction.obligations import (
+from modelcheck.symbolic.first_order.certificate_obligations import (
+    generate_scripts,
+    sizes_obligation,
+)
+from modelcheck.symbolic.induction.certificate_obligations import (
     InvalidCertificateError,
     generate_obligations,
     init_exists_obligation,
     satisfiability_obligations,
 )
+from modelcheck.symbolic.induction.k_induction import ProofContext, claim_goals, no_error_goal
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
     CancelledError,

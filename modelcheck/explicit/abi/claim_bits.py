@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final, TypeAlias, TypeVar
 
-from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
+from modelcheck.explicit.abi.kernel_structs import DEADLOCK, RAISED
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from modelcheck.explicit.abi.layout import Layout
-from modelcheck.explicit.abi.ranking import (
+from modelcheck.explicit.abi.state_layout import Layout
+from modelcheck.explicit.abi.value_ranking import (
     field_strides,
     rank_map,
     union_members_in_order,

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import TypeAlias
 
-from modelcheck.explicit.abi.layout import Layout
-from modelcheck.explicit.abi.ranking import union_members_in_order
+from modelcheck.explicit.abi.state_layout import Layout
+from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.types import (
     BagType,

@@ -6,15 +6,15 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
-from modelcheck.explicit.codegen.enumeration import (
+from modelcheck.explicit.codegen.binding_loops import (
     alloca_choice_vector,
     for_each_binding,
     for_each_choice_vector,
     may_choose,
 )
+from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body

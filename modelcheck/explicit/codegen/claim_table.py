@@ -11,12 +11,12 @@ from itertools import islice
 from math import ceil
 from typing import Final
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import pack
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import shift_left
 from modelcheck.explicit.codegen.values.encoding import unpack
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     checked_width,
     fits_in_int64,

@@ -9,22 +9,22 @@ from typing import Final
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.search_context import RAISED, UNMATCHED
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.kernel_structs import RAISED, UNMATCHED
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.actions import (
     ActionEmitter,
     emit_action_call,
     for_each_action_instance,
 )
-from modelcheck.explicit.codegen.claim_table import TableLocation, emit_decode_argument
-from modelcheck.explicit.codegen.compilation_unit import finalise_function
-from modelcheck.explicit.codegen.coverage import flush_probes
-from modelcheck.explicit.codegen.enumeration import (
+from modelcheck.explicit.codegen.binding_loops import (
     alloca_choice_vector,
     alloca_words,
     for_each_binding,
 )
+from modelcheck.explicit.codegen.claim_table import TableLocation, emit_decode_argument
+from modelcheck.explicit.codegen.compilation_unit import finalise_function
+from modelcheck.explicit.codegen.coverage import flush_probes
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
@@ -32,7 +32,7 @@ from modelcheck.explicit.codegen.refinement import NO, emit_refinement
 from modelcheck.explicit.codegen.state_access import is_excluded, load_state, states_equal
 from modelcheck.explicit.codegen.values.conversions import try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     load_variable,

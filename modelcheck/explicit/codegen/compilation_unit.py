@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import Block, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.codegen.lowering import expressions

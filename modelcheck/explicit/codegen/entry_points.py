@@ -17,9 +17,9 @@ from dataclasses import dataclass
 
 from modelcheck.explicit.abi.claim_bits import MAX_CLAIM_BITS, ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import state_layout
-from modelcheck.explicit.abi.search_context import MAX_ACTIONS
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.kernel_structs import MAX_ACTIONS
+from modelcheck.explicit.abi.state_layout import state_layout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.actions import STEP_CONSTRAINT_FUNCTION, ActionEmitter
 from modelcheck.explicit.codegen.claim_table import TableLocation

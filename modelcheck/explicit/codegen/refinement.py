@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.layout import Layout, layout_fields
+from modelcheck.explicit.abi.state_layout import Layout, layout_fields
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.actions import (
     BAILED_OUT,
@@ -20,9 +20,9 @@ from modelcheck.explicit.codegen.actions import (
     ActionEmitter,
     for_each_action_instance,
 )
+from modelcheck.explicit.codegen.binding_loops import alloca_choice_vector, alloca_words
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
 from modelcheck.explicit.codegen.coverage import any_uncovered, record_probe
-from modelcheck.explicit.codegen.enumeration import alloca_choice_vector, alloca_words
 from modelcheck.explicit.codegen.llvm.emitter import I64, LLVMObject, Value
 from modelcheck.explicit.codegen.lowering.context import Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body

@@ -17,8 +17,8 @@ from dataclasses import fields, is_dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.codegen.values.representation import MAX_COLLECTION_BITS
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.codegen.values.ssa_values import MAX_COLLECTION_BITS
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.expr import (
     Arith,

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import WORD_BITS, FieldSlot, Layout
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_layout import WORD_BITS, FieldSlot, Layout
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
 from modelcheck.explicit.codegen.values.encoding import pack, unpack
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     load_variable,

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.execution import InstanceFactory, InternedState, use_context
+from modelcheck.explicit.cpython.choice_enumeration import (
+    InstanceFactory,
+    InternedState,
+    use_context,
+)
 from modelcheck.explicit.cpython.state_proxies import PATH_ATTRIBUTE, STATE_ATTRIBUTE
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.model import StepError
 from modelcheck.lang.intrinsics import OutsideRunError
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
 _CACHE_SIZE: int = 4096

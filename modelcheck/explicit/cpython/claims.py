@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.domains import Arguments, all_bindings
 from modelcheck.explicit.cpython.error_messages import describe_exception
+from modelcheck.explicit.cpython.parameter_domains import Arguments, all_bindings
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import AssumptionResult
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.ir.module import Claim
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
 
 from modelcheck.passes.coverage_instrumentation import InstrumentedClaims
-from modelcheck.passes.stuttering import uses_action_predicates
+from modelcheck.passes.stuttering_specialisation import uses_action_predicates
 from modelcheck.passes.unobserved_actions import read_set
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.statements import execute

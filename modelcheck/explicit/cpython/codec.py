@@ -11,9 +11,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from modelcheck.explicit.cpython import freezers
-from modelcheck.explicit.cpython.freezers import Freezer, Frozen, TypeMismatch
+from modelcheck.explicit.cpython import value_interning
 from modelcheck.explicit.cpython.value_conversion import PyObject, format_object, to_value
+from modelcheck.explicit.cpython.value_interning import Freezer, Frozen, TypeMismatch
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -72,24 +72,26 @@ class Codecs:
     def _build_immutable_codec(self, type_: Type) -> Codec | None:
         match type_:
             case BoolType():
-                return _immutable_codec(bool, freezers.leaf_freezer(bool, type_))
+                return _immutable_codec(bool, value_interning.leaf_freezer(bool, type_))
             case NoneType():
-                return _immutable_codec(type(None), freezers.leaf_freezer(type(None), type_))
+                return _immutable_codec(type(None), value_interning.leaf_freezer(type(None), type_))
             case IntType(low, high):
-                return _immutable_codec(int, freezers.int_freezer(low, high, type_))
+                return _immutable_codec(int, value_interning.int_freezer(low, high, type_))
             case EnumType(name) | SortType(name):
                 cls = self.classes[name]
-                return _immutable_codec(cls, freezers.leaf_freezer(cls, type_))
+                return _immutable_codec(cls, value_interning.leaf_freezer(cls, type_))
             case RecordType(name, fields):
                 cls = tuple if is_tuple(name) else self.classes[name]
                 field_freezers = tuple(self.for_type(each).freeze for _, each in fields)
-                return _immutable_codec(cls, freezers.record_freezer(cls, field_freezers, type_))
+                return _immutable_codec(
+                    cls, value_interning.record_freezer(cls, field_freezers, type_)
+                )
             case SetType(element, frozen=True):
                 inner = self.for_type(element).freeze
-                return _immutable_codec(frozenset, freezers.frozen_set_freezer(inner, type_))
+                return _immutable_codec(frozenset, value_interning.frozen_set_freezer(inner, type_))
             case MapType(key, item, frozen=True):
                 keys, items = self.for_type(key).freeze, self.for_type(item).freeze
-                return _immutable_codec(Map, freezers.frozen_map_freezer(keys, items, type_))
+                return _immutable_codec(Map, value_interning.frozen_map_freezer(keys, items, type_))
             case _:
                 return None
 
@@ -97,19 +99,23 @@ class Codecs:
         match type_:
             case SetType(element):
                 is_sort = isinstance(element, SortType)
-                freeze = freezers.set_freezer(self.for_type(element).freeze, type_, is_sort=is_sort)
+                freeze = value_interning.set_freezer(
+                    self.for_type(element).freeze, type_, is_sort=is_sort
+                )
                 return Codec((set,), is_mutable=True, freeze=freeze, thaw=set)
             case ListType(element, bound):
                 inner = self.for_type(element)
-                freeze = freezers.list_freezer(inner.freeze, bound, type_)
+                freeze = value_interning.list_freezer(inner.freeze, bound, type_)
                 return Codec((list,), is_mutable=True, freeze=freeze, thaw=_list_thawer(inner))
             case MapType(key, item):
                 keys, items = self.for_type(key), self.for_type(item)
                 is_sort = isinstance(key, SortType)
-                freeze = freezers.map_freezer(keys.freeze, items.freeze, type_, is_sort=is_sort)
+                freeze = value_interning.map_freezer(
+                    keys.freeze, items.freeze, type_, is_sort=is_sort
+                )
                 return Codec((dict,), is_mutable=True, freeze=freeze, thaw=_dict_thawer(items))
             case BagType(element, bound):
-                freeze = freezers.bag_freezer(self.for_type(element).freeze, bound, type_)
+                freeze = value_interning.bag_freezer(self.for_type(element).freeze, bound, type_)
                 return Codec((Counter,), is_mutable=True, freeze=freeze, thaw=_thaw_counter)
             case UnionType(members):
                 return self._build_union_codec(type_, tuple(map(self.for_type, members)))
@@ -121,10 +127,10 @@ class Codecs:
         member_freezers = [(member.classes, member.freeze) for member in members]
         classes = tuple(cls for member in members for cls in member.classes)
         if not any(member.is_mutable for member in members):
-            freeze = freezers.plain_union_freezer(member_freezers, type_)
+            freeze = value_interning.plain_union_freezer(member_freezers, type_)
             return Codec(classes, is_mutable=False, freeze=freeze, thaw=_identity)
         thawers = [member.thaw for member in members]
-        freeze = freezers.union_freezer(member_freezers, type_)
+        freeze = value_interning.union_freezer(member_freezers, type_)
         return Codec(classes, is_mutable=True, freeze=freeze, thaw=_union_thawer(thawers))
 
 

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Set as AbstractSet
 
     from modelcheck.explicit.cpython.action_predicates import ActionPredicates
-    from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.ir.stmt import Function

@@ -10,17 +10,17 @@ from collections.abc import Container, Iterator
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from modelcheck.explicit.cpython.error_messages import describe_exception
-from modelcheck.explicit.cpython.execution import (
+from modelcheck.explicit.claim_hits import Hit
+from modelcheck.explicit.cpython.choice_enumeration import (
     InstanceFactory,
     InternedState,
     OutOfBounds,
     use_context,
 )
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.error_messages import describe_exception
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
-from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement

@@ -5,19 +5,19 @@ from __future__ import annotations
 from functools import reduce
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.claim_hits import ClaimInfo
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.claims import check_assumptions
-from modelcheck.explicit.cpython.execution import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.hits import ClaimInfo
 from modelcheck.explicit.model import INIT_ACTION, ActionInfo, Model, Signature
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from contextlib import AbstractContextManager
 
-    from modelcheck.explicit.cpython.execution import InternedState
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import Transition
     from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value

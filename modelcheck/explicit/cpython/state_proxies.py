@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 
 from modelcheck.explicit.cpython.codec import Codec
-from modelcheck.explicit.cpython.freezers import Frozen
 from modelcheck.explicit.cpython.value_conversion import PyObject, format_object, to_value
+from modelcheck.explicit.cpython.value_interning import Frozen
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring

@@ -22,8 +22,8 @@ from modelcheck.semantics.ltl.grounding import atom_holds_at, ground_claim
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.ir.temporal import Temporal

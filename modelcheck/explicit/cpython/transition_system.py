@@ -6,21 +6,21 @@ from collections.abc import Iterator, Sequence
 from typing import Final, TypeAlias
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
-from modelcheck.explicit.cpython.domains import (
-    Arguments,
-    BindingEnumerator,
-    DomainError,
-    binding_enumerator,
-)
-from modelcheck.explicit.cpython.error_messages import describe_exception
-from modelcheck.explicit.cpython.execution import (
+from modelcheck.explicit.cpython.choice_enumeration import (
     ChoiceEnumerator,
     InstanceFactory,
     InternedState,
     OutOfBounds,
     use_context,
 )
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.error_messages import describe_exception
+from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.cpython.parameter_domains import (
+    Arguments,
+    BindingEnumerator,
+    DomainError,
+    binding_enumerator,
+)
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.values import Value

@@ -12,16 +12,16 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, spec_to_compile, with_claims
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import SparseSetOverflow
+from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.codegen.sparse_set import CAPACITIES, sparsify_sets
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
-from modelcheck.explicit.jit.options import NativeOptions
+from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.liveness.native.checker import (
@@ -33,10 +33,10 @@ from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompil
 from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, merge_results
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck
 from modelcheck.explicit.search.initial_states import InitialStates, enumerate_initial_states
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult, search_config
+from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup

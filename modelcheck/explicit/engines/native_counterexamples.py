@@ -9,21 +9,21 @@ from typing import Final, TypeAlias
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
-from modelcheck.explicit.abi.search_context import RAISED
+from modelcheck.explicit.abi.kernel_structs import RAISED
+from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.cpython.choice_enumeration import InternedState
 from modelcheck.explicit.cpython.claims import check_assumptions
-from modelcheck.explicit.cpython.execution import InternedState
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import Transition
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck, InitialStateHit
 from modelcheck.explicit.search.initial_states import InitialStates, iter_packed_states
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.explicit.traces.native_shortest import NativePathOracle, compile_sweep_functions
 from modelcheck.explicit.traces.shortest import (
     best_trace_and_hit,

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.layout import WORD_BITS, Layout
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.search.initial_states import enumerate_initial_states
 from modelcheck.explicit.search.interface import search_config
+from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.semantics.packed_states import PackedStates
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.program import Program
-    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.semantics.results.verdict import Limits
 

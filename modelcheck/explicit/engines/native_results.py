@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.abi.search_context import DEADLOCK
+from modelcheck.explicit.abi.kernel_structs import DEADLOCK
+from modelcheck.explicit.claim_hits import Hit, HitLog
 from modelcheck.explicit.cpython.spec_model import module_signature
 from modelcheck.explicit.engines.native_counterexamples import (
     HitLocation,
     TraceBuilder,
     hit_location,
 )
-from modelcheck.explicit.hits import Hit, HitLog
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import (

@@ -6,16 +6,16 @@ import ctypes
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.kernel_structs import RAISED
 from modelcheck.explicit.abi.packing import pack_state, unpack_state
-from modelcheck.explicit.abi.search_context import RAISED
+from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.engines.random_walk import ReferenceStepper, Successor
-from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.model import INIT_ACTION
-from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import enumerate_initial_states, iter_packed_states
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
@@ -23,10 +23,10 @@ from modelcheck.ir.claims import ClaimKind
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.cpython.value_conversion import PyObject
-    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
 
 _MAX_SUCCESSORS: Final = 1 << 12
 """A state with more successors is expanded by the Python engine."""

@@ -10,8 +10,8 @@ from itertools import islice
 from random import Random
 from typing import Final, Protocol, TypeAlias
 
+from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.engines.sequential_bfs import check_safety
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.explicit.options import Options

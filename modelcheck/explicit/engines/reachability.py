@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from collections import deque
 
-from modelcheck.explicit.cpython.execution import InternedState, use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.semantics.trace import State

@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, StepError, Transition
 from modelcheck.explicit.traces.shortest import (

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.engines.python_engine import empty_result
 from modelcheck.explicit.engines.random_walk import SimulationOptions, run_random_walks
-from modelcheck.explicit.engines.reference import empty_result
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver, stop_reason
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.options import Options
@@ -16,7 +16,7 @@ from modelcheck.semantics.results.verdict import Method, Reason, Result
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.engines.random_walk import Stepper
 

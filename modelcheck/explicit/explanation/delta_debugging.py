@@ -15,7 +15,7 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
     from modelcheck.semantics.trace import Trace
 

@@ -6,10 +6,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.explanation.delta_debugging import Subtrace, TraceReducer
-from modelcheck.explicit.explanation.oracles import (
+from modelcheck.explicit.explanation.delta_debugging_oracles import (
     BadPrefixOracle,
     LivenessOracle,
     Oracle,
@@ -28,7 +28,7 @@ from modelcheck.semantics.results.trace_analysis import PointOfNoReturn as Repor
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
     from modelcheck.semantics.trace import Binding
 

@@ -13,7 +13,7 @@ from modelcheck.explicit.model import StepError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 
 TransitionPath: TypeAlias = "tuple[Transition, ...]"

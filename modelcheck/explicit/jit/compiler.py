@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, assert_never
 
-from modelcheck.explicit.abi.search_context import YIELD_SYMBOL
+from modelcheck.explicit.abi.kernel_structs import YIELD_SYMBOL
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject, binding
 

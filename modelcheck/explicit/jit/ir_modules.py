@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.layout import state_layout
+from modelcheck.explicit.abi.state_layout import state_layout
 from modelcheck.explicit.codegen.entry_points import compile_actions, compile_claims
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.kernel.entry_points import kernel_module

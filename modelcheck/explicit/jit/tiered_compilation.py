@@ -10,8 +10,8 @@ from functools import partial
 from typing import Final
 
 from modelcheck.explicit.abi.claim_bits import ClaimBits, assign_claim_bits
-from modelcheck.explicit.abi.layout import WORD_BITS, Layout, state_layout
 from modelcheck.explicit.abi.state_ids import StateIdFormat, state_id_format
+from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout, state_layout
 from modelcheck.explicit.codegen.llvm.binding import binding, compiler_version
 from modelcheck.explicit.jit import ir_modules
 from modelcheck.explicit.jit.cache import Cache, cache_key

@@ -16,7 +16,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import (
+from modelcheck.explicit.abi.kernel_structs import (
     ACTION_ID_BITS,
     DEADLOCK,
     POSITION_BITS,
@@ -36,10 +36,10 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     define_function,
 )
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
-from modelcheck.explicit.kernel.commit import define_commit, record_first_hits
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.kernel.expansion import define_expand_batch, define_filter_visited
 from modelcheck.explicit.kernel.hash_table import define_find, define_rehash
+from modelcheck.explicit.kernel.state_insertion import define_commit, record_first_hits
 from modelcheck.explicit.kernel.state_vector import hash_state
 
 _NO_SUCCESSORS: Final = 0

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import SearchField
+from modelcheck.explicit.abi.kernel_structs import SearchField
 from modelcheck.explicit.abi.state_ids import BUCKET_BYTES, StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject

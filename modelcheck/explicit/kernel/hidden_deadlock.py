@@ -7,7 +7,7 @@ it.
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import (
+from modelcheck.explicit.abi.kernel_structs import (
     ACTION_ID_BITS,
     MAX_TRACKED_ACTIONS,
     RAISED,

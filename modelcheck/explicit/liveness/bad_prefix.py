@@ -13,7 +13,7 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
     from modelcheck.explicit.liveness.lasso_finder import LivenessContext
 

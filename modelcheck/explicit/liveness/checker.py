@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.cpython.domains import all_bindings
 from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import (
     PropositionError,
     TemporalInstance,
@@ -58,7 +58,7 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.liveness.lasso_finder import LassoFinder, StateGraph
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Module, Refinement

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.explicit.cpython.refinement import MappingError, RefinementChecker
 from modelcheck.explicit.cpython.temporal_claims import PropositionError, TemporalInstance
@@ -17,7 +17,7 @@ from modelcheck.ir.values import format_value
 from modelcheck.semantics.ltl.formula import Always, Disjunction, Eventually, Proposition
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.liveness.lasso_finder import StateGraph
     from modelcheck.ir.module import Module, Refinement

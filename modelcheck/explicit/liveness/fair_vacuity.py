@@ -22,7 +22,7 @@ from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, U
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.expr import Expr

@@ -19,7 +19,7 @@ from modelcheck.semantics.ltl.lasso import Lasso, Position, satisfies
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.temporal import Temporal
     from modelcheck.semantics.results.verdict import Violated

@@ -16,13 +16,13 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
     from modelcheck.explicit.cpython.transition_system import Outcome, TransitionSystem
     from modelcheck.explicit.liveness.automata.graph import StateLasso
-    from modelcheck.explicit.liveness.automata.stems import StemDag
+    from modelcheck.explicit.liveness.automata.lasso_stems import StemDag
     from modelcheck.ir.temporal import FairKind
 
 

@@ -12,7 +12,7 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
     from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
     from modelcheck.semantics.trace import Binding

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.domains import all_bindings
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
@@ -21,8 +21,8 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, Trace
 

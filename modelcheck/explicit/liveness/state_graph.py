@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from modelcheck.explicit.cpython.action_predicates import ActionPredicates
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
 
 
 class ReferenceStateGraph:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.domains import all_bindings
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
-from modelcheck.passes.stuttering import reads_state
+from modelcheck.passes.stuttering_specialisation import reads_state
 from modelcheck.semantics.ltl.formula import antecedents
 from modelcheck.semantics.ltl.grounding import ground_claim
 from modelcheck.semantics.results.vacuity import (

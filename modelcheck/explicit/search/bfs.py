@@ -13,7 +13,7 @@ from functools import partial
 from typing import Final, TypeVar, assert_never
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
-from modelcheck.explicit.abi.search_context import (
+from modelcheck.explicit.abi.kernel_structs import (
     DEADLOCK,
     MAX_TRACKED_ACTIONS,
     RAISED,

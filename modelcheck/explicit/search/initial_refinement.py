@@ -10,16 +10,16 @@ import ctypes
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.abi.state_layout import layout_fields
 from modelcheck.explicit.codegen.refinement import YES, mapping_symbol
-from modelcheck.explicit.search.fallback import ReferenceFallback, SymmetryUnsound
+from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from modelcheck.explicit.claim_hits import Hit
     from modelcheck.explicit.cpython.refinement import RefinementChecker
-    from modelcheck.explicit.hits import Hit
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 
     _Mapping = Callable[[bytes], bytes | None]

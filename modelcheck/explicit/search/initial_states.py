@@ -18,7 +18,7 @@ from modelcheck.explicit.abi.choice_vector import (
     PROGRESS_OFFSET,
     SELECTED_OFFSET,
 )
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.model import StepError
 from modelcheck.source.diagnostic import InternalError
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
     from modelcheck.explicit.cpython.transition_system import Transition
     from modelcheck.explicit.jit.cache import Cache
-    from modelcheck.explicit.search.fallback import ReferenceFallback
+    from modelcheck.explicit.search.python_fallback import ReferenceFallback
     from modelcheck.ir.module import Module
 
 INVALID_INITIAL_STATE: Final = "an initial state is missing, or an evaluation error"

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final, Protocol
 
 from modelcheck.explicit.jit.compiler import Kernel
-from modelcheck.explicit.jit.options import NativeOptions
+from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.store.array_store import ArrayStateStore

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.explicit.abi.search_context import Status
+    from modelcheck.explicit.abi.kernel_structs import Status
     from modelcheck.explicit.jit.compiler import Kernel
     from modelcheck.explicit.store.worker_buffers import WorkerBuffers
 

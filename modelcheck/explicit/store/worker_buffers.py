@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 from typing import Any, Final
 
-from modelcheck.explicit.abi.search_context import (
+from modelcheck.explicit.abi.kernel_structs import (
     ACTION_ID_BITS,
     POSITION_BITS,
     WORKER_CONTEXT_WORDS,

@@ -13,13 +13,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject
 from modelcheck.explicit.codegen.state_access import is_excluded, set_excluded_if
 from modelcheck.explicit.symmetry.canonical_labelling import emit_canonical_labelling
+from modelcheck.explicit.symmetry.column_layout import StridedBits, find_columns
 from modelcheck.explicit.symmetry.column_sort import ColumnSortEmitter
-from modelcheck.explicit.symmetry.columns import StridedBits, find_columns
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup
 
 _MAX_COLUMN_SEGMENTS: Final = 4096

@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import (
     I1,

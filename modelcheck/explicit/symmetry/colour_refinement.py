@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.encoding import bits_of_rank
 from modelcheck.explicit.symmetry.group import sorts_in

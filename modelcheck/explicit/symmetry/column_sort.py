@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from modelcheck.explicit.abi.layout import WORD_BITS
+from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, Value, storage_int_type
-from modelcheck.explicit.symmetry.columns import StridedBits
+from modelcheck.explicit.symmetry.column_layout import StridedBits
 from modelcheck.explicit.symmetry.packed_access import BitAddress, PackedAccess
 
 _MAX_NETWORK_SIZE: Final = 24

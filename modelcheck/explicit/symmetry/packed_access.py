@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
-from modelcheck.explicit.abi.layout import WORD_BITS
-from modelcheck.explicit.abi.ranking import field_strides, union_members_in_order
+from modelcheck.explicit.abi.state_layout import WORD_BITS
+from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit

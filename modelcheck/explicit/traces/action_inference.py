@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import chain, cycle
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.replay import AcceptedTrace
@@ -20,7 +20,7 @@ from modelcheck.semantics.trace import Step, Trace
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import Outcome, Transition
     from modelcheck.ir.values import Value
 

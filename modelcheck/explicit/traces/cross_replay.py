@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.execution import use_context
+from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import Outcome, Transition, TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
@@ -23,7 +23,7 @@ from modelcheck.semantics.trace import Trace
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, ProjectedStep
 

@@ -14,7 +14,7 @@ from enum import IntEnum, auto
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, DEADLOCK, RAISED, SearchField
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS, DEADLOCK, RAISED, SearchField
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
 from modelcheck.explicit.codegen.llvm.dsl import (
@@ -43,14 +43,14 @@ from modelcheck.explicit.traces.shortest import (
 if TYPE_CHECKING:
     from modelcheck.explicit.abi.state_ids import StateIdFormat
     from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import Outcome
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.explicit.jit.cache import Cache
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
-    from modelcheck.explicit.search.fallback import ReferenceFallback
     from modelcheck.explicit.search.initial_states import InitialStates
     from modelcheck.explicit.search.interface import SearchResult
+    from modelcheck.explicit.search.python_fallback import ReferenceFallback
     from modelcheck.explicit.traces.shortest import SuccessorFunction
 
 _MAX_SUCCESSORS: Final = 1 << 14

@@ -11,7 +11,7 @@ from functools import cache, lru_cache, partial
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol, TypeAlias, TypeVar
 
-from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.model import Model, ModelState, StepError, Transition
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
@@ -19,7 +19,7 @@ from modelcheck.semantics.trace import Trace
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-    from modelcheck.explicit.hits import HitLog
+    from modelcheck.explicit.claim_hits import HitLog
     from modelcheck.explicit.options import Options
 
 BEAM_WIDTH: Final = 1024

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.model import StepError
 from modelcheck.ir.claims import ClaimKind
 

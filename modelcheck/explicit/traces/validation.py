@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.hits import Hit
+from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.replay import InvalidChoice, RejectedStep, replay_transitions
 from modelcheck.ir.claims import ClaimKind

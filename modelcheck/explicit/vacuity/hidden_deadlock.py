@@ -20,7 +20,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import Final, Generic, TypeVar
 
-from modelcheck.explicit.abi.search_context import MAX_TRACKED_ACTIONS
+from modelcheck.explicit.abi.kernel_structs import MAX_TRACKED_ACTIONS
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.passes.unobserved_actions import unobserved_actions

@@ -6,8 +6,8 @@ import ctypes
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.abi.layout import WORD_BITS
-from modelcheck.explicit.abi.search_context import MAX_TRACKED_ACTIONS
+from modelcheck.explicit.abi.kernel_structs import MAX_TRACKED_ACTIONS
+from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.vacuity.hidden_deadlock import (
     CYCLE_SEARCH_LIMIT,
     closed_subset,
@@ -47,7 +47,7 @@ def first_hidden_deadlock(result: SearchResult, code: CompiledSpec, final: int) 
         sum(1 for _ in islice(result.store.hidden_deadlock_candidates(), NATIVE_THRESHOLD))
         == NATIVE_THRESHOLD
     ):
-        from modelcheck.explicit.vacuity.native_fixpoint import (
+        from modelcheck.explicit.vacuity.native_deadlock_fixpoint import (
             prune_to_fixpoint,  # rarely needed
         )
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from modelcheck.export.tla.definitions import Definition, define_operator
 from modelcheck.export.tla.expressions.comprehensions import set_filter
 from modelcheck.export.tla.expressions.temporal import quantify_parameters, temporal_property
-from modelcheck.export.tla.stuttering import holds_when_unchanged
+from modelcheck.export.tla.stuttering_check import holds_when_unchanged
 from modelcheck.export.tla.syntax.pretty_printer import concat
 from modelcheck.export.tla.syntax.terms import (
     Precedence,
@@ -33,7 +33,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.module import Claim, Guard
 from modelcheck.passes.normal_form import function_as_expression
-from modelcheck.passes.stuttering import reads_state
+from modelcheck.passes.stuttering_specialisation import reads_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

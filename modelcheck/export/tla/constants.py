@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define_operator
-from modelcheck.export.tla.encoding import element_names
 from modelcheck.export.tla.expressions.comprehensions import function_constructor, set_filter
 from modelcheck.export.tla.expressions.ordering import is_numeric, lexicographic_less_than
 from modelcheck.export.tla.syntax.pretty_printer import bracketed_list, concat, one_line
@@ -24,6 +23,7 @@ from modelcheck.export.tla.syntax.terms import (
     infix_operation,
     junction,
 )
+from modelcheck.export.tla.union_representation import element_names
 from modelcheck.export.tla.value_encoding import sequence_literal, set_union
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Value

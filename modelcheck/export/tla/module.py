@@ -23,7 +23,6 @@ from modelcheck.export.tla.definitions import (
     dependency_closure,
     sort_by_dependency,
 )
-from modelcheck.export.tla.encoding import Encoding, choose_encoding
 from modelcheck.export.tla.expressions.translator import translate
 from modelcheck.export.tla.helper_names import HelperNames
 from modelcheck.export.tla.refinement import instance_name, refinement_definitions
@@ -38,6 +37,7 @@ from modelcheck.export.tla.syntax.prelude import (
 from modelcheck.export.tla.syntax.pretty_printer import fill_words, render_lines
 from modelcheck.export.tla.tlc_config import GENERATED_MARKER, TlcConfig
 from modelcheck.export.tla.total_maps import field_total_depths
+from modelcheck.export.tla.union_representation import Encoding, choose_encoding
 from modelcheck.export.tla.value_encoding import build_value_encoding
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normal_form import normalise

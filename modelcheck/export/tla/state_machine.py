@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.actions import translate_action, translate_init
 from modelcheck.export.tla.definitions import Definition, define_operator
-from modelcheck.export.tla.encoding import overlapping_alternatives
 from modelcheck.export.tla.expressions.temporal import exists_action_parameters
 from modelcheck.export.tla.syntax.terms import Term, apply_operator, junction
 from modelcheck.export.tla.type_invariant import type_constraints
+from modelcheck.export.tla.union_representation import overlapping_alternatives
 from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.expr import IsInstance, Local
 from modelcheck.ir.type_relations.accessors import element_type

@@ -13,7 +13,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.encoding import Encoding, choose_encoding
 from modelcheck.export.tla.errors import UnsupportedInTla
 from modelcheck.export.tla.syntax.identifiers import string_literal, to_identifier, unique_name
 from modelcheck.export.tla.syntax.prelude import RESERVED
@@ -27,6 +26,7 @@ from modelcheck.export.tla.syntax.terms import (
     infix_operation,
     prefix_operation,
 )
+from modelcheck.export.tla.union_representation import Encoding, choose_encoding
 from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     BoolType,

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from modelcheck.frontend.checks.alias_analysis import check_aliasing
-from modelcheck.frontend.checks.binding_limit import check_binding_limit
 from modelcheck.frontend.checks.call_graph import CallGraph
+from modelcheck.frontend.checks.counter_zero_entries import find_zero_counts
 from modelcheck.frontend.checks.definite_assignment import check_definite_assignment
 from modelcheck.frontend.checks.ghost_taint import check_ghost_flow
 from modelcheck.frontend.checks.iteration_order import check_order_independence
 from modelcheck.frontend.checks.loop_commutativity import find_symmetry_breaks
+from modelcheck.frontend.checks.parameter_binding_limit import check_binding_limit
 from modelcheck.frontend.checks.purity import check_purity
 from modelcheck.frontend.checks.type_overlap import check_type_overlap
-from modelcheck.frontend.checks.zero_counts import find_zero_counts
 from modelcheck.frontend.errors.checks import ActionChangesNothing, SharedObjectChanged
 from modelcheck.ir.module import Typed
 from modelcheck.source.diagnostic import Diagnostic

@@ -14,7 +14,7 @@ from modelcheck.frontend.errors.loading import (
     ReimportFailed,
 )
 from modelcheck.frontend.loader.import_hooks import ModuleTimeout, ReimportError
-from modelcheck.frontend.syntax.api_names import check_api_names
+from modelcheck.frontend.syntax.language_imports import check_api_names
 from modelcheck.frontend.syntax.parser import parse, syntax_diagnostic
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.source.diagnostic import Diagnostic, SpecError

@@ -13,8 +13,8 @@ from typing import Final, TypeAlias
 
 from modelcheck.frontend.errors.parametric import SymbolicSortSize, UnsupportedDependency
 from modelcheck.frontend.parametric.constant_expressions import ConstantExprLowerer
-from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
+from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.expr import Expr

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from modelcheck.frontend.errors.loading import InvalidDecoratorArguments, SortWithoutSize
-from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
+from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile

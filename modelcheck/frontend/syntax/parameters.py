@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
+from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.source.span import SourceFile, Span
 
 

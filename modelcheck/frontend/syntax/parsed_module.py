@@ -10,9 +10,9 @@ from types import CodeType
 from typing import Final
 
 from modelcheck.frontend.errors.loading import NoSpec
-from modelcheck.frontend.syntax.api_names import check_api_names, find_api_imports
 from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
 from modelcheck.frontend.syntax.declaration_checks import check_declarations
+from modelcheck.frontend.syntax.language_imports import check_api_names, find_api_imports
 from modelcheck.frontend.syntax.parameters import Declarations, find_parameters
 from modelcheck.frontend.syntax.parser import compile_tree, parse
 from modelcheck.frontend.syntax.traversal import module_classes

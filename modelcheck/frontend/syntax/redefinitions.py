@@ -10,7 +10,7 @@ import ast
 from collections.abc import Iterator, Sequence
 
 from modelcheck.frontend.errors.classes import DuplicateName
-from modelcheck.frontend.syntax.api_names import ApiImports, find_api_imports
+from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes, scope_blocks
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile

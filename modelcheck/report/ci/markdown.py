@@ -16,7 +16,7 @@ from modelcheck.report.markdown.markup import (
 )
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.trace_formats.mermaid import render_mermaid
-from modelcheck.report.trace_formats.selection import select_trace
+from modelcheck.report.trace_formats.trace_selection import select_trace
 from modelcheck.semantics.results.verdict import Violated
 
 if TYPE_CHECKING:

@@ -9,7 +9,11 @@ from typing import TYPE_CHECKING, Final, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
 from modelcheck.report.dead_stores import dead_stores
-from modelcheck.report.descriptions import claim_description, claim_docstring, first_paragraph
+from modelcheck.report.docstring_summaries import (
+    claim_description,
+    claim_docstring,
+    first_paragraph,
+)
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
 from modelcheck.report.traces.state_diff import diff_states

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.expr import Compare, Relation
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
-from modelcheck.semantics.explanation import (
+from modelcheck.semantics.truth_explanation import (
     AllOperands,
     Branch,
     CallExplanation,

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.explanations.violations import ExplanationFormatter, Line, format_binding
-from modelcheck.semantics.explanation import explain_expr
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
     ChoiceSequence,
@@ -21,6 +20,7 @@ from modelcheck.semantics.interpreter.environment import (
 )
 from modelcheck.semantics.interpreter.statements import execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
+from modelcheck.semantics.truth_explanation import explain_expr
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -19,7 +19,10 @@ from modelcheck.ir.values import format_value
 from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.refinement import explain_refinement_failure
 from modelcheck.report.explanations.source_text import source_text, truncate
-from modelcheck.semantics.explanation import (
+from modelcheck.semantics.interpreter.environment import Env, EvaluationError
+from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
+from modelcheck.semantics.results.verdict import PropertyResult, Violated
+from modelcheck.semantics.truth_explanation import (
     AllOperands,
     Branch,
     CallExplanation,
@@ -32,9 +35,6 @@ from modelcheck.semantics.explanation import (
     explain_claim,
     explain_error,
 )
-from modelcheck.semantics.interpreter.environment import Env, EvaluationError
-from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

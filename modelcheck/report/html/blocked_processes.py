@@ -16,11 +16,11 @@ from modelcheck.ir.values import Atom, format_value
 from modelcheck.passes.effects import block_effects
 from modelcheck.report.explanations.violations import explanation_lines
 from modelcheck.report.html.state_phrases import values_by_process
-from modelcheck.report.processes.state_items import collection_items, scalar_entries
-from modelcheck.semantics.explanation import explain_expr
+from modelcheck.report.processes.state_flattening import collection_items, scalar_entries
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.statements import execute
 from modelcheck.semantics.interpreter.transition_system import enumerate_bindings, named_fields
+from modelcheck.semantics.truth_explanation import explain_expr
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

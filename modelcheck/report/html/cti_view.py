@@ -6,7 +6,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import MapValue, format_value, sorted_canonically
-from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.html.view_model import CtiView, ValueChange
 from modelcheck.report.phrases import claim_location
 from modelcheck.report.text.prove import cti_text, format_parameter_values

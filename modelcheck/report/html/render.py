@@ -13,7 +13,7 @@ from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from modelcheck.report.html.diagram_footer import footer_rows
-from modelcheck.report.html.lane_filter import MAX_UNFILTERED_LANES
+from modelcheck.report.html.idle_lanes import MAX_UNFILTERED_LANES
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
 from modelcheck.report.html.sweep_grid import sweep_grids
 from modelcheck.report.html.truncation import step_arguments_label, step_change_labels

@@ -5,7 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import claim_description, docstring_summary, first_paragraph
+from modelcheck.report.docstring_summaries import (
+    claim_description,
+    docstring_summary,
+    first_paragraph,
+)
 from modelcheck.report.explanations.fairness import (
     fairness_lines,
     lasso_length_text,
@@ -16,9 +20,9 @@ from modelcheck.report.explanations.violations import explain_violation_unwrappe
 from modelcheck.report.html.blocked_processes import explain_blocked_processes
 from modelcheck.report.html.claim_timeline import claim_timelines
 from modelcheck.report.html.cti_view import cti_views
-from modelcheck.report.html.headline import violation_headline
 from modelcheck.report.html.trace_view import TraceContext, build_trace_view
 from modelcheck.report.html.view_model import SpecView, TraceResultView, VerdictView
+from modelcheck.report.html.violation_headline import violation_headline
 from modelcheck.report.phrases import (
     claim_location,
     debug_command_lines,

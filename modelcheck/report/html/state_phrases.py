@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import MapType, SetType, SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Value, format_value, sorted_canonically
-from modelcheck.report.processes.state_items import is_scalar
+from modelcheck.report.processes.state_flattening import is_scalar
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
 from modelcheck.ir.values import BagValue, MapValue, Value, format_value, sorted_canonically
 from modelcheck.report.html.view_model import Cell, CellPosition
-from modelcheck.report.processes.state_items import is_channel_type, nested_items
+from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
 if TYPE_CHECKING:

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import first_paragraph
+from modelcheck.report.docstring_summaries import first_paragraph
 from modelcheck.report.html.diagram_footer import format_cell
-from modelcheck.report.html.lane_filter import drop_idle_lanes
-from modelcheck.report.html.snippets import SnippetTable
+from modelcheck.report.html.idle_lanes import drop_idle_lanes
+from modelcheck.report.html.source_snippets import SnippetTable
 from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
 from modelcheck.report.html.view_model import Cell, ClaimTimeline, StepView, TraceView
 from modelcheck.report.processes.actors import infer_actors
 from modelcheck.report.processes.lanes import build_lanes, fault_fields, trace_participants
 from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
-from modelcheck.report.traces.choices import ChoiceLabeler, choice_lines
+from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -10,7 +10,7 @@ from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record
 from modelcheck.report.processes.lanes import NO_SORT, fault_fields
 from modelcheck.report.processes.read_sets import step_read_set
-from modelcheck.report.processes.state_items import StateItem, collection_items, scalar_entries
+from modelcheck.report.processes.state_flattening import StateItem, collection_items, scalar_entries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.values import Atom, Record, Value, format_value
 from modelcheck.report.processes.lanes import external_sender
 from modelcheck.report.processes.read_sets import step_read_set
-from modelcheck.report.processes.state_items import (
+from modelcheck.report.processes.state_flattening import (
     StateItem,
     collection_items,
     is_channel_type,

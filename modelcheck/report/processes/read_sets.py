@@ -32,7 +32,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.stmt import Assign, CallStmt, For, If, Require, Return, Stmt
 from modelcheck.ir.traversal import children, is_expr
 from modelcheck.report.processes.line_coverage import RecordedChoices
-from modelcheck.report.processes.state_items import StateItem, is_scalar, nested_items
+from modelcheck.report.processes.state_flattening import StateItem, is_scalar, nested_items
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import (
     comprehension_envs,

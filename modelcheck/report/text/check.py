@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.explanations.fairness import required_fairness_lines
 from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
 from modelcheck.report.explanations.violations import assumption_lines

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.explanations.fairness import (
     fairness_lines,
     lasso_length_text,

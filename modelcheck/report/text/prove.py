@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import claim_docstring
+from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.explanations.violations import explain_violation
 from modelcheck.report.phrases import (
     claim_location,

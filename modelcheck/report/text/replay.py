@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.ir.values import format_value
 from modelcheck.report.explanations.violations import format_binding
 from modelcheck.report.terminal.style import Style
-from modelcheck.report.traces.choices import ChoiceLabeler, choice_lines
+from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.state_diff import StateChange, diff_states
 from modelcheck.report.traces.step_table import change_text, format_step, step_table
 from modelcheck.semantics.interpreter.domains import bounds_violation

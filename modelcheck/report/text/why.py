@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
-from modelcheck.report.descriptions import docstring_summary
+from modelcheck.report.docstring_summaries import docstring_summary
 from modelcheck.report.explanations.comparison_diff import diff_operands, leaf_clauses
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.explanations.violations import explain_violation
@@ -17,10 +17,10 @@ from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
 from modelcheck.report.text.replay import format_step_count
 from modelcheck.report.traces.step_table import format_step
-from modelcheck.semantics.explanation import explain_claim
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Step
+from modelcheck.semantics.truth_explanation import explain_claim
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:

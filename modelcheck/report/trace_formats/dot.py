@@ -6,14 +6,14 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import format_value
-from modelcheck.report.trace_formats.selection import step_text
+from modelcheck.report.trace_formats.trace_selection import step_text
 from modelcheck.report.traces.state_diff import diff_states
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from modelcheck.report.trace_formats.selection import SelectedTrace
+    from modelcheck.report.trace_formats.trace_selection import SelectedTrace
     from modelcheck.semantics.trace import State, Step
 
 _WIDTH: Final = 90

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.report.json_values import Json
-    from modelcheck.report.trace_formats.selection import SelectedTrace
+    from modelcheck.report.trace_formats.trace_selection import SelectedTrace
     from modelcheck.semantics.trace import Binding, Step
 
 _FORMAT: Final[dict[str, Json]] = {

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.report.processes.actors import infer_actors
 from modelcheck.report.processes.lanes import build_lanes, trace_participants
 from modelcheck.report.processes.messages import infer_messages
-from modelcheck.report.trace_formats.selection import step_text
+from modelcheck.report.trace_formats.trace_selection import step_text
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.report.processes.messages import Message
-    from modelcheck.report.trace_formats.selection import SelectedTrace
+    from modelcheck.report.trace_formats.trace_selection import SelectedTrace
 
 _SPECIAL: Final = re.compile(r"[^\w .,()=+/'-]", re.ASCII)
 """Characters that may be special in Mermaid or in the HTML that it generates."""

@@ -8,7 +8,7 @@ from modelcheck.report.no_verdict import no_verdict_object, no_verdict_text
 from modelcheck.report.trace_formats.dot import dot_placeholder, render_dot
 from modelcheck.report.trace_formats.itf import itf_placeholder, render_itf
 from modelcheck.report.trace_formats.mermaid import mermaid_placeholder, render_mermaid
-from modelcheck.report.trace_formats.selection import select_trace
+from modelcheck.report.trace_formats.trace_selection import select_trace
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.report.trace_formats.selection import SelectedTrace
+    from modelcheck.report.trace_formats.trace_selection import SelectedTrace
     from modelcheck.source.span import SourceFile
 
 _WRITERS: Final[Mapping[str, Callable[[SelectedTrace], str]]] = {

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.values import format_value
 from modelcheck.report.terminal.style import Style, Styler
 from modelcheck.report.terminal.table import table_lines
-from modelcheck.report.traces.choices import (
+from modelcheck.report.traces.choice_labels import (
     ChoiceLabeler,
     choice_lines,
     nondeterministic_init_fields,

@@ -12,9 +12,9 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.symbolic.chc.formula_to_python import to_python
 from modelcheck.symbolic.chc.linear_invariants import AuxiliaryInvariants, auxiliary_invariants
 from modelcheck.symbolic.chc.preprocessing import RuleSystem, candidate_invariants, simplify_system
-from modelcheck.symbolic.chc.python_printer import to_python
 from modelcheck.symbolic.chc.spacer import Safe, Unsafe, build_chc_query, solve_chc
 from modelcheck.symbolic.chc.variable_names import SourceNames, source_names
 from modelcheck.symbolic.induction.k_induction import (

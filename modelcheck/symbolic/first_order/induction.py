@@ -17,7 +17,7 @@ from modelcheck.source.diagnostic import InternalError
 from modelcheck.symbolic.first_order.case_splitting import split_cases
 from modelcheck.symbolic.first_order.model_finding import ModelFinder, make_model_finder
 from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter, NnfFormula
-from modelcheck.symbolic.first_order.queries import Query, VerificationConditions
+from modelcheck.symbolic.first_order.verification_conditions import Query, VerificationConditions
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.smt.solver import Deadline, Sat, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula

@@ -13,8 +13,8 @@ from dataclasses import dataclass, replace
 from modelcheck.symbolic.induction.k_induction import EVALUATION, Goal, ProofContext
 from modelcheck.symbolic.smt.solver import Sat, Solver
 from modelcheck.symbolic.smt.terms import Term, disj, neg, z3
-from modelcheck.symbolic.strengthening.lifting import CounterexampleToInduction
-from modelcheck.symbolic.strengthening.search import Lemma
+from modelcheck.symbolic.strengthening.cube_lifting import CounterexampleToInduction
+from modelcheck.symbolic.strengthening.ic3_search import Lemma
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -53,8 +53,8 @@ from modelcheck.symbolic.strengthening.generalisation import (
     ClauseLiteral,
     VariableType,
 )
+from modelcheck.symbolic.strengthening.ic3_search import Lemma
 from modelcheck.symbolic.strengthening.predicate_templates import Template
-from modelcheck.symbolic.strengthening.search import Lemma
 
 _Variable: TypeAlias = tuple[str, VariableType]
 

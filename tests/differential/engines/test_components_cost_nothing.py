@@ -10,8 +10,8 @@ from support.oracles.semantics_comparison import SemanticsComparison
 from support.spec_library import cached_state_space, load_cached_file
 
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Statistics, Violated
 

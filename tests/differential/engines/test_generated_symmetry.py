@@ -13,10 +13,10 @@ from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.thoroughness import fuzz_spec_count
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_state

@@ -9,7 +9,7 @@ import pytest
 from support.engines import explore_native, load_program, native_options
 
 from modelcheck.explicit.engines.native import explore as explore_natively
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.vacuity import native_hidden_deadlock
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.vacuity import MaskedDeadlock

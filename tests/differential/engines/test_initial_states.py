@@ -18,24 +18,24 @@ import pytest
 from support.engines import explore_native, load_program, native_options
 
 from modelcheck.explicit.abi.claim_bits import assign_claim_bits
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import layout_fields
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_layout import layout_fields
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.engines.random_walk import SimulationOptions
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
 from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import (
     INVALID_INITIAL_STATE,
     enumerate_initial_states,
 )
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.semantics.results.verdict import Result
 
 SPEC: Final = '''

@@ -12,9 +12,9 @@ from typing import Final
 import pytest
 from support.engines import explore_native, load_program
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.types import IntType
 

@@ -21,22 +21,22 @@ from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.abi.packing import unpack_state
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
     initial_states,
     successors,
 )
 from modelcheck.explicit.engines.native import TRIVIAL_GROUP
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.initial_states import enumerate_initial_states
 from modelcheck.explicit.search.interface import SearchConfig
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State

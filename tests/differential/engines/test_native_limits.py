@@ -16,12 +16,12 @@ from support.engines import explore_native, load_program
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore as explore_with_engine
 from modelcheck.commands.common.loader import prepare_single_spec
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
 from modelcheck.explicit.codegen.entry_points import compile_actions
 from modelcheck.explicit.engines.native import TRIVIAL_GROUP, NativeOptions, explore
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.jit.tiered_compilation import compile_spec

@@ -16,9 +16,9 @@ import pytest
 from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import reachable_states
 
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.semantics.results.verdict import Result, Violated
 

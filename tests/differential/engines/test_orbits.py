@@ -15,10 +15,10 @@ from support.spec_library import SPECS, lower_cached_spec, main_spec_name, spec_
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common import loader
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.liveness.result import LivenessMemo
 from modelcheck.explicit.symmetry.group import symmetry_group

@@ -13,11 +13,11 @@ from unittest.mock import patch
 import pytest
 from support.engines import load_program, native_options
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.entry_points import compile_actions
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import Options
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 
 SPEC: Final = '''
 """Something that takes many bits."""

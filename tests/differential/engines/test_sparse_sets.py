@@ -12,7 +12,7 @@ from support.oracles.engine_comparison import compare_engines_sparse
 from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.codegen.sparse_set import sparsify_sets
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 

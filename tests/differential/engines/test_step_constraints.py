@@ -12,8 +12,8 @@ from support.sample_specs import replace_once
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
-from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated

@@ -13,7 +13,7 @@ from typing import Final
 import pytest
 from support.engines import explore_native, load_program
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.expr import Expr
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.semantics.results.vacuity import UnreachedClause

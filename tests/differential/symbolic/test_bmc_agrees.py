@@ -17,7 +17,7 @@ from modelcheck.commands.common.loader import (
     applicable_parameters,
     prepare_spec,
 )
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 

@@ -20,7 +20,7 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 

@@ -18,8 +18,8 @@ from support.oracles.method_comparison import lasso_lengths, only_result
 from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.explicit.engines.reference import explore
+from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options

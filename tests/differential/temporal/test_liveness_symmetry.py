@@ -12,7 +12,7 @@ import pytest
 from support.engines import load_program, native_options
 
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.engines.reference import explore as explore_in_python
+from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 

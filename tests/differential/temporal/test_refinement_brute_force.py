@@ -15,7 +15,7 @@ import pytest
 from support.engines import explore_native, load_program
 from support.thoroughness import IS_FULL
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Result, Violated
 

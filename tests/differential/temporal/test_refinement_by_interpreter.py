@@ -9,7 +9,7 @@ import pytest
 from support.engines import load_program
 from support.thoroughness import IS_FULL
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.interpreter.statements import execute
 from modelcheck.semantics.interpreter.transition_system import claim_env, initial_states, successors

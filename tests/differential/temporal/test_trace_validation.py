@@ -15,13 +15,13 @@ from support.thoroughness import fuzz_spec_count
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.external_replay import replay_external_trace
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import initial_states, successors
 from modelcheck.explicit.traces.action_inference import NoMatchingStep, infer_actions
 from modelcheck.explicit.traces.replay import AcceptedTrace, replay_trace
 from modelcheck.report.trace_formats.itf import render_itf
-from modelcheck.report.trace_formats.selection import SelectedTrace
+from modelcheck.report.trace_formats.trace_selection import SelectedTrace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from itertools import permutations, product
 from typing import Any
 
-from modelcheck.explicit.abi.layout import Layout, layout_fields
 from modelcheck.explicit.abi.packing import pack_state, unpack_state
+from modelcheck.explicit.abi.state_layout import Layout, layout_fields
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.symmetry.canonical import emit_canonical

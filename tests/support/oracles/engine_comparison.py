@@ -11,10 +11,10 @@ from unittest.mock import patch
 
 from fuzz.source.specs import GeneratedSpec
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore_with_sparse_sets
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE, JIT_THRESHOLD

@@ -12,9 +12,9 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any, TypeAlias
 
-from modelcheck.explicit.cpython.domains import all_bindings
-from modelcheck.explicit.cpython.execution import InternedState, use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, NormalModule, Typed
 from modelcheck.ir.values import format_value

@@ -16,11 +16,11 @@ import pytest
 
 import modelcheck
 from modelcheck.api.errors import CheckError
-from modelcheck.api.messages import WorkerRequest
 from modelcheck.api.notebook import assemble_module
 from modelcheck.api.result import CheckResult, Figures, Record
 from modelcheck.api.spec_source import locate_source
 from modelcheck.api.worker import handle_request
+from modelcheck.api.worker_protocol import WorkerRequest
 from modelcheck.cli.subcommands.check import command
 from modelcheck.lang import Spec
 

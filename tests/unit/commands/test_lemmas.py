@@ -9,7 +9,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.doc import SpecPage, generate_pages
 from modelcheck.commands.replay import find_trace
 from modelcheck.frontend.loader.loader import load_spec_file

@@ -33,7 +33,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
 from modelcheck.symbolic.first_order.quantified_axioms import cardinality_axiom
 from modelcheck.symbolic.first_order.signature import sort_size_constant
-from modelcheck.symbolic.induction.obligations import InvalidCertificateError
+from modelcheck.symbolic.induction.certificate_obligations import InvalidCertificateError
 from modelcheck.symbolic.smt import quantified_smtlib
 from modelcheck.symbolic.smt.smtlib import check_script
 from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, Unknown

@@ -14,7 +14,7 @@ import pytest
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import successors
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.frontend.loader.loader import load_spec_file

@@ -11,8 +11,8 @@ from annotated_types import Interval
 from support.engines import load_program
 from support.manual_programs import program_from_class
 
-from modelcheck.explicit.cpython.execution import use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
@@ -20,10 +20,10 @@ from modelcheck.explicit.cpython.transition_system import (
     successors,
 )
 from modelcheck.explicit.explanation.explainer import explain
-from modelcheck.explicit.explanation.safety_viability import SafetyViability
+from modelcheck.explicit.explanation.safety_avoidability import SafetyViability
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
-from modelcheck.explicit.traces.monitor import SafetyMonitor
 from modelcheck.explicit.traces.replay import AcceptedTrace, replay_trace
+from modelcheck.explicit.traces.safety_monitor import SafetyMonitor
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
 from modelcheck.semantics.ltl.formula import Eventually, Proposition

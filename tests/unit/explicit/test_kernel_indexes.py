@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from support.manual_kernels import grid_kernel
 
-from modelcheck.explicit.abi.search_context import SearchField, Status, WorkerField
+from modelcheck.explicit.abi.kernel_structs import SearchField, Status, WorkerField
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, state_id_format
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define_function

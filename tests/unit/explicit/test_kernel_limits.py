@@ -16,7 +16,7 @@ from support.manual_kernels import (
 )
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
-from modelcheck.explicit.abi.search_context import MAX_ACTIONS, SearchField, Status, WorkerField
+from modelcheck.explicit.abi.kernel_structs import MAX_ACTIONS, SearchField, Status, WorkerField
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.interface import SearchConfig

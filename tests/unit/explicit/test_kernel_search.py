@@ -28,7 +28,7 @@ from support.manual_kernels import (
 )
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
-from modelcheck.explicit.abi.search_context import DEADLOCK
+from modelcheck.explicit.abi.kernel_structs import DEADLOCK
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
 from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.search.bfs import parallel_bfs

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from modelcheck.explicit.claim_hits import ClaimInfo, Hit
 from modelcheck.explicit.engines.random_walk import SimulationOptions, run_random_walks
 from modelcheck.explicit.engines.sequential_bfs import check_safety
-from modelcheck.explicit.hits import ClaimInfo, Hit
 from modelcheck.explicit.model import INIT_ACTION, ActionInfo, Claims, Model, Signature, Transition
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.replay import (

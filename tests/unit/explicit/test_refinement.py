@@ -14,15 +14,15 @@ from support.engines import load_program, native_options
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.replay import find_trace, prepare_breakpoint
 from modelcheck.explicit.engines.native import SYMMETRY_UNSOUND_NOTE
 from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
-from modelcheck.explicit.engines.reference import Options, explore
 from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
-from modelcheck.explicit.traces.debug_entry import DebugCall
+from modelcheck.explicit.traces.debugger_setup import DebugCall
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind

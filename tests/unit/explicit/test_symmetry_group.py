@@ -7,10 +7,10 @@ from itertools import permutations, product
 
 import pytest
 
-from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.abi.state_layout import layout_fields
 from modelcheck.explicit.symmetry.canonical import plan_canonicalisation
+from modelcheck.explicit.symmetry.column_layout import StridedBits, find_columns
 from modelcheck.explicit.symmetry.column_sort import batcher_network
-from modelcheck.explicit.symmetry.columns import StridedBits, find_columns
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup, symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_value
 from modelcheck.ir.expr import Constant

@@ -8,7 +8,7 @@ from typing import Final
 import pytest
 from support.engines import explore_native, load_program
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 import modelcheck.components
-from modelcheck.explicit.cpython.program import Program
-from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
+from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.traces.debugger_setup import DebugCall, prepare_step
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.ir.printer.statements import transitive_callees

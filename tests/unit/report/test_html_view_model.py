@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.report.html.diagram_footer import footer_rows
-from modelcheck.report.html.lane_filter import drop_idle_lanes
+from modelcheck.report.html.idle_lanes import drop_idle_lanes
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.truncation import truncate_label

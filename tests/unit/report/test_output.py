@@ -11,10 +11,10 @@ import pytest
 
 from modelcheck.cli.output import check_writable, write_report
 from modelcheck.cli.report_writer import make_report_writer
-from modelcheck.cli.reporter import Reporter
+from modelcheck.cli.result_printer import Reporter
 from modelcheck.commands.check import check
-from modelcheck.commands.common.request import CheckRequest
-from modelcheck.commands.common.runner import SpecResult
+from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.source.diagnostic import ConfigError
 

@@ -35,7 +35,8 @@ from modelcheck.ir.stmt import (
     Stmt,
 )
 from modelcheck.ir.types import BOOL, INT, ListType, SetType
-from modelcheck.semantics.explanation import (
+from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.truth_explanation import (
     AllOperands,
     Branch,
     CallExplanation,
@@ -47,7 +48,6 @@ from modelcheck.semantics.explanation import (
     explain_claim,
     explain_expr,
 )
-from modelcheck.semantics.interpreter.environment import Env
 
 LIST = ListType(INT)
 TRUE, FALSE = Literal(value=True, type=BOOL), Literal(value=False, type=BOOL)

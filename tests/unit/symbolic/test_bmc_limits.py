@@ -13,7 +13,7 @@ from modelcheck.commands.common.loader import (
     prepare_spec,
     resolve_single_target,
 )
-from modelcheck.explicit.engines.reference import Options
+from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Violated
 
 SPEC = """\

@@ -9,7 +9,7 @@ import pytest
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.passes.normal_form import normalise
-from modelcheck.symbolic.chc.python_printer import to_python
+from modelcheck.symbolic.chc.formula_to_python import to_python
 from modelcheck.symbolic.chc.variable_names import source_names
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem

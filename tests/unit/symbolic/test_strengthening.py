@@ -13,9 +13,9 @@ from support.spec_library import SPECS
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.explicit.abi.layout import layout_fields
 from modelcheck.explicit.abi.packing import pack_state, unrank
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
+from modelcheck.explicit.abi.state_layout import layout_fields
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import (

@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import YIELD_SYMBOL
+from modelcheck.explicit.abi.kernel_structs import YIELD_SYMBOL
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.abi.layout import WORD_BITS
+from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.representation import TypedValue
+from modelcheck.explicit.codegen.values.ssa_values import TypedValue
 from modelcheck.ir.expr import ArithOp
 from modelcheck.ir.types import INT, IntType, Type
 

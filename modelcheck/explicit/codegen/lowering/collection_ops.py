@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.lookups import find_key, normalise_index
-from modelcheck.explicit.codegen.lowering.type_bounds import storage_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import storage_type
 from modelcheck.explicit.codegen.values.bit_fields import has_bit
 from modelcheck.explicit.codegen.values.containers import (
     bag_count,
@@ -23,7 +23,7 @@ from modelcheck.explicit.codegen.values.containers import (
 )
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     checked_cardinality,

@@ -14,7 +14,7 @@ from typing import Final, TypeAlias
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.containers import with_bit
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     load_variable,
     store_variable,

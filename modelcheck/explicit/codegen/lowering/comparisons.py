@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.containers import element_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import pack
-from modelcheck.explicit.codegen.values.representation import TypedValue
+from modelcheck.explicit.codegen.values.ssa_values import TypedValue
 from modelcheck.ir.expr import Relation
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (

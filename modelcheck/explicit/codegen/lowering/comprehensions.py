@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.loops import (
@@ -14,7 +14,7 @@ from modelcheck.explicit.codegen.lowering.loops import (
     for_each,
     for_each_element,
 )
-from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, storage_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import has_large_domain, storage_type
 from modelcheck.explicit.codegen.values.containers import (
     bag_count,
     list_append,
@@ -24,14 +24,14 @@ from modelcheck.explicit.codegen.values.containers import (
 )
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.sorted_array import SortedArray
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     checked_cardinality,
     load_variable,
     store_variable,
     zeroed_variable,
 )
-from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.expr import Concat, Convert, Expr, MapComprehension, MapLiteral, Sorted
 from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import BagType, ListType, MapType, SetType

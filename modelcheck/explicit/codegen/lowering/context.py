@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import Block, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.representation import TypedValue
+from modelcheck.explicit.codegen.values.ssa_values import TypedValue
 from modelcheck.ir.expr import Expr, Happened, Possible
 from modelcheck.ir.types import Type
 

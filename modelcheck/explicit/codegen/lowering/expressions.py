@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from modelcheck.explicit.abi import packing
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
 from modelcheck.explicit.codegen.lowering.arithmetic import emit_arithmetic, emit_negation
 from modelcheck.explicit.codegen.lowering.collection_ops import (
@@ -52,7 +52,7 @@ from modelcheck.explicit.codegen.lowering.reductions import (
     list_index,
 )
 from modelcheck.explicit.codegen.lowering.statements import inline_helper
-from modelcheck.explicit.codegen.lowering.type_bounds import (
+from modelcheck.explicit.codegen.lowering.temporary_widths import (
     inferred_type,
     storage_type,
     with_default_capacity,
@@ -60,7 +60,7 @@ from modelcheck.explicit.codegen.lowering.type_bounds import (
 from modelcheck.explicit.codegen.values.containers import element_at, map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import unpack
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     checked_width,

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.ranking import union_members_in_order
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
-from modelcheck.explicit.codegen.lowering.type_bounds import join_types
+from modelcheck.explicit.codegen.lowering.temporary_widths import join_types
 from modelcheck.explicit.codegen.values.bit_fields import has_bit
 from modelcheck.explicit.codegen.values.containers import map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     load_variable,
     store_variable,

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
 from modelcheck.explicit.codegen.lowering.arithmetic import cannot_overflow, checked_arith
 from modelcheck.explicit.codegen.lowering.combinations import SubsetUnranker
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.type_bounds import inferred_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type
 from modelcheck.explicit.codegen.values.bit_fields import has_bit
 from modelcheck.explicit.codegen.values.containers import (
     element_at,
@@ -22,7 +22,7 @@ from modelcheck.explicit.codegen.values.containers import (
 )
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     checked_cardinality,
     load_variable,

@@ -11,23 +11,23 @@ from modelcheck.explicit.abi.choice_vector import (
     PREFIX_LENGTH,
     SELECTED_OFFSET,
 )
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.loops import build_subset_unranker, for_each
-from modelcheck.explicit.codegen.lowering.type_bounds import inferred_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type
 from modelcheck.explicit.codegen.values.bit_fields import popcount
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit, set_insert
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.sorted_array import SortedArray
+from modelcheck.explicit.codegen.values.ssa_values import (
     MAX_COLLECTION_BITS,
     TypedValue,
     load_variable,
     store_variable,
     zeroed_variable,
 )
-from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Constant, Expr, ListLiteral, Literal, SetLiteral, Subsets
 from modelcheck.ir.type_relations.accessors import element_type

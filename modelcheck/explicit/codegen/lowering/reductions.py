@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import reduce
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.arithmetic import checked_arith
 from modelcheck.explicit.codegen.lowering.comparisons import emit_comparison, emit_equal
@@ -19,12 +19,12 @@ from modelcheck.explicit.codegen.lowering.loops import (
     for_each_literal_item,
     short_circuit_loop,
 )
-from modelcheck.explicit.codegen.lowering.type_bounds import inferred_type, storage_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type, storage_type
 from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
 from modelcheck.explicit.codegen.values.containers import bag_count, element_at, membership_mask
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     checked_cardinality,

@@ -7,17 +7,17 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Final, assert_never
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.collection_ops import emit_set_item
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.lookups import find_key, normalise_index
 from modelcheck.explicit.codegen.lowering.loops import destructure, loop_without_early_exit
-from modelcheck.explicit.codegen.lowering.type_bounds import with_default_capacity
+from modelcheck.explicit.codegen.lowering.temporary_widths import with_default_capacity
 from modelcheck.explicit.codegen.values.containers import element_at, map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     load_variable,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import (
     extract_field,
@@ -14,7 +14,7 @@ from modelcheck.explicit.codegen.values.bit_fields import (
     single_bit_mask,
 )
 from modelcheck.explicit.codegen.values.encoding import pack, rank, unpack
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     checked_cardinality,
     checked_width,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.ranking import union_members_in_order
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import extract_field
@@ -17,7 +17,7 @@ from modelcheck.explicit.codegen.values.containers import (
     with_count,
 )
 from modelcheck.explicit.codegen.values.encoding import rank, unpack, unrank
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
     checked_cardinality,

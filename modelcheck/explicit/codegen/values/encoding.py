@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import encodings_by_rank
-from modelcheck.explicit.abi.ranking import field_strides, union_members_in_order
+from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
-from modelcheck.explicit.codegen.values.representation import (
+from modelcheck.explicit.codegen.values.ssa_values import (
     MAX_COLLECTION_BITS,
     TypedValue,
     checked_cardinality,

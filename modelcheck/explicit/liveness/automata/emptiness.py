@@ -9,9 +9,9 @@ from modelcheck.explicit.liveness.automata.fair_scc import nearest_fair_scc, sam
 from modelcheck.explicit.liveness.automata.fairness import FairnessMasks, fairness_masks
 from modelcheck.explicit.liveness.automata.graph import FairGraph, LabelledGraph, StateLasso
 from modelcheck.explicit.liveness.automata.lasso import lasso_in_scc
+from modelcheck.explicit.liveness.automata.lasso_stems import StemDag, shortest_stems
 from modelcheck.explicit.liveness.automata.nnf import negate
 from modelcheck.explicit.liveness.automata.product import Product
-from modelcheck.explicit.liveness.automata.stems import StemDag, shortest_stems
 from modelcheck.semantics.ltl.formula import Formula
 from modelcheck.semantics.ltl.lasso import Fairness
 

@@ -9,8 +9,8 @@ from itertools import chain
 
 from modelcheck.explicit.liveness.automata.buchi import BuchiAutomaton
 from modelcheck.explicit.liveness.automata.graph import LabelledGraph
+from modelcheck.explicit.liveness.automata.lasso_stems import bfs_level_starts
 from modelcheck.explicit.liveness.automata.scc import nontrivial_sccs
-from modelcheck.explicit.liveness.automata.stems import bfs_level_starts
 
 
 class Product:

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Final
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.liveness.automata.buchi import BuchiAutomaton, Transition
 from modelcheck.explicit.liveness.automata.scc import nontrivial_sccs
-from modelcheck.explicit.liveness.native.context import BUCHI_STATE_BITS
+from modelcheck.explicit.liveness.native.kernel_struct import BUCHI_STATE_BITS
 
 _MAX_ROWS: Final = 1 << 16
 """The most rows of a table; there is one per Büchi state and letter."""

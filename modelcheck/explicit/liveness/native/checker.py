@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.errors import NeedsReferenceEngine, Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import NeedsReferenceEngine, Unsupported
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import (
@@ -23,8 +23,8 @@ from modelcheck.explicit.liveness.native.lasso_finder import NativeLassoFinder
 from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.liveness.state_graph import ReferenceStateGraph
 from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.fallback import ReferenceFallback
 from modelcheck.explicit.search.interface import SearchResult, search_config
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.explicit.search.thread_pool import thread_pool
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
@@ -35,9 +35,9 @@ from modelcheck.semantics.results.verdict import Reason
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
-    from modelcheck.explicit.jit.options import NativeOptions
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
     from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.native.compilation import LivenessCode

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.jit.tiered_compilation import compile_cached

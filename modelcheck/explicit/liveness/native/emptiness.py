@@ -13,17 +13,17 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final, TypeAlias
 
-from modelcheck.explicit.abi.errors import NeedsReferenceEngine
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, RAISED
+from modelcheck.explicit.abi.fallback_exceptions import NeedsReferenceEngine
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS, RAISED
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
 from modelcheck.explicit.liveness.automata.fair_scc import sample_nodes
 from modelcheck.explicit.liveness.automata.fairness import FairnessMasks
 from modelcheck.explicit.liveness.automata.graph import StateLasso
 from modelcheck.explicit.liveness.automata.lasso import lasso_in_scc
-from modelcheck.explicit.liveness.automata.stems import StemDag, bfs_level_starts
+from modelcheck.explicit.liveness.automata.lasso_stems import StemDag, bfs_level_starts
 from modelcheck.explicit.liveness.native.buchi_tables import BuchiTables
-from modelcheck.explicit.liveness.native.context import (
+from modelcheck.explicit.liveness.native.kernel_struct import (
     BUCHI_STATE_BITS,
     CONTEXT_WORDS,
     LETTER_BITS,

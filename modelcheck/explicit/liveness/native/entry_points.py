@@ -29,12 +29,13 @@ constraint, and set bit 63 to bail out:
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import declare_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import define_find
+from modelcheck.explicit.liveness.native.lasso_stems import define_stem_faults
 from modelcheck.explicit.liveness.native.product import (
     define_add_node,
     define_find_terminal_node,
@@ -55,7 +56,6 @@ from modelcheck.explicit.liveness.native.state_graph import (
     define_label,
     define_label_summary,
 )
-from modelcheck.explicit.liveness.native.stems import define_stem_faults
 
 
 def liveness_module(words: int, id_format: StateIdFormat) -> LLVMObject:

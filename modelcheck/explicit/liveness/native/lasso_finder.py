@@ -5,20 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.errors import Unsupported
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.liveness.automata.buchi import BuchiAutomaton
 from modelcheck.explicit.liveness.automata.fairness import fairness_masks
 from modelcheck.explicit.liveness.automata.nnf import negate
 from modelcheck.explicit.liveness.lasso_finder import LassoResult
 from modelcheck.explicit.liveness.native.buchi_tables import tabulate_automaton
-from modelcheck.explicit.liveness.native.context import LivenessField
 from modelcheck.explicit.liveness.native.emptiness import (
     CsrStateGraph,
     InterruptibleCall,
     NativeFairnessLabels,
     NativeProduct,
 )
+from modelcheck.explicit.liveness.native.kernel_struct import LivenessField
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import is_orbit_minimum
 from modelcheck.passes.premises import ANY_BEHAVIOUR, witness_claim
@@ -28,12 +28,12 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from modelcheck.explicit.cpython.domains import Arguments
     from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
     from modelcheck.explicit.liveness.automata.fairness import FairnessMasks
     from modelcheck.explicit.liveness.automata.graph import StateLasso
-    from modelcheck.explicit.liveness.automata.stems import StemDag
+    from modelcheck.explicit.liveness.automata.lasso_stems import StemDag
     from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
     from modelcheck.explicit.liveness.native.predicates import CompiledPredicates
     from modelcheck.explicit.search.interface import SearchResult

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.codegen.claim_table import TableLocation, encode_entry, entry_words
 from modelcheck.explicit.codegen.entry_points import LivenessPredicates, compile_liveness_predicates
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.explicit.liveness.native.context import LivenessField
+from modelcheck.explicit.liveness.native.kernel_struct import LivenessField
 from modelcheck.passes.atomic_propositions import (
     AtomicProposition,
     abstract_free_variables,

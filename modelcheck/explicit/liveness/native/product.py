@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import SearchField
+from modelcheck.explicit.abi.kernel_structs import SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
-from modelcheck.explicit.liveness.native.context import (
+from modelcheck.explicit.liveness.native.kernel_struct import (
     BUCHI_STATE_BITS,
     LETTER_BITS,
     NO_NODE,

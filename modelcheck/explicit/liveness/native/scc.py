@@ -5,11 +5,11 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import SearchField
+from modelcheck.explicit.abi.kernel_structs import SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
-from modelcheck.explicit.liveness.native.context import (
+from modelcheck.explicit.liveness.native.kernel_struct import (
     BUCHI_STATE_BITS,
     NO_NODE,
     NODE_BITS,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, RAISED, SearchField
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS, RAISED, SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
 from modelcheck.explicit.kernel.state_vector import hash_state
-from modelcheck.explicit.liveness.native.context import LETTER_BITS, LivenessField
+from modelcheck.explicit.liveness.native.kernel_struct import LETTER_BITS, LivenessField
 
 _INT64_MAX: Final = (1 << 63) - 1
 """A larger unsigned value is negative: `expand` bailed out or overflowed its buffer."""

@@ -32,7 +32,11 @@ from modelcheck.ir.traversal import rewrite
 from modelcheck.passes.atomic_propositions import abstract_free_variables
 from modelcheck.passes.normal_form import function_as_expression
 from modelcheck.passes.simplify import FALSE, TRUE, negation, simplify
-from modelcheck.passes.stuttering import is_step_dependent, reads_state, specialise_to_stutter
+from modelcheck.passes.stuttering_specialisation import (
+    is_step_dependent,
+    reads_state,
+    specialise_to_stutter,
+)
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:

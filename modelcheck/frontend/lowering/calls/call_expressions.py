@@ -16,11 +16,11 @@ from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
+from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import has_effect, may_mutate
-from modelcheck.frontend.lowering.core.instances import Instance
-from modelcheck.frontend.lowering.core.messages import element_by_index_error
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.expressions.records import lower_record_constructor
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
 from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
@@ -38,7 +38,7 @@ from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
     is_record_class,
 )
-from modelcheck.frontend.syntax.api_names import REPLACEMENTS
+from modelcheck.frontend.syntax.language_imports import REPLACEMENTS
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.types import Type
 from modelcheck.lang.marks import MARK

@@ -15,11 +15,11 @@ from modelcheck.frontend.errors.components import ComponentNotInstantiated, Prec
 from modelcheck.frontend.errors.temporal import FormulaAsValue
 from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.calls import functions
-from modelcheck.frontend.lowering.calls.preconditions import violated_precondition
+from modelcheck.frontend.lowering.calls.component_preconditions import violated_precondition
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
+from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
-from modelcheck.frontend.lowering.core.instances import Callback, Instance
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.member_access import resolve_instance
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations

@@ -11,12 +11,12 @@ from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import (
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import (
     collection_name,
     format_type,
     format_type_with_article,
 )
-from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
 from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
 from modelcheck.frontend.lowering.resolution.name_resolution import spelling_hint

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
 from modelcheck.frontend.loader.loader import LoadedFile
-from modelcheck.frontend.lowering.core.instances import Instance
+from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Stmt
 from modelcheck.ir.types import Type, TypeDeclaration

@@ -10,10 +10,10 @@ import ast
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.ir.expr import And, Compare, Conditional, Expr, Literal, Narrow, Or, Relation, Size
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations.accessors import union_members

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import Enum
 
+from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, SourceUnit
-from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.core.narrowing import TypeMap, referenced_variables
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import Type

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import format_type
+from modelcheck.frontend.lowering.core.type_error_messages import format_type
 from modelcheck.ir.expr import Conditional, Constant, Expr, Slice
 from modelcheck.ir.types import ListType
 

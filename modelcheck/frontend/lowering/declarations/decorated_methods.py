@@ -22,8 +22,8 @@ from modelcheck.frontend.errors.typing import UnsupportedParameter
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method
@@ -55,7 +55,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.lang import require
 from modelcheck.lang.marks import Mark
-from modelcheck.passes.stuttering import is_step_dependent
+from modelcheck.passes.stuttering_specialisation import is_step_dependent
 
 PyDomain = Callable[..., Iterable[object]]
 """Computes a record parameter's domain from the spec instance and the preceding arguments."""

@@ -53,7 +53,7 @@ from modelcheck.ir.temporal import (
 )
 from modelcheck.ir.types import BOOL
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
-from modelcheck.passes.stuttering import reads_state
+from modelcheck.passes.stuttering_specialisation import reads_state
 
 _TEMPORAL_OPERATORS: Final = ((always, Quantifier.ALL), (eventually, Quantifier.ANY))
 _CONNECTIVES: Final = ((all_of, Quantifier.ALL), (any_of, Quantifier.ANY))

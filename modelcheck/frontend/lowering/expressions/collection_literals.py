@@ -18,9 +18,9 @@ from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.typing import NestedMutableType, UnsupportedType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import collection_name, format_type
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.core.type_error_messages import collection_name, format_type
 from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable

@@ -17,10 +17,10 @@ from modelcheck.frontend.errors.statements import (
 from modelcheck.frontend.errors.typing import NotIterable, NotNarrowed
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import format_type
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.core.type_error_messages import format_type
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
     expected_list_type,

@@ -14,10 +14,10 @@ from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, Param
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
-from modelcheck.frontend.lowering.core.messages import not_indexable_error
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import not_indexable_error
 from modelcheck.frontend.lowering.expressions.member_access import field_type
-from modelcheck.frontend.lowering.expressions.record_updates import record_update_hint
+from modelcheck.frontend.lowering.expressions.record_update_hints import record_update_hint
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     lookup_qualified,

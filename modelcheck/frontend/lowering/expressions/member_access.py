@@ -15,15 +15,15 @@ from modelcheck.frontend.errors.typing import (
     UnknownMember,
 )
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.instances import Callback, Instance
-from modelcheck.frontend.lowering.core.messages import (
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.type_error_messages import (
     element_by_index_error,
     format_type,
     not_indexable_error,
 )
-from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,

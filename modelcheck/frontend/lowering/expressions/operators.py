@@ -19,16 +19,16 @@ from modelcheck.frontend.errors.typing import (
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.messages import (
-    format_type,
-    operand_types_error,
-    overlap_error,
-    type_mismatch_error,
-)
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import (
     is_tuple_constant,
     reject_tuple_constant,
+)
+from modelcheck.frontend.lowering.core.type_error_messages import (
+    format_type,
+    operand_types_error,
+    overlap_error,
+    type_mismatch_error,
 )
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import (

@@ -11,8 +11,8 @@ from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, TypeMism
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
     expected_list_type,

@@ -22,8 +22,8 @@ from modelcheck.frontend.errors.components import UnsupportedComponent
 from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.errors.typing import UnboundedInt, UnboundedList
 from modelcheck.frontend.loader.user_modules import is_component_module
+from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
-from modelcheck.frontend.lowering.core.instances import Instance
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     evaluated_annotations,
     raw_annotations,
@@ -35,7 +35,7 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
-from modelcheck.frontend.syntax.api_names import find_api_imports
+from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.module import Field
 from modelcheck.ir.types import show_type

@@ -18,10 +18,10 @@ from modelcheck.frontend.errors.expressions import (
 )
 from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.errors.typing import PossiblyUndefined
+from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.instances import Callback, Instance
-from modelcheck.frontend.lowering.core.messages import element_by_index_error
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.resolution.constants import (
     is_expected_tuple,
     to_ir_constant,

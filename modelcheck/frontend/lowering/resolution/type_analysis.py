@@ -36,7 +36,7 @@ from modelcheck.frontend.errors.typing import (
     UnsupportedType,
 )
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
-from modelcheck.frontend.lowering.core.messages import overlap_error
+from modelcheck.frontend.lowering.core.type_error_messages import overlap_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
     evaluate_annotation,

@@ -21,13 +21,13 @@ from modelcheck.frontend.lowering.calls.method_calls import mutation_in_expressi
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import has_effect
-from modelcheck.frontend.lowering.core.messages import (
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     missing_annotation_error,
     redefinition_error,
 )
-from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.expressions.lvalues import (
     abstract_field_place,
     check_assignable_name,

@@ -10,14 +10,17 @@ from modelcheck.frontend.errors.statements import LoopElse, LoopOverUnordered
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.iterables import has_distinct_elements
-from modelcheck.frontend.lowering.core.messages import format_type_with_article, redefinition_error
+from modelcheck.frontend.lowering.core.iterable_properties import has_distinct_elements
 from modelcheck.frontend.lowering.core.narrowing import (
     TypeMap,
     narrowing_maps,
     referenced_variables,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import (
+    format_type_with_article,
+    redefinition_error,
+)
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import check_assignable_name, local_name_for
 from modelcheck.ir.expr import Expr, Items, Keys, MapValues

@@ -11,17 +11,17 @@ from modelcheck.frontend.errors.typing import UnknownAttribute
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import assigned_names
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.messages import (
-    format_type,
-    redefinition_error,
-    type_mismatch_error,
-)
 from modelcheck.frontend.lowering.core.narrowing import (
     is_narrowable,
     narrowing_maps,
     referenced_variables,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import (
+    format_type,
+    redefinition_error,
+    type_mismatch_error,
+)
 from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
     fresh_local_name,

@@ -10,7 +10,7 @@ from annotated_types import Interval
 from support.manual_programs import program_from_class
 
 from modelcheck.explicit.cpython.transition_system import initial_states, successors
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.values import Atom, sorted_canonically
 from modelcheck.lang import (
     Ordered,

@@ -11,8 +11,8 @@ from annotated_types import Interval, MaxLen
 from support.manual_programs import Hint, type_from_hint
 
 from modelcheck.explicit.cpython.codec import Codec, Codecs, describe_type_error
-from modelcheck.explicit.cpython.freezers import TypeMismatch
 from modelcheck.explicit.cpython.value_conversion import to_object, to_value
+from modelcheck.explicit.cpython.value_interning import TypeMismatch
 from modelcheck.ir.types import BOOL, IterableType, Type
 from modelcheck.lang import Map, Ordered
 from modelcheck.source.diagnostic import InternalError

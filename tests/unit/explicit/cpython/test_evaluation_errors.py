@@ -13,7 +13,7 @@ import pytest
 from annotated_types import Interval
 from support.manual_programs import program_from_class
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.lang import (
     Ordered,
     Spec,
@@ -424,7 +424,7 @@ from dataclasses import asdict
 sys.path[:0] = {paths!r}
 from support.manual_programs import program_of
 import test_evaluation_errors as errors, test_bfs as searches
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.ir.values import format_value

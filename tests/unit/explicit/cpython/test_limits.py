@@ -9,7 +9,7 @@ import pytest
 from annotated_types import Interval
 from support.manual_programs import program_from_class
 
-from modelcheck.explicit.engines.reference import Options, explore
+from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
 from modelcheck.semantics.results.verdict import (

@@ -9,10 +9,10 @@ import pytest
 from annotated_types import Interval
 from support.manual_programs import program_from_class
 
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
-from modelcheck.explicit.engines.reference import Options, explore
-from modelcheck.explicit.traces.debug_entry import DebugCall, prepare_step
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.traces.debugger_setup import DebugCall, prepare_step
 from modelcheck.explicit.traces.replay import AcceptedTrace, RejectedStep, replay_trace
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.lang import Ordered, Spec, action, init, invariant, oneof, require

@@ -8,7 +8,7 @@ from itertools import product
 from typing import TypeAlias
 
 from modelcheck.explicit.cpython.codec import Codecs
-from modelcheck.explicit.cpython.program import Domain
+from modelcheck.explicit.cpython.loaded_spec import Domain
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import EnumType, SortType, Type

@@ -24,7 +24,7 @@ from modelcheck.explicit.liveness.lasso_finder import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.temporal import FairKind, Temporal
     from modelcheck.semantics.trace import Binding

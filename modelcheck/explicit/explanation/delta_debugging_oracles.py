@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
-from modelcheck.explicit.explanation.liveness_viability import LivenessViability
-from modelcheck.explicit.explanation.safety_viability import SafetyViability
+from modelcheck.explicit.explanation.liveness_avoidability import LivenessViability
+from modelcheck.explicit.explanation.safety_avoidability import SafetyViability
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.traces.monitor import SafetyMonitor
+from modelcheck.explicit.traces.safety_monitor import SafetyMonitor
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.semantics.results.trace_analysis import StarvedAction
@@ -17,11 +17,11 @@ from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.domains import Arguments
+    from modelcheck.explicit.claim_hits import Hit
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.explanation.delta_debugging import Subtrace
     from modelcheck.explicit.explanation.point_of_no_return import Viability
-    from modelcheck.explicit.hits import Hit
     from modelcheck.ir.temporal import Temporal
     from modelcheck.semantics.trace import Binding, Trace
 

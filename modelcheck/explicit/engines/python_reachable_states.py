@@ -7,11 +7,11 @@ import time
 from collections import deque
 from collections.abc import Iterable
 
-from modelcheck.explicit.abi.layout import WORD_BITS, layout_fields
 from modelcheck.explicit.abi.packing import pack_state
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
-from modelcheck.explicit.cpython.execution import InternedState, use_context
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.abi.state_layout import WORD_BITS, layout_fields
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.semantics.packed_states import PackedStates

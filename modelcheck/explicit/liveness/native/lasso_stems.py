@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, SearchField
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS, SearchField
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.state_vector import hash_state
-from modelcheck.explicit.liveness.native.context import BUCHI_STATE_BITS, NODE_BITS, LivenessField
+from modelcheck.explicit.liveness.native.kernel_struct import (
+    BUCHI_STATE_BITS,
+    NODE_BITS,
+    LivenessField,
+)
 from modelcheck.explicit.liveness.native.product import ProductEdges
 
 

@@ -6,15 +6,15 @@ from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem, ClaimBits
-from modelcheck.explicit.abi.layout import Layout
+from modelcheck.explicit.abi.kernel_structs import DEADLOCK, RAISED
 from modelcheck.explicit.abi.packing import pack, rank, unpack_state
-from modelcheck.explicit.abi.search_context import DEADLOCK, RAISED
+from modelcheck.explicit.abi.state_layout import Layout
+from modelcheck.explicit.claim_hits import Hit
+from modelcheck.explicit.cpython.choice_enumeration import InternedState
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.claims import BoundClaim
 from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
-from modelcheck.explicit.cpython.execution import InternedState
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.interface import Successors
 from modelcheck.ir.claims import ClaimKind

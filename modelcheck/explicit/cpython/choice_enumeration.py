@@ -12,7 +12,6 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.explicit.cpython.codec import Codecs, describe_type_error
-from modelcheck.explicit.cpython.freezers import TypeMismatch
 from modelcheck.explicit.cpython.state_proxies import (
     InternTable,
     build_object_layout,
@@ -21,6 +20,7 @@ from modelcheck.explicit.cpython.state_proxies import (
     repr_attributes,
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
+from modelcheck.explicit.cpython.value_interning import TypeMismatch
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
@@ -28,7 +28,7 @@ from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.action_predicates import ActionPredicates
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import State
 

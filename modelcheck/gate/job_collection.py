@@ -17,8 +17,8 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.frontend.claim_digest import claim_digest, user_modules
 from modelcheck.frontend.errors.loading import EachLengthMismatch, InvalidSortSize, SeveralSpecs
-from modelcheck.frontend.exempt_claims import exempt_claims
 from modelcheck.frontend.syntax.parser import parse, read_source
+from modelcheck.frontend.variant_exemptions import exempt_claims
 from modelcheck.gate.cache import source_digest
 from modelcheck.gate.comparison import unknown_name_diagnostic
 from modelcheck.gate.job import Job
@@ -33,7 +33,7 @@ from modelcheck.manifests.errors import (
     OrphanManifest,
     UnlistedVariant,
 )
-from modelcheck.manifests.folder import FolderManifest
+from modelcheck.manifests.folder_config import FolderManifest
 from modelcheck.manifests.manifest import TimeClass, expect_violations
 from modelcheck.manifests.parser import DEFAULT_MODEL, manifest_path, read_manifest
 from modelcheck.manifests.toml_spans import file_span

@@ -15,10 +15,10 @@ from modelcheck.explicit.model import StepError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.explicit.cpython.domains import Arguments
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
-    from modelcheck.explicit.traces.monitor import SafetyMonitor
+    from modelcheck.explicit.traces.safety_monitor import SafetyMonitor
 
 _ActionInstance: TypeAlias = "tuple[int, Arguments]"
 """An action id with its arguments."""

@@ -15,11 +15,11 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, Block, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.loops import for_each, for_each_element
-from modelcheck.explicit.codegen.lowering.type_bounds import has_large_domain, inferred_type
+from modelcheck.explicit.codegen.lowering.temporary_widths import has_large_domain, inferred_type
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.representation import TypedValue, checked_cardinality
 from modelcheck.explicit.codegen.values.sorted_array import SortedArray
+from modelcheck.explicit.codegen.values.ssa_values import TypedValue, checked_cardinality
 from modelcheck.ir.expr import Call, Convert, Expr, OneOf
 from modelcheck.ir.stmt import Parameter, Stmt
 from modelcheck.ir.traversal import walk

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol, TypeAlias, TypeVar
 
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.errors import (
     TimeoutBeforeLoad,
     UnknownConstraint,
@@ -26,7 +27,6 @@ from modelcheck.commands.common.loader import (
     resolve_targets,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.commands.common.request import CheckRequest
 from modelcheck.commands.common.unused_ghosts import unused_ghost_warning
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.limits import (

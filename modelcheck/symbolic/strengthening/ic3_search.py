@@ -22,8 +22,8 @@ from modelcheck.symbolic.induction.k_induction import EVALUATION, Goal, ProofCon
 from modelcheck.symbolic.smt.solver import Sat, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import is_true_in, neg
 from modelcheck.symbolic.strengthening.atoms import AtomTable
+from modelcheck.symbolic.strengthening.cube_lifting import CounterexampleToInduction, Lifter
 from modelcheck.symbolic.strengthening.generalisation import Clause, generalise
-from modelcheck.symbolic.strengthening.lifting import CounterexampleToInduction, Lifter
 
 _INDUCTIVE_COST_SLACK: Final = 0.9
 """The extra cost accepted for a lemma that is already relatively inductive."""

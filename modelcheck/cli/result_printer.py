@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.commands.common.runner import SpecResult
+    from modelcheck.commands.common.spec_runner import SpecResult
     from modelcheck.explicit.limits import Progress
     from modelcheck.report.results.outcome import Outcome
 

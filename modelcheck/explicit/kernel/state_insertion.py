@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from modelcheck.explicit.abi.search_context import (
+from modelcheck.explicit.abi.kernel_structs import (
     ACTION_ID_BITS,
     POSITION_BITS,
     RAISED,

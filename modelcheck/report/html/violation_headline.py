@@ -13,7 +13,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import FieldRead
 from modelcheck.ir.traversal import Node, walk
 from modelcheck.ir.values import Atom, Value
-from modelcheck.report.html.missing_elements import find_missing_element
+from modelcheck.report.html.liveness_missing_element import find_missing_element
 from modelcheck.report.html.state_phrases import (
     Phrase,
     change_phrases,
@@ -21,7 +21,10 @@ from modelcheck.report.html.state_phrases import (
     join_phrases,
     value_phrases,
 )
-from modelcheck.semantics.explanation import (
+from modelcheck.semantics.interpreter.environment import EvaluationError
+from modelcheck.semantics.interpreter.transition_system import claim_env
+from modelcheck.semantics.ltl.grounding import ground_claim
+from modelcheck.semantics.truth_explanation import (
     AllOperands,
     Branch,
     CallExplanation,
@@ -32,9 +35,6 @@ from modelcheck.semantics.explanation import (
     explain_claim,
     explain_expr,
 )
-from modelcheck.semantics.interpreter.environment import EvaluationError
-from modelcheck.semantics.interpreter.transition_system import claim_env
-from modelcheck.semantics.ltl.grounding import ground_claim
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

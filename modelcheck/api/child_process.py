@@ -15,7 +15,7 @@ from modelcheck.host.supervisor import Child, ChildCrash, single_call
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.api.messages import WorkerRequest, WorkerResponse
+    from modelcheck.api.worker_protocol import WorkerRequest, WorkerResponse
 
 _IN_WORKER_ENV_VAR: Final = "_MODELCHECK_IN_WORKER"
 

@@ -7,20 +7,20 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.commands.common.engines import native_unavailable_reason
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import layout_fields
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import pack_state, unpack_state
-from modelcheck.explicit.cpython.execution import InternedState, use_context
+from modelcheck.explicit.abi.state_layout import layout_fields
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.engines.random_walk import ReferenceStepper
-from modelcheck.explicit.jit.options import NativeOptions
+from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.program import Program
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import Transition
     from modelcheck.explicit.engines.random_walk import Stepper
     from modelcheck.semantics.results.verdict import Limits

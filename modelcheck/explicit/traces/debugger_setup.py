@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from operator import attrgetter
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
-from modelcheck.explicit.cpython.execution import InstanceFactory
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.choice_enumeration import InstanceFactory
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.explicit.traces.replay import RejectedStep, replay_trace

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
+from modelcheck.explicit.cpython.choice_enumeration import InternedState
 from modelcheck.explicit.cpython.claims import bound_claims, check_assumptions
 from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
-from modelcheck.explicit.cpython.execution import InternedState
-from modelcheck.explicit.cpython.program import Program
+from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import SpecModel, module_signature, spec_model
 from modelcheck.explicit.engines.sequential_bfs import SequentialBFS
-from modelcheck.explicit.hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
     LimitMonitor,

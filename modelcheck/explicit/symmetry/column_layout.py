@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from modelcheck.explicit.abi.layout import WORD_BITS, Layout
-from modelcheck.explicit.abi.ranking import field_strides, union_members_in_order
+from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout
+from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
 from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.bit_width import bit_width, cardinality

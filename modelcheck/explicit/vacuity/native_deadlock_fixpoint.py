@@ -9,7 +9,7 @@ from __future__ import annotations
 import ctypes
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.search_context import ACTION_ID_BITS, MAX_TRACKED_ACTIONS, SearchField
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS, MAX_TRACKED_ACTIONS, SearchField
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import binding
 from modelcheck.explicit.codegen.llvm.dsl import (

@@ -18,9 +18,9 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.symbolic.first_order.induction import Outcome, ProvedForAllSizes
 from modelcheck.symbolic.first_order.quantified_axioms import cardinality_axiom
-from modelcheck.symbolic.first_order.queries import Query, VerificationConditions
+from modelcheck.symbolic.first_order.verification_conditions import Query, VerificationConditions
+from modelcheck.symbolic.induction.certificate_obligations import InvalidCertificateError
 from modelcheck.symbolic.induction.k_induction import EVALUATION
-from modelcheck.symbolic.induction.obligations import InvalidCertificateError
 from modelcheck.symbolic.smt.cancellation import CancellationCheck
 from modelcheck.symbolic.smt.quantified_smtlib import to_quantified_smtlib
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.transition_system import Outcome
-from modelcheck.explicit.hits import Hit
 from modelcheck.explicit.model import StepError
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.execution import InternedState
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.semantics.trace import Trace
 

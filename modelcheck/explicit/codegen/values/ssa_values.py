@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final, TypeGuard
 
-from modelcheck.explicit.abi.errors import Unsupported
-from modelcheck.explicit.abi.layout import WORD_BITS
-from modelcheck.explicit.abi.ranking import union_members_in_order
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_layout import WORD_BITS
+from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import (
     I1,
