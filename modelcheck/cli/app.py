@@ -109,6 +109,23 @@ def dispatch(arguments: Sequence[str]) -> int:
         return _report_exception(error, arguments)
 
 
+def report_crash(error: Exception, arguments: Sequence[str]) -> int:
+    """Report that the process for `arguments` died or could not start; return the exit code."""
+    from modelcheck.cli.error_handling import Failure
+    from modelcheck.cli.report_on_failure import ReportCommand
+    from modelcheck.report.no_verdict import NoVerdictReason
+    from modelcheck.report.saved_traces.errors import crash_diagnostic
+    from modelcheck.source.exit_codes import ExitCode
+
+    diagnostics = (crash_diagnostic("mc", error),)
+    print_diagnostics(diagnostics)
+    command = mc_group.get_command(click.Context(mc_group), arguments[0]) if arguments else None
+    if isinstance(command, ReportCommand):
+        failure = Failure(NoVerdictReason.UNFINISHED, ExitCode.INCONCLUSIVE, diagnostics)
+        command.report_crash(arguments[1:], failure)
+    return ExitCode.INCONCLUSIVE
+
+
 def _report_exception(error: BaseException, arguments: Sequence[str]) -> int:
     """Report `error` on stderr and return the exit code."""
     from modelcheck.cli.error_handling import classify_exception

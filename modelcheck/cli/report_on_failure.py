@@ -20,7 +20,9 @@ from modelcheck.cli.report_writer import (
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
+    from collections.abc import Generator, Sequence
+
+    from modelcheck.cli.error_handling import Failure
 
 _REPORT_OPTIONS: Final = ("form", "path", "as_json", "quiet", "color", "full")
 """The options that are consumed by the `ReportWriter`: see `report_options`."""
@@ -54,15 +56,7 @@ class ReportCommand(click.Command):
         try:
             return super().parse_args(ctx, args)
         except click.UsageError:
-            lenient = click.Context(
-                self,
-                ctx.parent,
-                ctx.info_name,
-                resilient_parsing=True,
-                ignore_unknown_options=True,
-                allow_extra_args=True,
-            )
-            super().parse_args(lenient, words)
+            lenient = self._parse_leniently(words, ctx.parent)
             with self._open_report_writer(lenient):
                 raise
 
@@ -75,10 +69,30 @@ class ReportCommand(click.Command):
             ctx.params = {**others, "writer": writer}
             return super().invoke(ctx)
 
-    @contextmanager
-    def _open_report_writer(self, ctx: click.Context) -> Generator[ReportWriter]:
+    def report_crash(self, args: Sequence[str], failure: Failure) -> None:
+        """Report on stdout that the process which ran this command with `args` has died.
+
+        A report file is left alone: its placeholder says as much, and may hold partial results.
+        """
+        writer = self._make_writer(self._parse_leniently(args, None))
+        writer.path = None
+        writer.report_failure(failure)
+
+    def _parse_leniently(self, args: Sequence[str], parent: click.Context | None) -> click.Context:
+        ctx = click.Context(
+            self,
+            parent,
+            self.name,
+            resilient_parsing=True,
+            ignore_unknown_options=True,
+            allow_extra_args=True,
+        )
+        super().parse_args(ctx, list(args))
+        return ctx
+
+    def _make_writer(self, ctx: click.Context) -> ReportWriter:
         inputs, params = list(_input_paths(ctx)), ctx.params
-        writer = make_report_writer(
+        return make_report_writer(
             params.get("form"),
             params.get("path"),
             as_json=bool(params.get("as_json")),
@@ -91,8 +105,12 @@ class ReportCommand(click.Command):
             selected_covers=params.get("properties") or (),
             is_full=bool(params.get("full")),
         )
+
+    @contextmanager
+    def _open_report_writer(self, ctx: click.Context) -> Generator[ReportWriter]:
+        writer = self._make_writer(ctx)
         try:
-            writer.begin(inputs)
+            writer.begin(list(_input_paths(ctx)))
             try:
                 yield writer
             # not stdout, whose errors are handled where it is written

@@ -24,11 +24,11 @@ def run_supervised_and_exit(
                 signal.signal(signal.SIGTERM, lambda number, _: child.send_signal(number))
             code = next(child.results())
     except (ChildCrash, OSError, MemoryError) as error:
-        code = _report_failure(error)
+        code = _report_failure(error, arguments)
     flush_and_exit(code)
 
 
-def _report_failure(error: Exception) -> int:
+def _report_failure(error: Exception, arguments: Sequence[str]) -> int:
     """Report a child that died or could not start, and return the exit code."""
     if isinstance(error, ChildCrash):
         if error.exit_code == ExitCode.REJECTED:  # A stuck import; the child has reported MC119.
@@ -36,8 +36,6 @@ def _report_failure(error: Exception) -> int:
         if error.exit_code == -signal.SIGTERM:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
             signal.raise_signal(signal.SIGTERM)
-    from modelcheck.cli.output import print_diagnostics  # Only the child normally needs reports.
-    from modelcheck.report.saved_traces.errors import crash_diagnostic
+    from modelcheck.cli.app import report_crash  # Only the child normally needs reports.
 
-    print_diagnostics((crash_diagnostic("mc", error),))
-    return ExitCode.INCONCLUSIVE
+    return report_crash(error, arguments)

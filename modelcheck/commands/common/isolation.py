@@ -15,6 +15,8 @@ from modelcheck.host.supervisor import (
     stream_from_child,
 )
 from modelcheck.report.saved_traces.errors import crash_diagnostic
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.exit_codes import ExitCode
 
 _T = TypeVar("_T")
 
@@ -26,15 +28,22 @@ def stream_isolated(
     try:
         yield from stream_from_child(work, on_progress)
     except ChildCrash as crash:
-        yield RejectedSpec(spec, InconclusiveError(crash_diagnostic(spec, crash)))
+        yield RejectedSpec(spec, _crash_error(spec, crash))
 
 
 def call_isolated(spec: str, function: Callable[..., _T], *arguments: object) -> _T:
     """Return `function(*arguments)`, which runs `spec`.
 
-    Raises: what `function` raises; `InconclusiveError` (MC374) if its child dies.
+    Raises: what `function` raises; `InconclusiveError` or `SpecError` (MC374) if its child dies.
     """
     try:
         return call_in_child(function, *arguments)
     except ChildCrash as crash:
-        raise InconclusiveError(crash_diagnostic(spec, crash)) from None
+        raise _crash_error(spec, crash) from None
+
+
+def _crash_error(spec: str, crash: ChildCrash) -> SpecError | InconclusiveError:
+    diagnostic = crash_diagnostic(spec, crash)
+    if crash.exit_code == ExitCode.REJECTED:  # A stuck import; the child has reported MC119.
+        return SpecError(diagnostic)
+    return InconclusiveError(diagnostic)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -88,6 +89,43 @@ def test_a_spec_that_ends_its_process_has_no_result(
     assert process.stderr.startswith("error[MC374]: there is no result")
     assert run(["gate", str(path)]) == 20
     assert "MC374" in "".join(capsys.readouterr())
+
+
+@pytest.mark.parametrize("options", [["--json"], ["--json", "-o", "report.json"]])
+def test_the_json_report_of_a_spec_that_ends_its_process_has_no_verdict(
+    options: list[str], tmp_path: Path
+) -> None:
+    path = write_room_spec(tmp_path, f"import os; os._exit(0)\n{BODY}")
+    command = [MC, "check", str(path), *options]
+    process = subprocess.run(command, capture_output=True, check=False, cwd=tmp_path, timeout=60)
+    report = json.loads(process.stdout)
+    assert (report["spec"], report["verdict"], report["reason"]) == (str(path), None, "unfinished")
+    assert [each["code"] for each in report["findings"]] == ["MC374"]
+    assert process.returncode == report["exit_code"] == 20
+
+
+STUCK = """
+import time
+while True:
+    try:
+        time.sleep(60)
+    except BaseException:
+        pass
+"""
+
+
+@pytest.mark.parametrize("command", ["check", "gate"])
+def test_an_import_that_cannot_be_interrupted_is_rejected_in_a_folder_too(
+    command: str, tmp_path: Path
+) -> None:
+    path = write_room_spec(tmp_path, STUCK + BODY)
+    counts = "distinctStates = 1\ntotalStates = 1\nstateDepth = 1\n"
+    manifest = f'[models.default]\ntime = "fast"\nresult = "success"\n{counts}'
+    path.with_suffix(".toml").write_text(manifest, "utf-8")
+    words = [MC, command, str(tmp_path)]
+    process = subprocess.run(words, capture_output=True, check=False, text=True, timeout=60)
+    assert "error[MC119]" in process.stderr
+    assert process.returncode == 150
 
 
 def test_sys_exit_is_rejected_at_its_line(
