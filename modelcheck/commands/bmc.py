@@ -190,7 +190,7 @@ def _check_liveness(
         reason = Reason.EVALUATION if safety.is_empty else safety.stopped or Reason.STOPPED
         return LivenessResult(inconclusive_liveness(spec.loaded.module, options.properties, reason))
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
+    with budget.interrupts.deferred():
         return check_liveness_bounded(
             spec, steps, options, max_depth, budget.clock, budget.start_length
         )

@@ -28,7 +28,7 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.symbolic.bmc.liveness import LassoSearch, LtlQuery
 from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
-from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
 from modelcheck.symbolic.smt.integers import TooWideError
 from modelcheck.symbolic.smt.solver import Deadline, Unknown
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -55,12 +55,16 @@ def check_liveness_bounded(
     prefixes: dict[str, Violated] = {}
     untested: tuple[VacuousPass, ...] = ()
     try:
-        lassos = LassoSearch(steps, module, names, clock)
-        default_verdict = _search_lassos(spec, options, lassos, depth, observe, verdicts, prefixes)
-        if isinstance(default_verdict, Holds) or default_verdict == Inconclusive(Reason.CONSTRAINT):
-            remaining = {*selected} - {*verdicts, *prefixes}
-            claims = [each for each in module.temporal if each.name in remaining]
-            untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.may_prune)
+        with translate_z3_errors(clock.is_out_of_memory):
+            lassos = LassoSearch(steps, module, names, clock)
+            default_verdict = _search_lassos(
+                spec, options, lassos, depth, observe, verdicts, prefixes
+            )
+            is_constrained = default_verdict == Inconclusive(Reason.CONSTRAINT)
+            if isinstance(default_verdict, Holds) or is_constrained:
+                remaining = {*selected} - {*verdicts, *prefixes}
+                claims = [each for each in module.temporal if each.name in remaining]
+                untested = vacuous_claims(spec, steps, claims, clock, is_cut=lassos.may_prune)
     except (EncodingError, TooWideError):
         default_verdict = Inconclusive(Reason.NOT_ENCODABLE)
     except CancelledError as error:

@@ -10,9 +10,11 @@ import json
 import os
 import signal
 import time
+from contextlib import nullcontext
 from multiprocessing import RawArray, RawValue
 
 import pytest
+import z3
 from support.thoroughness import example_count
 
 from modelcheck.cli.main import run
@@ -237,6 +239,22 @@ def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
         for at in sorted(points):
             cutter.reset(limit, at)
             assert_no_success(command, capsys)
+
+
+def test_bmc_is_inconclusive_when_the_memory_limit_cancels_z3_during_a_lasso_search(monkeypatch):
+    is_full = False
+
+    def cancel(*_):
+        nonlocal is_full
+        is_full = True
+        message = "canceled"
+        raise z3.Z3Exception(message)
+
+    monkeypatch.setattr("modelcheck.commands.bmc_liveness.LassoSearch", cancel)
+    monkeypatch.setattr(
+        "modelcheck.commands.bmc.memory_watchdog", lambda _: nullcontext(lambda: is_full)
+    )
+    assert run(["bmc", "s.py::Starving"]) == 20
 
 
 def test_a_fair_refinement_is_inconclusive_when_the_search_without_symmetry_is_cut(capsys):

@@ -119,7 +119,7 @@ def test_an_import_that_cannot_be_interrupted_is_rejected_in_a_folder_too(
     command: str, tmp_path: Path
 ) -> None:
     path = write_room_spec(tmp_path, STUCK + BODY)
-    counts = "distinctStates = 1\ntotalStates = 1\nstateDepth = 1\n"
+    counts = "distinctStates = 1\ntotalStates = 1\nstateDepth = 1\nholds = []\n"
     manifest = f'[models.default]\ntime = "fast"\nresult = "success"\n{counts}'
     path.with_suffix(".toml").write_text(manifest, "utf-8")
     words = [MC, command, str(tmp_path)]
