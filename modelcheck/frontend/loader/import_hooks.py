@@ -157,15 +157,17 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
         importlib.invalidate_caches()
         yield imported
     finally:
-        sys.path, sys.meta_path, sys.dont_write_bytecode = saved
-        sys.modules.pop(module.__name__, None)
-        imported |= reimported_modules(folder)
-        for name in imported:
-            del sys.modules[name]
-        sys.modules.update(hidden)
-        vars(modelcheck).pop(COMPONENTS_FOLDER.name, None)
-        if COMPONENTS_PACKAGE in hidden:
-            setattr(modelcheck, COMPONENTS_FOLDER.name, hidden[COMPONENTS_PACKAGE])
+        try:
+            sys.path, sys.meta_path, sys.dont_write_bytecode = saved
+            sys.modules.pop(module.__name__, None)
+            imported |= reimported_modules(folder)
+            for name in imported:
+                del sys.modules[name]
+        finally:  # Ctrl-C during the scan must not lose the caller's modules.
+            sys.modules.update(hidden)
+            vars(modelcheck).pop(COMPONENTS_FOLDER.name, None)
+            if COMPONENTS_PACKAGE in hidden:
+                setattr(modelcheck, COMPONENTS_FOLDER.name, hidden[COMPONENTS_PACKAGE])
 
 
 class _UserModuleFinder(MetaPathFinder):

@@ -40,6 +40,7 @@ def is_in_folder(folder: Path, path: str) -> bool:
     return _is_source_under(path, _path_prefix(folder))
 
 
+@cache
 def is_user_module(name: str, path: str) -> bool:
     """Return whether a module is source that the user may edit."""
     return (
@@ -51,7 +52,6 @@ def is_user_module(name: str, path: str) -> bool:
     )
 
 
-@cache
 def _is_reimported(name: str, path: str | None, prefix: str) -> bool:
     if is_component_module(name):
         return True

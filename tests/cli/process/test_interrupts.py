@@ -97,10 +97,12 @@ def test_an_interrupt_at_any_call_is_reported(
         run(args)
     calls = count_calls(args)
     capsys.readouterr()
+    modules = {*sys.modules}
     for fraction in (0.1, 0.35, 0.6, 0.85):
         count_calls(args, interrupted_at=int(calls * fraction))
         output = capsys.readouterr()
         assert "interrupted" in output.out + output.err, fraction
+        assert modules <= sys.modules.keys(), fraction
 
 
 PIGEONHOLE = """\
