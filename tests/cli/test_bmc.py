@@ -127,7 +127,7 @@ def test_ctrl_c_reports_the_depth_reached_so_far() -> None:
         timeout=120,
         dimensions=(50, 100),
     )
-    child.expect(r"runs of \d+ steps, \d+ s")
+    child.expect(r"traces of \d+ steps, \d+ s")
     child.kill(signal.SIGINT)
     child.expect(r"all traces of up to \d+ steps; interrupted")
     child.expect(pexpect.EOF)

@@ -138,7 +138,8 @@ COMMANDS = [
     "mutate s.py::Unsafe --workers 1",
     "gate v.py --fresh --workers 1",
 ]
-MAX_INJECTIONS = example_count(5, 100)
+FORKING = ("sweep", "mutate", "gate")
+"""Commands that fork a child for each check, and so get fewer injections by default."""
 
 
 @pytest.fixture(autouse=True)
@@ -202,9 +203,10 @@ class LimitInjector:
         return work()
 
 
-def evenly_spaced(points):
+def evenly_spaced(points, command):
     """Return evenly spaced points, the last one among them."""
-    return points[:: -(len(points) // MAX_INJECTIONS + 1)]
+    count = example_count(2 if command.startswith(FORKING) else 5, 100)
+    return points[:: -(len(points) // count + 1)]
 
 
 def assert_no_success(command, capsys):
@@ -233,7 +235,10 @@ def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
     command += " --time 1000" + " --memory 1000G" * (not command.startswith("simulate"))
     cutter = LimitInjector(monkeypatch)
     assert_no_success(command, capsys)
-    points = {*evenly_spaced(range(1, cutter.polls + 1)), *evenly_spaced(cutter.phases)}
+    points = {
+        *evenly_spaced(range(1, cutter.polls + 1), command),
+        *evenly_spaced(cutter.phases, command),
+    }
     assert len(points) > 1
     for limit in ("time", "memory", "interrupt"):
         for at in sorted(points):
@@ -270,7 +275,7 @@ def test_mutate_reports_an_interrupt_instead_of_a_lower_score(capsys, monkeypatc
     cutter = LimitInjector(monkeypatch)
     assert run(command) == 0
     capsys.readouterr()
-    for at in evenly_spaced(range(1, cutter.polls + 1)):
+    for at in evenly_spaced(range(1, cutter.polls + 1), "mutate"):
         cutter.reset("interrupt", at)
         assert run(command) == 20
         output = capsys.readouterr()

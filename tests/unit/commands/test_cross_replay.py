@@ -160,7 +160,7 @@ def test_replay_stops_at_the_first_step_that_is_not_allowed(
     assert result.claim_status is None
 
 
-@pytest.mark.parametrize(("name", "status"), [("Service", "BROKEN"), ("Fair", "HOLDS")])
+@pytest.mark.parametrize(("name", "status"), [("Service", "VIOLATED"), ("Fair", "HOLDS")])
 def test_a_lasso_violates_a_claim_only_if_it_is_fair(
     cross_replay: Callable[..., CrossReplay], name: str, status: str
 ) -> None:

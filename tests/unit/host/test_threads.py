@@ -47,7 +47,7 @@ resource.setrlimit(resource.RLIMIT_AS, before)  # the C library needs some to en
     [
         ("print(run_with_watchdog(sum_up, lambda: None))", "45\n"),
         (
-            "try:\n    ThreadPool(1).call(print, sum_up)\nexcept MemoryError:\n    print(0)",
+            "try:\n    ThreadPool(1).run_all(print, sum_up)\nexcept MemoryError:\n    print(0)",
             "0\n",
         ),
     ],

@@ -34,7 +34,7 @@ KINDS = [
     )
     if isinstance(kind, type) and is_dataclass(kind)
 ]
-NON_SEMANTIC_FIELDS = {"span", "doc", "path", "given_in", "_index", "idle", "fixed"}
+NON_SEMANTIC_FIELDS = {"span", "doc", "path", "given_in", "_index", "unused_parameters", "fixed"}
 """Fields that no step or claim depends on: documentation, locations and derived data."""
 
 EMPTY = Module(

@@ -422,7 +422,7 @@ SCRIPT = """
 import sys
 from dataclasses import asdict
 sys.path[:0] = {paths!r}
-from support.manual_programs import program_of
+from support.manual_programs import program_from_class
 import test_evaluation_errors as errors, test_bfs as searches
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
@@ -439,10 +439,10 @@ def shown(value):
     return (type(value).__name__, inner) if fields else value
 
 for spec in (searches.Choices, searches.Counters, searches.Jugs, errors.Claims):
-    program = program_of(spec)
+    program = program_from_class(spec)
     print(shown(explore(program, Options(keep_going=True))))
     print(shown(simulate(program, SimulationOptions(runs=20, max_length=9, seed=7))))
-network = program_of(searches.Network, {{("receive", "m"): searches.network_of}})
+network = program_from_class(searches.Network, {{("receive", "m"): searches.network_of}})
 print(shown(simulate(network, SimulationOptions(runs=20, max_length=9, seed=7))))
 """
 
