@@ -35,7 +35,10 @@ class GeneratedFileKind(Enum):
         "move that file, or name another place after `-o`",
     )
     GATE_PAGE = (
-        r"(?s)\A(# What holds|<!doctype html>.*<h1>What holds</h1>)\s+(<p>)?Each claim was looked",
+        (
+            r"(?s)\A(# What holds|<!doctype html>.*<h1>What holds</h1>)\s+(<p>)?"
+            r"Each claim was (checked|looked)"
+        ),
         "move that file, or set `pages` to another name in `modelcheck.toml`",
     )
     EXPORT = (

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from itertools import groupby
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.manifests.errors import StaleSummaryPage
 from modelcheck.manifests.parser import DEFAULT_MODEL
 from modelcheck.report.markdown.summary_page import (
+    GENERATED_NOTICE,
+    INTRODUCTION,
     ClaimSummary,
     ModelSummary,
     SpecSummary,
@@ -26,14 +29,36 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 
+_RELEASED_WORDING: Final = {
+    r"Each claim was looked at .* with the lemmas\.": INTRODUCTION,
+    r"`mc gate` makes this page, .* what is found\.": GENERATED_NOTICE,
+    r"(?<=\d )twins(?=\.(</p>)?$)": "variants",
+    r'(?<=^\| )twin(?= )|(?<=<th scope="col">)twin': "variant",
+}
+"""How earlier releases worded a page, and the current wording.  Such a page is not stale."""
+
+
 def stale_pages(
     manifest: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
 ) -> Iterator[Diagnostic]:
     """Yield a diagnostic for each summary page that is missing or out of date."""
     for path, text in render_summary_pages(manifest, runs):
-        if read_page(path) != text:
+        if not _is_current(read_page(path) or "", text):
             span = manifest.spans["pages"]
             yield StaleSummaryPage(str(path), str(manifest.folder), span=span)
+
+
+def _is_current(page: str, expected: str) -> bool:
+    """Return whether a page says what is expected, apart from released wording and padding."""
+    if page == expected:
+        return True
+    for released, current in _RELEASED_WORDING.items():
+        page = re.sub(released, current, page, flags=re.MULTILINE)
+    return _strip_padding(page) == _strip_padding(expected)
+
+
+def _strip_padding(page: str) -> str:
+    return re.sub(r"(?<!\\)( +|-+)\|", "|", page)
 
 
 def render_summary_pages(

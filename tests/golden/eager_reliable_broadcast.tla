@@ -178,8 +178,8 @@ agreement ==
     \A p, q \in Process :
         delivered(p) ~> agree(deliveries, faults_crashed, p, q)
 
-\* No claim can tell these elements apart: TLC need not visit what is equal up
-\* to them.
+\* Elements that no claim distinguishes: TLC visits one state for each of their
+\* orbits.
 Symmetry == {p \in Permutations(Process) : p[SENDER] = SENDER}
 
 ===============================================================================

@@ -388,8 +388,8 @@ NoDeadlock == quiet \/ ENABLED Next
 delivery ==
     \A r \in Receiver, m \in Message : phase[m] # "IDLE" ~> m \in Range(log[r])
 
-\* No claim can tell these elements apart: TLC need not visit what is equal up
-\* to them.
+\* Elements that no claim distinguishes: TLC visits one state for each of their
+\* orbits.
 Symmetry == Permutations(Message)
 
 ===============================================================================

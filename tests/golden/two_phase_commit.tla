@@ -130,8 +130,8 @@ all_committed == \A r \in ResourceManager : rm[r] = "COMMITTED"
 \* The transaction aborts everywhere.
 all_aborted == \A r \in ResourceManager : rm[r] = "ABORTED"
 
-\* No claim can tell these elements apart: TLC need not visit what is equal up
-\* to them.
+\* Elements that no claim distinguishes: TLC visits one state for each of their
+\* orbits.
 Symmetry == Permutations(ResourceManager)
 
 ===============================================================================

@@ -144,7 +144,7 @@ def symmetry_definition(context: ExportContext) -> Definition | None:
     ]
     if not groups:
         return None
-    doc = "No claim can tell these elements apart: TLC need not visit what is equal up to them."
+    doc = "Elements that no claim distinguishes: TLC visits one state for each of their orbits."
     return define_operator("Symmetry", set_union(groups), doc)
 
 

@@ -59,13 +59,11 @@ class SpecSummary:
 TITLE: Final = "What holds"
 
 INTRODUCTION: Final = (
-    "Each claim was looked at in every reachable state of each model, or in all runs of it. "
-    "Each twin is the protocol with a mistake: so the claims that it breaks can fail. "
-    "What is proved as well, z3 has proved by induction, with the lemmas."
+    "Each claim was checked in every reachable state, or every behaviour, of each model. "
+    "Each variant is the protocol with a deliberate bug, which shows that the claims it violates "
+    "can fail. Claims marked as proved were also proved by induction with z3, from the lemmas."
 )
-GENERATED_NOTICE: Final = (
-    "`mc gate` makes this page, and is red when it says something else than what is found."
-)
+GENERATED_NOTICE: Final = "`mc gate` generates this page, and fails if it is out of date."
 
 
 def summary_page(specs: Sequence[SpecSummary]) -> str:
@@ -100,7 +98,7 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
             )
             for item in each.variants
         ]
-        blocks += _table_if_nonempty(("twin", "what it does", "breaks"), variants)
+        blocks += _table_if_nonempty(("variant", "what it does", "breaks"), variants)
     return "\n\n".join(blocks) + "\n"
 
 
@@ -109,7 +107,7 @@ def totals_text(specs: Sequence[SpecSummary]) -> str:
     claims = sum(len(each.claims) for each in specs)
     models = sum(len(each.models) for each in specs)
     variants = sum(len(each.variants) for each in specs)
-    return f"{len(specs)} specs, {claims} claims, {models} models, {variants} twins."
+    return f"{len(specs)} specs, {claims} claims, {models} models, {variants} variants."
 
 
 def holds_in_text(claim: ClaimSummary) -> str:

@@ -183,12 +183,28 @@ def test_summary_pages_must_be_up_to_date(
     assert "leastRuns = 2  # at least\n" in (folder / "modelcheck.toml").read_text()
     page = (tmp_path / "verified.md").read_text(encoding="utf-8")
     assert "| `one_lamp` | At most one lamp burns. | everywhere |" in page
-    assert "| `Bright` | Switch on whatever else is on. | `one_lamp` |" in page
+    assert "| `Bright`  | Switch on whatever else is on. | `one_lamp` |" in page
     assert "<td>Switch on whatever else is on.</td>" in (tmp_path / "verified.html").read_text()
     assert run_gate(folder) == 0
     write_room_spec(folder, replace_once(SPEC, "At most one lamp burns.", "There is little light."))
     assert run_gate(path) == 0  # pages are checked only for whole folders
     assert run_gate(folder) == 14
+
+
+def test_summary_pages_in_the_released_wording_are_not_stale(tmp_path: Path) -> None:
+    folder = tmp_path / "house"
+    folder.mkdir()
+    write_room_spec(folder)
+    (folder / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
+    released = sorted((Path(__file__).parents[2] / "golden" / "released").glob("verified.*"))
+    assert len(released) == 2
+    for page in released:
+        (folder / page.name).write_bytes(page.read_bytes())
+    assert run_gate(folder) == 0
+    write_room_spec(folder, replace_once(SPEC, "At most one lamp burns.", "It is dim."))
+    assert run_gate(folder) == 14
+    assert run_gate_write(folder, "--yes") == 0
+    assert "Each claim was checked" in (folder / "verified.md").read_text(encoding="utf-8")
 
 
 def test_summary_pages_include_specs_with_cached_verdicts(tmp_path: Path) -> None:
