@@ -49,7 +49,7 @@ def check(
     Raises: `CheckError` if there is no result, as for an invalid spec or an unknown name;
     `ValueError` for an invalid argument, or a class whose source is unavailable.
     """
-    __tracebackhide__ = True  # # pytest shows only the error in the spec.
+    __tracebackhide__ = True  # pytest shows only the error in the spec.
     _validate_argument(
         "spec", spec, _has_type(spec, type, str, os.PathLike), "a spec class or a path"
     )

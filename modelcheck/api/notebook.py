@@ -46,7 +46,7 @@ def assemble_module(name: str, cells: Sequence[str], *, with_variants: bool = Fa
     With `with_variants`, it also defines the variants of that class.
     Raises: `ValueError` if a name was redefined after something that depends on it.
     """
-    __tracebackhide__ = True  # # Notebooks show only the message.
+    __tracebackhide__ = True  # Notebooks show only the message.
     statements = [each for cell in cells for each in _parse_cell(cell)]
     star_imports = [index for index, each in enumerate(statements) if "*" in each.defines]
     included = {*star_imports}
@@ -110,7 +110,7 @@ def _parse_cell(cell: str) -> Iterator[_Statement]:
     for node in body:
         if isinstance(node, ast.ImportFrom) and node.module == "__future__":
             continue
-        if isinstance(node, ast.Import | ast.ImportFrom):  # # Split imports, since few are needed.
+        if isinstance(node, ast.Import | ast.ImportFrom):  # Split imports, since few are needed.
             for name in node.names:
                 node.names = [name]
                 yield _Statement(ast.unparse(node), frozenset(_bound_names(node)))

@@ -156,7 +156,7 @@ class CheckResult:
 
     def must_hold(self) -> None:
         """Raise an `AssertionError` with the report, unless the check passed."""
-        __tracebackhide__ = True  # # pytest shows only the report.
+        __tracebackhide__ = True  # pytest shows only the report.
         failed = [each for each in (self, *self.twins) if each.exit_code]
         if failed:
             raise AssertionError("\n\n".join(f"{each.spec}\n{each.report()}" for each in failed))
@@ -170,7 +170,7 @@ class CheckResult:
 
     def _unpickle_outcome(self) -> Outcome:
 
-        outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # # from our own child
+        outcome: Outcome = pickle.loads(self._outcome)  # noqa: S301  # from our own child
         return outcome
 
     def __repr__(self) -> str:

@@ -25,7 +25,7 @@ def locate_source(spec: type, *, with_variants: bool = False) -> tuple[str, str 
     With `with_variants`, that text includes the variants of the class.
     Raises: `ValueError` if the source is unavailable.
     """
-    __tracebackhide__ = True  # # Notebooks show only the message.
+    __tracebackhide__ = True  # Notebooks show only the message.
     name = spec.__qualname__
     if "." in name:
         enclosing = name.removesuffix(f".{spec.__name__}").removesuffix(".<locals>")

@@ -44,7 +44,7 @@ def _run_check_catching_errors(request: WorkerRequest) -> WorkerResponse:
         return _run_check(request)
     except (SpecError, ConfigError) as error:
         return _to_check_error(error.diagnostics, exit_code_for_error(error))
-    except BaseException as error:  # noqa: BLE001  # # Reported as a bug.
+    except BaseException as error:  # noqa: BLE001  # Reported as a bug.
         traceback.print_exc()
         reason = f"the checker has a bug, {type(error).__name__}: {error}"
         hint = "report it, with what was printed on standard error"

@@ -155,7 +155,7 @@ def _serialise(node: ast.AST, api: ApiImports, *, with_steps: bool = False) -> I
     """Serialise a tree, without docstrings and, unless `with_steps`, without actions."""
     yield f"{type(node).__name__}("
     for field, value in ast.iter_fields(node):
-        # # `ast` field values are untyped.
+        # `ast` field values are untyped.
         items = cast("list[object]", value if isinstance(value, list) else [value])
         kept = [
             each

@@ -145,7 +145,7 @@ class _HermeticityChecker:
         """Check decorators, defaults and annotations; the body does not run on import."""
         is_special_method = node.name.startswith("_") and node.name.endswith("_")
         if is_special_method and not (is_component and node.name == "__init__"):
-            return False  # # Python may call it during the import.
+            return False  # Python may call it during the import.
         defaults = [*node.args.defaults, *(each for each in node.args.kw_defaults if each)]
         types = [
             each.annotation

@@ -27,8 +27,8 @@ def _ignore_stray_exception(work: Generator[None]) -> Generator[None]:
     """
     try:
         yield
-    except GeneratorExit:  # # The thread never started.
+    except GeneratorExit:  # The thread never started.
         raise
-    except BaseException:  # noqa: BLE001, S110  # # `suppress` needs memory.
+    except BaseException:  # noqa: BLE001, S110  # `suppress` needs memory.
         pass
     yield from work

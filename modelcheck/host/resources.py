@@ -57,7 +57,7 @@ def resident_bytes(root: Path | str = _ROOT) -> int:
     try:
         return psutil.Process().memory_info().rss
     except psutil.Error:
-        import resource  # # Reached only on Linux.
+        import resource  # Reached only on Linux.
 
         return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB
 
@@ -79,7 +79,7 @@ def _read_meminfo(root: Path | str, name: str) -> int:
         return counters[name] * _KIB
     try:
         memory = _import_psutil().virtual_memory()
-    except OSError:  # # Free memory is unknown, so assume half.
+    except OSError:  # Free memory is unknown, so assume half.
         total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
         return total if name == "MemTotal" else total // 2
     return memory.total if name == "MemTotal" else memory.available
@@ -92,7 +92,7 @@ def _cgroup_memory_limits(root: Path | str) -> Iterator[tuple[int, int]]:
         used = _read_int(f"{group}/memory.{'current' if is_v2 else 'usage_in_bytes'}")
         if limit is not None and used is not None:
             counters = _parse_counters(_read_or_empty(f"{group}/memory.stat"))
-            # # In cgroup v1, the `total_` lines include descendants.
+            # In cgroup v1, the `total_` lines include descendants.
             cached = sum(
                 counters.get(f"total_{each}", counters.get(each, 0)) for each in _PAGE_CACHE_FIELDS
             )
@@ -122,7 +122,7 @@ def _find_cgroups(root: Path | str, controller: str) -> Iterator[_Cgroup]:
         if path is None or not (is_v2 or controller in kind.rpartition(" ")[2].split(",")):
             continue
         mount_root, mount_point = map(_unescape_mount_path, mount.split()[3:5])
-        # # In a container, the mount may show only a subtree of the hierarchy.
+        # In a container, the mount may show only a subtree of the hierarchy.
         mount_root = mount_root.rstrip("/")
         is_under_mount = f"{path}/".startswith(f"{mount_root}/") and "/.." not in path
         inner = path[len(mount_root) :].strip("/") if is_under_mount else ""
@@ -158,13 +158,13 @@ def _read_int(path: str) -> int | None:
 def _read_or_empty(path: str) -> str:
     """Return the content of a file, or `""` if it is unreadable."""
     try:
-        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # # five times faster
+        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # five times faster
             return file.readall().decode(errors="replace")
     except OSError:
         return ""
 
 
 def _import_psutil() -> ModuleType:
-    import psutil  # # Slow to import, and rarely needed.
+    import psutil  # Slow to import, and rarely needed.
 
     return psutil

@@ -17,5 +17,5 @@ _GIL_SWITCH_INTERVAL_S: Final = 0.0002
 
 def tune_runtime() -> None:
     """Tune the interpreter for the rest of a process that only checks specs."""
-    gc.set_threshold(_GC_THRESHOLD, *gc.get_threshold()[1:])  # # Restoring it would trigger a GC.
+    gc.set_threshold(_GC_THRESHOLD, *gc.get_threshold()[1:])  # Restoring it would trigger a GC.
     sys.setswitchinterval(_GIL_SWITCH_INTERVAL_S)

@@ -31,7 +31,7 @@ _ASYNC_RAISE_PERIOD: Final = 4
 """One attempt in this many bypasses the signal, whose handler the work may have replaced."""
 
 
-# # Bound at import, because the work may monkey-patch them.
+# Bound at import, because the work may monkey-patch them.
 _set_async_exception: Final = ctypes.pythonapi.PyThreadState_SetAsyncExc
 _set_signal_handler: Final = signal.signal
 _pthread_kill: Final = getattr(signal, "pthread_kill", None) if hasattr(signal, "SIGALRM") else None
@@ -58,7 +58,7 @@ def run_with_watchdog(
             return work()
         finally:
             watchdog.stop()
-    finally:  # # The exception may have hit just before the first `stop`.
+    finally:  # The exception may have hit just before the first `stop`.
         watchdog.stop()
 
 
@@ -127,7 +127,7 @@ class _Watchdog:
         is_ending = frame is not None and frame.f_code is _Watchdog.stop.__code__
         if self._error is not None and not self._is_finished and not is_ending:
             raise self._error
-        if callable(self._previous_handler):  # # An enclosing watchdog.
+        if callable(self._previous_handler):  # An enclosing watchdog.
             self._previous_handler(number, frame)
 
     def _poll_limits(self) -> Generator[None]:
@@ -140,7 +140,7 @@ class _Watchdog:
                 with self._lock:
                     if self._is_finished:
                         break
-                    # # One mechanism at a time: `stop` absorbs only one exception.
+                    # One mechanism at a time: `stop` absorbs only one exception.
                     if (
                         self._send_signal is not None
                         and attempts % _ASYNC_RAISE_PERIOD != _ASYNC_RAISE_PERIOD - 1
@@ -150,7 +150,7 @@ class _Watchdog:
                         raise_in_thread(self._worker, self._error)
                 attempts += 1
                 if attempts == _MAX_IGNORED_RAISES and self._give_up is not None:
-                    self._give_up(sys._current_frames().get(self._worker))  # noqa: SLF001  # # no public API
+                    self._give_up(sys._current_frames().get(self._worker))  # noqa: SLF001  # no public API
             except MemoryError:
-                pass  # # Retry at the next poll.
+                pass  # Retry at the next poll.
         yield

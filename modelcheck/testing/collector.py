@@ -57,7 +57,7 @@ class SpecFile(pytest.File):
         """Yield a test for each spec, claim and variant, once for each set of parameters."""
         try:
             tree = parse(read_source(self.path, str(self.path)))
-        except (SpecError, ConfigError):  # # The check reports the error.
+        except (SpecError, ConfigError):  # The check reports the error.
             tree = ast.Module([], [])
         try:
             marks = parse_marks(tree)
@@ -101,7 +101,7 @@ class SpecFile(pytest.File):
                 yield self._make_test(f"{name}.{claim}{model}", search, line, name, claim=claim)
             for variant, line in spec.variants:
                 yield self._make_test(f"{variant}{model}", search, line, name, variant=variant)
-        if not specs:  # # Only running the check can find the spec, or the error.
+        if not specs:  # Only running the check can find the spec, or the error.
             yield self._make_test(f"{self.path.stem}{model}", search, 1, None)
 
     def _make_test(
@@ -113,6 +113,6 @@ class SpecFile(pytest.File):
         claim: str | None = None,
         variant: str | None = None,
     ) -> SpecTest:
-        return SpecTest.from_parent(  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest
+        return SpecTest.from_parent(  # pyright: ignore[reportUnknownMemberType]  # untyped in pytest
             self, name=name, search=search, line=line, spec=spec, claim=claim, variant=variant
         )

@@ -75,10 +75,10 @@ class SpecTest(pytest.Item):
         spec: str | None,
         claim: str | None,
         variant: str | None,
-        **node: Any,  # noqa: ANN401  # # as in pytest
+        **node: Any,  # noqa: ANN401  # as in pytest
     ) -> None:
         """Store what to test; `node` is passed on to pytest."""
-        super().__init__(**node)  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest
+        super().__init__(**node)  # pyright: ignore[reportUnknownMemberType]  # untyped in pytest
         self.search = search
         self.line = line
         self.spec = spec
@@ -144,7 +144,7 @@ class SpecTest(pytest.Item):
     def repr_failure(
         self,
         excinfo: ExceptionInfo[BaseException],
-        style: Any = None,  # noqa: ANN401  # # as in pytest
+        style: Any = None,  # noqa: ANN401  # as in pytest
     ) -> Any:  # noqa: ANN401
         """Show the report without a Python traceback."""
         if isinstance(excinfo.value, SpecFailure | CheckError):

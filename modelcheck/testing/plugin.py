@@ -49,7 +49,7 @@ def _collect_if_spec(path: Path, parent: pytest.Collector) -> SpecFile | None:
     if any(fnmatch(str(path) if "/" in each else path.name, each) for each in patterns):
         return None
     try:
-        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # # three times faster
+        with open(path, "rb", buffering=0) as file:  # noqa: PTH123  # three times faster
             if _SPEC_MARKER not in file.readall():
                 return None
     except OSError:
@@ -58,4 +58,4 @@ def _collect_if_spec(path: Path, parent: pytest.Collector) -> SpecFile | None:
 
     if not is_spec_file(path):
         return None
-    return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # # untyped in pytest
+    return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # untyped in pytest

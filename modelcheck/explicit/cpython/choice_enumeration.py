@@ -218,7 +218,7 @@ class ChoiceEnumerator:
                 return True
         return False
 
-    def before(self, state: PyObject) -> PyObject:  # # a context serves one spec
+    def before(self, state: PyObject) -> PyObject:  # a context serves one spec
         """Implement `old`: return the instance over the source of the current step."""
         if self.previous is None:
             message = "old(...) speaks of the step that is being checked: there is none"

@@ -52,7 +52,7 @@ class BoundClaim:
                         break
             except MemoryError:
                 raise
-            except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+            except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
                 if not outcomes:
                     message = f"{self.name} raises {describe_exception(error, method)}"
                     outcomes.append(ClaimOutcome(arguments, message))

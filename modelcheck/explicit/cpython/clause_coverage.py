@@ -156,7 +156,7 @@ class ClauseCoverage(Generic[_S]):
         covered: set[int] = set()
         for binding in pending.bindings:
             env = Env(base.fields, binding, base.before, hit_probes=covered, module=base.module)
-            with suppress(EvaluationError, ActionDisabled):  # # the search reports the error
+            with suppress(EvaluationError, ActionDisabled):  # the search reports the error
                 execute(pending.claim.function.body, env)
             if pending.uncovered <= covered:
                 break

@@ -142,7 +142,7 @@ def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: 
         violation = None
     class_name, text = type(error.obj).__name__, format_object(error.obj)
     described = text if text == f"a {class_name}" else f"the {class_name} {text}"
-    # # Values do not distinguish `set` from `frozenset`, so fall back to the object.
+    # Values do not distinguish `set` from `frozenset`, so fall back to the object.
     return violation or f"{place} holds {described}, not of type {show_type(error.type)}"
 
 
@@ -176,7 +176,7 @@ def _dict_thawer(items: Codec) -> Thaw:
     thaw = items.thaw
 
     def thaw_flat(frozen: PyObject) -> PyObject:
-        return dict(zip(*frozen))  # noqa: B905  # # equal lengths, and faster without the check
+        return dict(zip(*frozen))  # noqa: B905  # equal lengths, and faster without the check
 
     def thaw_nested(frozen: PyObject) -> PyObject:
         return dict(zip(frozen[0], map(thaw, frozen[1]), strict=True))

@@ -131,7 +131,7 @@ class FairnessEvaluator:
             return bool(method[1](over(after), *constraint.arguments))
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+        except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{constraint.name} raises {describe_exception(error, method[1])}"
             raise PropositionError(constraint.name, before, after, message) from None
         finally:
@@ -205,7 +205,7 @@ class FairnessEvaluator:
     ) -> bool:
         if any(self.contains_step(constraint, *each) for each in cycle_steps):
             return False
-        # # The caller passes only constraints that are enabled somewhere on the cycle.
+        # The caller passes only constraints that are enabled somewhere on the cycle.
         return constraint.kind == "strong" or all(
             self.is_enabled(constraint, each) for each in states
         )

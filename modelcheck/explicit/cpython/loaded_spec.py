@@ -40,7 +40,7 @@ class Program:
             return function
         component = attrgetter(path)
 
-        # # Attribute its exceptions to the spec's own file.
+        # Attribute its exceptions to the spec's own file.
         @wraps(getattr(self.spec_class, self.module.init.name))
         def call_on_component(instance: object, *arguments: object) -> object:
             return getattr(component(instance), last)(*arguments)

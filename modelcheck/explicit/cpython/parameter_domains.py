@@ -82,14 +82,14 @@ def _dynamic_domain(
 ) -> _DomainFunction:
     accepted_classes = Codecs(classes).for_type(parameter.type).classes
 
-    sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # # sorting dominates the cost
+    sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # sorting dominates the cost
 
     def sorted_members(instance: PyObject, prefix: Arguments) -> list[PyObject] | DomainError:
         try:
             container = frozenset(domain(instance, *prefix))
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # # user code may raise anything
+        except Exception as error:  # noqa: BLE001  # user code may raise anything
             return DomainError(domain, prefix, error)
         values = sorted_cache.get(container)
         if values is None:

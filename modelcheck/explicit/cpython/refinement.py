@@ -105,7 +105,7 @@ class RefinementChecker:
             raise
         except OutOfBounds as error:
             return MappingError(f"{self.name} gives no abstract state: {error}")
-        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+        except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             return MappingError(f"{self.name} raises {describe_exception(error, self._method)}")
 
     def allows_abstract_step(self, before: InternedState | None, after: InternedState) -> bool:
@@ -132,7 +132,7 @@ class RefinementChecker:
                     actions = successors.setdefault(after, [])
                     if index not in actions:
                         actions.append(index)
-        self._successors[before] = successors  # # stored only when complete, in case of Ctrl-C
+        self._successors[before] = successors  # stored only when complete, in case of Ctrl-C
         return successors
 
     def _abstract_transitions(self, before: InternedState | None) -> Iterator[Transition]:

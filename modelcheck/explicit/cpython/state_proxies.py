@@ -48,7 +48,7 @@ class InternTable:
         value_id = self.ids.get(frozen)
         if value_id is None:
             value_id = len(self.values)
-            self.values.append(frozen)  # # first, so that Ctrl-C leaves no dangling id
+            self.values.append(frozen)  # first, so that Ctrl-C leaves no dangling id
             self.ids[frozen] = value_id
         return value_id
 

@@ -78,7 +78,7 @@ class TemporalInstance:
             return sum(1 << bit for bit, each in enumerate(conditions) if each())
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+        except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{self.name} raises {describe_exception(error, self._method)}"
             raise PropositionError(self.name, before, after, message) from None
         finally:

@@ -185,7 +185,7 @@ class TransitionSystem:
         except OutOfBounds as error:
             unchecked = instances.unchecked_values(instance)
             return index, arguments, context.choices, StepError(str(error), unchecked)
-        except Exception as error:  # noqa: BLE001  # # any exception is an evaluation error
+        except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             return (
                 index,
                 arguments,

@@ -36,7 +36,7 @@ from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a
 from modelcheck.lang.sorts import Sort
 
-PyObject: TypeAlias = Any  # # an object of the user's program, whose type is known only at run time
+PyObject: TypeAlias = Any  # an object of the user's program, whose type is known only at run time
 
 
 def to_value(obj: PyObject) -> Value:

@@ -15,7 +15,7 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
 
-Frozen: TypeAlias = Any  # # hashable; its class depends on the type
+Frozen: TypeAlias = Any  # hashable; its class depends on the type
 Freezer: TypeAlias = Callable[[PyObject], Frozen]
 """Returns an object's frozen value, or raises `TypeMismatch`."""
 
@@ -91,7 +91,7 @@ def _interning_freezer(cls: type, rebuild: Callable[[PyObject], PyObject], type_
     by_content: dict[PyObject, PyObject] = {}
 
     def freeze(obj: PyObject) -> Frozen:
-        if id(obj) in by_id:  # # `by_id` keeps its objects alive, so ids are not reused
+        if id(obj) in by_id:  # `by_id` keeps its objects alive, so ids are not reused
             return obj
         if class_of(obj) is not cls:
             raise TypeMismatch(obj, type_)

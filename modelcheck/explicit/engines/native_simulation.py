@@ -104,7 +104,7 @@ class NativeStepper:
         try:
             initial = enumerate_initial_states(fallback, self._cache)
             return [(INIT_ACTION, state) for state in iter_packed_states(initial, self._size)]
-        except Unsupported:  # # An initial state raises; the Python engine reports it.
+        except Unsupported:  # An initial state raises; the Python engine reports it.
             return self._pack_successors(self._python_stepper.initial_states())
 
     def successors(self, state: PyObject, /) -> Sequence[Successor]:

@@ -273,7 +273,7 @@ class _ParallelBFS:
         steps = self._context[SearchField.GENERATED_COUNT] // max(1, self._expanded) + 1
         return max(1, min(_CHUNK_STEPS // steps, _CHUNK_STEPS // 4))
 
-    # # Each call holds a reference to the search, which keeps its memory alive.
+    # Each call holds a reference to the search, which keeps its memory alive.
 
     def _run_worker(self, buffers: WorkerBuffers) -> float:
         """Run the kernel on this thread; return the CPU seconds that it took."""
@@ -286,7 +286,7 @@ class _ParallelBFS:
         self.arrays.set_halt(is_halted=False)
         return self._pool.run_all(partial(self.arrays.set_halt, is_halted=True), *calls)
 
-    # # The slow path
+    # The slow path
 
     def _grow_table(self) -> None:
         if not self.arrays.grow_table(self._context[SearchField.REQUIRED_CAPACITY]):

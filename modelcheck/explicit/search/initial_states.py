@@ -208,6 +208,6 @@ def _compile_init_function(module: Module, cache: Cache) -> _InitFunction:
     function = prototype(engine.get_function_address("begin"))
 
     def begin(choices: int, out: int, capacity: int, tries: int, /) -> int:
-        return function(choices, out, capacity, tries) if engine else 0  # # keeps `engine` alive
+        return function(choices, out, capacity, tries) if engine else 0  # keeps `engine` alive
 
     return begin

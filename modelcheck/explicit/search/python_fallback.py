@@ -123,7 +123,7 @@ class ReferenceFallback:
         return result
 
     def _cached_rank(self, value: Value, type_: Type) -> int:
-        key = id(type_), value  # # the layout keeps its types alive
+        key = id(type_), value  # the layout keeps its types alive
         cached = self._ranks.get(key)
         if cached is None:
             cached = self._ranks[key] = rank(value, type_)
@@ -214,7 +214,7 @@ class ReferenceFallback:
             truth = bound.claim.kind.is_reachability_goal
             for outcome in bound.find_bindings(view, truth=truth):
                 if outcome.raised is None or bound.claim.kind is ClaimKind.CONSTRAINT:
-                    mask |= 1 << number  # # a constraint that raises excludes the state
+                    mask |= 1 << number  # a constraint that raises excludes the state
                 if outcome.raised is not None and bound.claim.kind is not ClaimKind.FINAL:
                     mask |= 1 << RAISED
                     raisers.add(bound.name)

@@ -27,7 +27,7 @@ class ThreadPool:
     def __init__(self, threads: int) -> None:
         """Start the threads, or as many as the system allows."""
         self._workers: list[_Worker] = []
-        with suppress(RuntimeError):  # # can't start new thread
+        with suppress(RuntimeError):  # can't start new thread
             for _ in range(threads):
                 self._workers.append(_Worker())
 
@@ -98,7 +98,7 @@ class _Worker:
                 return
             try:
                 self._result = call()
-            except BaseException as error:  # noqa: BLE001  # # re-raised by `result`
+            except BaseException as error:  # noqa: BLE001  # re-raised by `result`
                 self._error = error
             self._call = call = None
             self._done.release()
@@ -115,7 +115,7 @@ class _Worker:
             self._is_busy = False
         return not self._is_busy
 
-    def result(self) -> Any:  # noqa: ANN401  # # the call's type
+    def result(self) -> Any:  # noqa: ANN401  # the call's type
         """Return the call's result, or raise its exception."""
         if self._error is not None:
             raise self._error
@@ -124,7 +124,7 @@ class _Worker:
 
     def shutdown(self) -> None:
         """Stop the thread after its current call."""
-        with suppress(RuntimeError):  # # a call is already pending
+        with suppress(RuntimeError):  # a call is already pending
             self._submitted.release()
 
 

@@ -79,7 +79,7 @@ class ArrayStateStore(StateStore):
         except MemoryError:
             if budget.bytes <= _MIN_BUDGET_BYTES:
                 raise
-            # # Unmap the larger arrays first.
+            # Unmap the larger arrays first.
             self._states = self._parents = self._deadlock_flags = Region(0)
             self._reserve_arrays(MemoryBudget(budget.bytes // 2))
 
@@ -124,7 +124,7 @@ class ArrayStateStore(StateStore):
         return True
 
     def _allocate_table(self, buckets: int) -> None:
-        # # Free the old table first; the caller rehashes from the array of states.
+        # Free the old table first; the caller rehashes from the array of states.
         self._table = Region(0)
         self._table = Region(buckets * BUCKET_BYTES)
         self.context[SearchField.TABLE] = self._table.address
@@ -198,7 +198,7 @@ class ArrayStateStore(StateStore):
             return ctypes.string_at(self._states.address, self.stored_count * size)
         return b"".join(state.to_bytes(size, "little") for state in self.states())
 
-    # # Hits and counters that the kernel records
+    # Hits and counters that the kernel records
 
     def hidden_deadlock_candidates(self) -> Iterator[int]:
         """Yield the ids of the states flagged as candidates for a hidden deadlock."""

@@ -132,7 +132,7 @@ class _ReplayContext:
         ordered = sorted(options, key=place_of)
         return next((each for each in ordered if to_value(each) == recorded), ordered[0])
 
-    def before(self, state: PyObject) -> PyObject:  # # a context serves one spec
+    def before(self, state: PyObject) -> PyObject:  # a context serves one spec
         if self.previous is None:
             message = "old(...) speaks of a step, and there is none before the initial state"
             raise OutsideRunError(message)

@@ -91,7 +91,7 @@ _Sweep: TypeAlias = Callable[[int, int, int, int], int]
 class SweepFunctions:
     """The compiled sweeps, which take addresses and state ids."""
 
-    engine: LLVMObject  # # owns the code; llvmlite is untyped
+    engine: LLVMObject  # owns the code; llvmlite is untyped
     label_deadlocks: _Sweep
     """Labels the non-final states without successors."""
     label_last_steps: _Sweep

@@ -132,7 +132,7 @@ class ModuleRunner:
             )
         except (KeyboardInterrupt, LimitExceeded):
             raise
-        except BaseException as error:  # noqa: BLE001  # # User code can raise anything.
+        except BaseException as error:  # noqa: BLE001  # User code can raise anything.
             raise self._to_load_error(error, limit_s) from None
         imported = {
             name: UserModule(name, local, vars(each))

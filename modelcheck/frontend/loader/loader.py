@@ -161,7 +161,7 @@ def load_spec_file(
     if _may_be_imported_parameter(declarations, parameters):
         first = _run_initial_import(runner, refined, parameters, limit_s)
         all_declarations, names = _resolve_override_names(runner, first.executed, parameters)
-    # # If two names mean one parameter, the later wins, as `-p` does over a manifest.
+    # If two names mean one parameter, the later wins, as `-p` does over a manifest.
     texts = {names[name]: text for name, text in parameters.items()}
     by_module = group_by_module(evaluate_overrides(all_declarations, texts), texts)
     values = by_module.pop("")
@@ -213,7 +213,7 @@ def _module_with_tree(
     name: str, source: SourceFile, namespace: Mapping[str, object], tree: ast.Module
 ) -> UserModule:
     module = UserModule(name, source, namespace)
-    vars(module)["tree"] = tree  # # Prime the cached property.
+    vars(module)["tree"] = tree  # Prime the cached property.
     return module
 
 
@@ -259,7 +259,7 @@ def _run_initial_import(
     try:
         return run(numbers)
     except SpecError:
-        return run({})  # # Blame a bad number later, on the override.
+        return run({})  # Blame a bad number later, on the override.
 
 
 def _propagated_overrides(

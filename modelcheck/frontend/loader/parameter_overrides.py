@@ -113,7 +113,7 @@ def format_int(value: int) -> str:
     return str(value) if abs(value) < 10**_MAX_VALUE_LENGTH else "that many"
 
 
-class _OverrideError(Exception):  # # Aborts the evaluation of one override.
+class _OverrideError(Exception):  # Aborts the evaluation of one override.
     def __init__(self, diagnostic: Diagnostic) -> None:
         super().__init__(diagnostic)
         self.diagnostic = diagnostic

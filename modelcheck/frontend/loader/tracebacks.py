@@ -146,7 +146,7 @@ def _describe_exception(error: BaseException) -> str:
 def _safe_str(error: BaseException) -> str:
     try:
         return str(error)
-    except Exception:  # noqa: BLE001  # # A user's `__str__` can raise.
+    except Exception:  # noqa: BLE001  # A user's `__str__` can raise.
         return ""
 
 

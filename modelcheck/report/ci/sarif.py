@@ -66,7 +66,7 @@ def sarif_log(parts: Sequence[str]) -> str:
     """Merge the results of `sarif_fragment` into one log, cut down to GitHub's limits."""
     fragments: list[dict[str, Any]] = [
         json.loads(each) for each in parts
-    ]  # # Any: see `sarif_fragment`
+    ]  # Any: see `sarif_fragment`
     results: list[dict[str, Json]] = [result for each in fragments for result in each["results"]]
     rules: dict[str, Json] = {
         code: rule for each in fragments for code, rule in each["rules"].items()

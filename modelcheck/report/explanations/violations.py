@@ -85,7 +85,7 @@ def explain_violation(
                 module, ExplanationFormatter(sources, width), claim_result.verdict
             )
         case ClaimKind.ASSUME | ClaimKind.FINAL | ClaimKind.CONSTRAINT | ClaimKind.COVER:
-            return []  # # These have no counterexamples.
+            return []  # These have no counterexamples.
         case _:
             assert_never(claim_result.kind)
 

@@ -82,14 +82,14 @@ def html_document(title: str, sections: Sequence[str]) -> str:
     script = _read_resource("page.js")
     return _load_template("page.html").render(
         title=title,
-        sections=[Markup(each) for each in sections],  # noqa: S704  # # already escaped
-        style=Markup(_read_resource("page.css")),  # noqa: S704  # # trusted
-        script=Markup(script),  # noqa: S704  # # trusted
+        sections=[Markup(each) for each in sections],  # noqa: S704  # already escaped
+        style=Markup(_read_resource("page.css")),  # noqa: S704  # trusted
+        script=Markup(script),  # noqa: S704  # trusted
         digest=b64encode(sha256(script.encode()).digest()).decode(),
     )
 
 
-def _load_template(name: str) -> Any:  # noqa: ANN401  # # untyped in Jinja
+def _load_template(name: str) -> Any:  # noqa: ANN401  # untyped in Jinja
     environment = Environment(
         autoescape=True,
         finalize=_escape_invisible,
@@ -145,7 +145,7 @@ def _trace_json(view: TraceView) -> Markup:
     }
     text = json.dumps(_escape_json_strings(data), separators=(",", ":"), ensure_ascii=False)
     safe = text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e")
-    return Markup(safe)  # noqa: S704  # # `&`, `<` and `>` are escaped
+    return Markup(safe)  # noqa: S704  # `&`, `<` and `>` are escaped
 
 
 def _actor_name(view: TraceView, step: StepView) -> str:

@@ -136,12 +136,12 @@ def _layout_lifeline(view: TraceView, number: int, height: int) -> Lifeline:
 
 
 def _layout_arrow(view: TraceView, message: Message, height: int) -> Arrow:
-    is_instant = message.sent == message.taken  # # drawn from above, like the others
+    is_instant = message.sent == message.taken  # drawn from above, like the others
     start = _lane_x(view, message.source), step_y(message.sent) - is_instant * ROW_HEIGHT // 2
     bottom = height - 6 if message.taken is None else step_y(message.taken)
     end = _lane_x(view, message.target), bottom
     points = [start, *_detour_points(view, start, end), end]
-    if message.is_lost:  # # Stop short of the target's lane.
+    if message.is_lost:  # Stop short of the target's lane.
         (x, y), (to_x, to_y) = points[-2:]
         points[-1] = (
             round(x + (to_x - x) * _LOST_FRACTION, 2),

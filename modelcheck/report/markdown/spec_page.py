@@ -170,7 +170,7 @@ def _action_blocks(spec: SpecDoc, step: GuardedCommand, *, is_init: bool = False
     function = module.init if is_init else module.action(step.name).function
     yield f"### `{show_signature(step.name, step.parameters)}`"
     yield from escaped_paragraphs(function.doc)
-    if "." in step.name:  # # A component's action: the handlers that it calls document its effect.
+    if "." in step.name:  # A component's action: the handlers that it calls document its effect.
         for each in _called_procedures(function):
             yield from escaped_paragraphs(f"`{each.name}`: {each.doc.strip()}")
     yield code_block(show_step(step))

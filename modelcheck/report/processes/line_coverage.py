@@ -133,7 +133,7 @@ class _Instrumenter:
             case _:
                 return cast(
                     "Stmt", replace_children(statement, self._instrument_calls)
-                )  # # same class
+                )  # same class
 
     def _instrument_calls(self, node: _N) -> _N:
         inner = replace_children(node, self._instrument_calls)

@@ -158,7 +158,7 @@ def _track_items(
                 history.consumed.append((item, message))
         for item in step_read_set(module, before, step):
             sent = writers.get(item) or history.pending.get(item)
-            is_itself = item.value == actor and not item.path  # # Set membership is not a message.
+            is_itself = item.value == actor and not item.path  # Set membership is not a message.
             if sent is None or sent.source == actor or is_itself:
                 continue
             if (sent, lanes[actor]) not in history.readers:

@@ -203,7 +203,7 @@ def _parse_reports(text: str, path: str) -> list[object]:
         if reports:
             return reports
         raise ConfigError(InvalidJson(path, f"{error.msg}, line {error.lineno}")) from error
-    except ValueError as error:  # # `int` accepts only a few thousand digits.
+    except ValueError as error:  # `int` accepts only a few thousand digits.
         raise ConfigError(NotAReport(path, "it contains a number with too many digits")) from error
     except RecursionError as error:
         raise ConfigError(NotAReport(path, "it is nested too deeply")) from error
@@ -260,7 +260,7 @@ def _format_parameter(value: object) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if _is_object(value):
-        # # the record's class
+        # the record's class
         return _format_parameter([each for name, each in value.items() if name != "is"])
     if _is_list(value):
         parts = (

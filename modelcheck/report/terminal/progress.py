@@ -43,5 +43,5 @@ class ProgressLine:
         try:
             self._stream.write(text)
             self._stream.flush()
-        except OSError:  # # The terminal is gone; continue without it.
+        except OSError:  # The terminal is gone; continue without it.
             self._enabled = False

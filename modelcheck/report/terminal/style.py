@@ -25,7 +25,7 @@ Styler: TypeAlias = Callable[[str, Style], str]
 """Applies a style to a text."""
 
 
-def no_color(text: str, style: Style) -> str:  # noqa: ARG001  # # a `Styler`
+def no_color(text: str, style: Style) -> str:  # noqa: ARG001  # a `Styler`
     """Return the text unchanged."""
     return text
 

@@ -149,7 +149,7 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
     location_width = max((len(locations[name]) for _, name, _, _ in entries), default=0)
     for label, name, detail, style in entries:
         head = f"{name:<{name_width}}  {locations[name]:<{location_width}}  "
-        # # A cover's binding is also shown with its trace, so it may be dropped here.
+        # A cover's binding is also shown with its trace, so it may be dropped here.
         short = detail.partition(":")[0] if label == "reached" else detail
         fitting = next(
             (each for each in (detail, short) if len(head + each) <= rows.text_width), None

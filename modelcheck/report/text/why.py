@@ -67,7 +67,7 @@ def why_text(
         footer.add_wrapped(
             "lost", "the violation is unavoidable after the last step, if not earlier"
         )
-    # # Alternatives are not searched for covers, or for an abstract spec's fairness.
+    # Alternatives are not searched for covers, or for an abstract spec's fairness.
     elif not (is_cover or is_fairness):
         _add_point_of_no_return(footer, module, analysis)
     parts = [head.text(), _required_steps_table(module, analysis, options)]

@@ -55,7 +55,7 @@ def elide_steps(summaries: Sequence[str], first: int, last: int) -> list[TraceRo
     end = len(rows) - _TAIL_ROWS
     for index, each in enumerate(rows[end:], end):
         if isinstance(each, ElidedSteps) and index - end < each.period:
-            end = index + 1  # # The pattern that it refers to is omitted.
+            end = index + 1  # The pattern that it refers to is omitted.
     middle = rows[_HEAD_ROWS:end]
     return [
         *rows[:_HEAD_ROWS],

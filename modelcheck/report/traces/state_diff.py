@@ -138,7 +138,7 @@ def _insertion_position_text(edit: Edit, new: tuple[Value, ...]) -> str:
 
 
 def _diff_bags(path: str, old: BagValue, new: BagValue) -> Iterator[StateChange]:
-    def is_added_or_removed(element: Value) -> bool:  # # added or removed entirely
+    def is_added_or_removed(element: Value) -> bool:  # added or removed entirely
         return min(old.count(element), new.count(element)) == 0
 
     elements = sorted_canonically({element for each in (old, new) for element, _ in each.counts})
