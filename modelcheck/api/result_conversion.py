@@ -113,7 +113,7 @@ def _convert_binding(binding: Binding) -> Map[str, Value]:
 def to_public_value(ir_value: IRValue) -> Value:
     """Convert an IR value to a public one; sort elements and enum members become their names."""
     match ir_value:
-        case None | bool() | int():
+        case None | bool() | int() | str():
             return ir_value
         case Atom(_, name, _):
             return name

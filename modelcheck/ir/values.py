@@ -1,13 +1,15 @@
 """Immutable concrete values and their canonical total order.
 
-`bool`, `int` and `None` represent themselves, `frozenset` represents both kinds of set, and `tuple`
-represents lists; the other classes are defined here.  All compare by value.
+`bool`, `int`, `str` and `None` represent themselves, `frozenset` represents both kinds of set, and
+`tuple` represents lists; the other classes are defined here.  All compare by value.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.source.quoting import string_literal
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -118,6 +120,7 @@ class BagValue:
 Value: TypeAlias = (
     bool
     | int
+    | str
     | None
     | Atom
     | Record
@@ -143,6 +146,8 @@ def canonical_key(value: Value) -> Key:
             return (1, value)
         case int():
             return (2, value)
+        case str():
+            return (3, "str", value)
         case Atom(type_name, _, index):
             return (3, type_name, index)
         case Record(type_name, _, values):
@@ -171,6 +176,8 @@ def format_value(value: Value) -> str:
     match value:
         case None | bool() | int():
             return str(value)
+        case str():
+            return string_literal(value)
         case Atom(_, name, _):
             return name
         case Record(type_name, _, values):

@@ -24,6 +24,12 @@ def field_names(cls: type[_Any]) -> tuple[str, ...] | None:
     return None if fields is None else tuple(fields)
 
 
+def member_index(member: _Any) -> int:
+    """Return the position of a member in its enum; combinations of flags follow the members."""
+    members: list[_Any] = list(class_of(member))
+    return members.index(member) if member in members else len(members) + int(member.value)
+
+
 Place: TypeAlias = tuple[Any, ...]  # components are only compared with those of the same type
 
 
@@ -42,12 +48,14 @@ def place_of(value: _Any) -> Place:
         return (4, type(value).__name__, *(place_of(getattr(value, name)) for name in names))
     if value is None:
         return (0,)
+    if isinstance(value, Enum):  # before `int` and `str`, from which an enum may derive
+        return (3, type(value).__name__, member_index(value))
     if isinstance(value, bool):
         return (1, value)
     if isinstance(value, int):
         return (2, value)
-    if isinstance(value, Enum):
-        return (3, type(value).__name__, list(type(value)).index(value))
+    if isinstance(value, str):
+        return (3, "str", value)
     return _container_sort_key(value)
 
 

@@ -52,7 +52,7 @@ class DecodeError(ValueError):
 def encode(value: Value) -> Json:
     """Return `value` as JSON. Equal values produce identical JSON, including order."""
     match value:
-        case None | bool() | int():
+        case None | bool() | int() | str():
             return value
         case Atom(_, name, _):
             return name
@@ -74,7 +74,7 @@ def encode(value: Value) -> Json:
 
 def _encode_map(items: Sequence[tuple[Value, Json]]) -> Json:
     names = [_key_as_member_name(key) for key, _ in items]
-    if any(name is None for name in names):
+    if None in names or len(set(names)) < len(names):
         return [[encode(key), item] for key, item in items]
     return {str(name): item for name, (_, item) in zip(names, items, strict=True)}
 
@@ -83,7 +83,7 @@ def _key_as_member_name(key: Value) -> str | None:
     match key:
         case bool():
             return "true" if key else "false"
-        case int():
+        case int() | str():
             return str(key)
         case Atom(_, name, _):
             return name

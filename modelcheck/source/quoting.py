@@ -49,6 +49,12 @@ def escape_controls(text: str) -> str:
     return _UNPRINTABLE.sub(_escape_match, text)
 
 
+def string_literal(text: str) -> str:
+    """Return a one-line Python literal for `text`, in double quotes."""
+    quoted = text.replace("\\", "\\\\").replace('"', '\\"')
+    return f'"{escape_controls(quoted)}"'
+
+
 def escape_controls_multiline(text: str, colours: Collection[str] = ()) -> str:
     """Like `escape_controls`, but keep newlines, tabs and the ANSI sequences in `colours`."""
     return _UNPRINTABLE_MULTILINE.sub(

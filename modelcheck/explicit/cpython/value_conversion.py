@@ -33,7 +33,7 @@ from modelcheck.ir.values import (
     make_tuple_value,
 )
 from modelcheck.lang import Map
-from modelcheck.lang.order import class_of, field_names, is_a
+from modelcheck.lang.order import class_of, field_names, is_a, member_index
 from modelcheck.lang.sorts import Sort
 
 PyObject: TypeAlias = Any  # an object of the user's program, whose type is known only at run time
@@ -42,14 +42,14 @@ PyObject: TypeAlias = Any  # an object of the user's program, whose type is know
 def to_value(obj: PyObject) -> Value:
     """Convert an object of the user's program to a semantic value.
 
-    Raises: `TypeError` if it has none, like a string or a function.
+    Raises: `TypeError` if it has none, like a float or a function.
     """
-    if obj is None or type(obj) in (bool, int):
+    if obj is None or type(obj) in (bool, int, str):
         return obj
     if isinstance(obj, Sort):
         return Atom(type(obj).__name__, repr(obj), obj.index)
     if isinstance(obj, Enum):
-        return Atom(type(obj).__name__, obj.name, list(type(obj)).index(obj))
+        return Atom(type(obj).__name__, obj.name or str(obj), member_index(obj))
     return _container_to_value(obj)
 
 

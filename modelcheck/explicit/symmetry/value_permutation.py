@@ -15,7 +15,7 @@ Permutation: TypeAlias = Mapping[str, tuple[int, ...]]
 def permute_value(value: Value, renaming: Permutation) -> Value:
     """Return the value with each sort element replaced by its image."""
     match value:
-        case None | bool() | int():
+        case None | bool() | int() | str():
             return value
         case Atom(type_name=name, index=index):
             if name not in renaming:

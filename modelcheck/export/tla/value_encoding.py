@@ -106,6 +106,8 @@ class ValueEncoding:
                 return Term("TRUE" if value else "FALSE")
             case int():
                 return Term(str(value), Precedence.ATOM if value >= 0 else Precedence.SUM)
+            case str():
+                return Term(string_literal(value))
             case Atom(type_name, name, index):
                 is_sort = isinstance(self.encoding.types.get(type_name), SortType)
                 if is_sort and type_name not in self.encoding.model_values:

@@ -37,5 +37,5 @@ def type_of_value(value: Value, declared: Type) -> Type:
             pairs = zip(declared.fields, values, strict=True)
             narrowed = tuple((each, type_of_value(v, t)) for (each, t), v in pairs)
             return replace(declared, fields=narrowed)
-        case Atom() | BagValue() | None | tuple() | frozenset() | MapValue() | Record():
+        case Atom() | str() | BagValue() | None | tuple() | frozenset() | MapValue() | Record():
             return declared

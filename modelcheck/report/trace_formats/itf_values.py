@@ -86,7 +86,7 @@ def itf_value(value: Value, type_: Type = NEVER) -> Json:
     match value:
         case None:
             return "None"
-        case bool():
+        case bool() | str():
             return value
         case int():
             return {"#bigint": str(value)}

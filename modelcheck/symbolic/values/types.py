@@ -159,6 +159,8 @@ def lift(value: Value) -> Symbolic:
             return concrete(value)
         case None:
             return SymbolicNone()
+        case str():
+            raise NotImplementedError
         case Atom(type_name, _, index):
             return SymbolicEnum(type_name, concrete(index))
         case Record(type_name, names, values):

@@ -126,7 +126,7 @@ def test_a_zero_count_is_the_same_as_an_absent_element() -> None:
         (Small, 4, "x is 4, outside 0..3"),
         (Small, None, "x is None, not of type 0..3"),
         (Small, True, "x is True, not of type 0..3"),
-        (Small, "2", "x holds a str, not of type 0..3"),
+        (Small, "2", 'x is "2", not of type 0..3'),
         (dict[Node, Small], {A: 0, B: 4}, "x[Node2] is 4, outside 0..3"),
         (dict[Node, Small], {A: None}, "x[Node1] is None, not of type 0..3"),
         (dict[Node, bool], {A: 1}, "x[Node1] is 1, not of type bool"),

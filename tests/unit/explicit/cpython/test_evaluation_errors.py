@@ -324,12 +324,12 @@ class Strange(Counter):
 
     @action
     def up(self, node: Node) -> None:
-        self.count = {node: "many"}  # type: ignore[dict-item]  # wrong on purpose
+        self.count = {node: 0.5}  # type: ignore[dict-item]  # wrong on purpose
 
 
 def test_a_state_that_cannot_be_represented_is_omitted_from_the_trace() -> None:
     violated = evaluation_violation(explore(program_from_class(Strange)))
-    assert violated.message == "count holds a str, not of type 0..2"
+    assert violated.message == "count holds a float, not of type 0..2"
     assert violated.trace.steps[-1].state is None
 
 
