@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import reduce
 from typing import Final
 
+from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -85,9 +86,12 @@ def bit_width(type_: Type) -> int:
     """Return the width of a packed value in bits, saturating at `SATURATION_LIMIT`.
 
     A set takes one bit per possible element, a map one value and a presence bit per key, and a list
-    its maximum number of elements plus a length field.  An unbounded type saturates.
+    its maximum number of elements plus a length field.  A sparse collection is a list of its
+    entries.  An unbounded type saturates.
     """
     match type_:
+        case SparseSetType() | SparseMapType() | SparseBagType():
+            return bit_width(as_entry_list(type_))
         case SetType(element=element):
             return cardinality(element)
         case MapType(key=key, value=value):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TypeAlias
+from collections.abc import Callable, Mapping
+from typing import TypeAlias, cast
 
 from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.abi.value_ranking import (
@@ -13,6 +13,9 @@ from modelcheck.explicit.abi.value_ranking import (
     unrank_map,
 )
 from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.module import Field
+from modelcheck.ir.sparse import collection_sizes
+from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -27,7 +30,15 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    make_tuple_value,
+    sorted_canonically,
+)
 from modelcheck.semantics.interpreter.domains import is_instance
 from modelcheck.semantics.trace import State
 
@@ -39,14 +50,23 @@ class SparseSetOverflow(Exception):  # control flow, not an error
     """A sparse set exceeds its capacity; see `codegen.sparse_set`."""
 
 
+class CapacityOverflow(Exception):  # control flow, not an error
+    """A sparse collection exceeds its capacity; `sparsify` makes room for `sizes`."""
+
+    def __init__(self, sizes: Mapping[str, int]) -> None:
+        super().__init__(sizes)
+        self.sizes = sizes
+
+
 def pack_state(state: State, layout: Layout) -> int:
     """Pack a state into an integer whose bit i is bit i of the layout.
 
     Requires: every value is within the bounds of its field.
+    Raises: `CapacityOverflow`.
     """
     packed = 0
     for value, slot in zip(state, layout.slots, strict=True):
-        packed |= pack(value, slot.field.type) << slot.offset
+        packed |= pack_field(value, slot.field) << slot.offset
     return packed
 
 
@@ -90,6 +110,14 @@ def rank(value: Value, type_: Type) -> int:
             return pack(value, type_)
 
 
+def pack_field(value: Value, field: Field, rank_function: RankFunction = rank) -> int:
+    """Return the bit encoding of a field's value. Raises `CapacityOverflow` with its sizes."""
+    try:
+        return pack(value, field.type, rank_function)
+    except CapacityOverflow:
+        raise CapacityOverflow(collection_sizes(field, value)) from None
+
+
 def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
     """Return the bit encoding of a value, as described in `layout`.
 
@@ -107,6 +135,11 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
             # Not `next`: its `StopIteration` would silently end a `map` over states.
             tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
             return tag | pack(value, options[tag], rank_function) << (len(options) - 1).bit_length()
+        case ((SparseSetType() | SparseMapType() | SparseBagType()) as sparse, _):
+            entries = _sorted_entries(value)
+            if len(entries) > sparse.capacity:
+                raise CapacityOverflow({})
+            return pack(entries, as_entry_list(sparse), rank_function)
         case SetType(element=element), frozenset():
             return sum(1 << rank_function(member, element) for member in value)
         case MapType(key=key, value=item), MapValue(items=items):
@@ -136,6 +169,14 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
             return rank_function(value, type_)
 
 
+def _sorted_entries(collection: Value) -> tuple[Value, ...]:
+    match collection:
+        case MapValue(items=items) | BagValue(counts=items):
+            return tuple(map(make_tuple_value, items))
+        case _:
+            return tuple(sorted_canonically(cast("frozenset[Value]", collection)))
+
+
 def unpack(packed: int, type_: Type) -> Value:
     """Decode a value: the inverse of `pack`."""
     match type_:
@@ -150,6 +191,14 @@ def unpack(packed: int, type_: Type) -> Value:
             tag = (len(options) - 1).bit_length()
             option = options[packed & ((1 << tag) - 1)]
             return unpack(packed >> tag & ((1 << bit_width(option)) - 1), option)
+        case SparseSetType():
+            return frozenset(cast("tuple[Value, ...]", unpack(packed, as_entry_list(type_))))
+        case SparseMapType() | SparseBagType():
+            entries = cast("tuple[Record, ...]", unpack(packed, as_entry_list(type_)))
+            pairs = [(each.values[0], each.values[1]) for each in entries]
+            if isinstance(type_, MapType):
+                return MapValue(pairs)
+            return BagValue(cast("list[tuple[Value, int]]", pairs))
         case SetType(element=element):
             return frozenset(unrank(i, element) for i in _set_bit_indexes(packed))
         case MapType(key=key, value=item):

@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem, ClaimBits
 from modelcheck.explicit.abi.kernel_structs import DEADLOCK, RAISED
-from modelcheck.explicit.abi.packing import pack, rank, unpack_state
+from modelcheck.explicit.abi.packing import pack_field, rank, unpack_state
 from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.cpython.choice_enumeration import InternedState
@@ -117,7 +117,7 @@ class ReferenceFallback:
                     self.layout.slots[field],
                     self.system.instances.field_value(field, value_id),
                 )
-                packed = pack(value, slot.field.type, self._cached_rank)
+                packed = pack_field(value, slot.field, self._cached_rank)
                 bits = self._packed_values[field, value_id] = packed << slot.offset
             result |= bits
         return result

@@ -1,0 +1,215 @@
+"""Choose between the dense and the sparse representation of each collection type.
+
+A dense collection is a bit vector with room for every possible element.  A collection for which
+that is too large, or impossible, is *boxed*: compiled code refers to a sorted array of its entries,
+and a state stores that array inline, up to a capacity (see `sparse_types`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from types import MappingProxyType
+from typing import Final
+
+from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
+from modelcheck.ir.module import Field, Typed
+from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType
+from modelcheck.ir.types import (
+    BagType,
+    IntType,
+    IterableType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    TupleType,
+    Type,
+    UnionType,
+)
+from modelcheck.ir.values import BagValue, MapValue, Record, Value
+
+MAX_DENSE_BITS: Final = 512
+"""The widest dense collection. Beyond it, bit vectors are slow to compile and mostly empty."""
+
+MAX_DENSE_BAG_ELEMENTS: Final = 64
+"""The most possible elements of a dense bag, whose operations visit every one of them."""
+
+MAX_RANKED_BITS: Final = 13
+"""The widest set or map that a lookup table can rank, as an element of a dense collection."""
+
+MIN_CAPACITY: Final = 4
+
+_MIN_ABSTRACT_CAPACITY: Final = 32
+"""The states of a refined spec are not stored, so spare capacity costs no memory."""
+
+_NO_SIZES: Final = MappingProxyType[str, int]({})
+
+
+def is_boxed(type_: Type) -> bool:
+    """Return whether the type is a collection that is represented as an array of entries."""
+    match type_:
+        case SetType(element=key):
+            is_dense = is_rankable(key)
+        case MapType(key=key, value=value):
+            is_dense = is_rankable(key) and is_flat(value)
+        case BagType(element=key, max_count=count):
+            is_small = is_rankable(key) and cardinality(key) <= MAX_DENSE_BAG_ELEMENTS
+            is_dense = is_small and count is not None and count < SATURATION_LIMIT
+        case ListType(element=element, max_length=length):
+            is_dense = is_flat(element) and length is not None and length < SATURATION_LIMIT
+        case _:
+            return isinstance(type_, IterableType)
+    return not is_dense or bit_width(type_) > MAX_DENSE_BITS
+
+
+def is_flat(type_: Type) -> bool:
+    """Return whether the values of the type are packed into bits, without any boxed part."""
+    match type_:
+        case IntType(low=int() as low, high=int() as high):
+            return max(high - low, -low, high) < SATURATION_LIMIT
+        case IntType() | TupleType():
+            return False
+        case RecordType() | UnionType():
+            return all(map(is_flat, _part_types(type_)))
+        case _:
+            return not is_boxed(type_)
+
+
+def has_boxed_part(type_: Type) -> bool:
+    """Return whether the type is boxed, or is a record or union with a boxed part."""
+    return is_boxed(type_) or any(map(has_boxed_part, _part_types(type_)))
+
+
+def is_rankable(type_: Type) -> bool:
+    """Return whether compiled code can number the values of the type in canonical order."""
+    match type_:
+        case RecordType() | UnionType():
+            has_ranks = all(map(is_rankable, _part_types(type_)))
+            return has_ranks and cardinality(type_) < SATURATION_LIMIT
+        case MapType(value=value) if not is_rankable(value):
+            return False
+        case SetType() | MapType():
+            return bit_width(type_) <= MAX_RANKED_BITS and not is_boxed(type_)
+        case ListType() | BagType():
+            return False
+        case _:
+            return is_flat(type_)
+
+
+def _part_types(type_: Type) -> tuple[Type, ...]:
+    match type_:
+        case RecordType(fields=fields):
+            return tuple(part for _, part in fields)
+        case UnionType(options=parts) | TupleType(items=parts):
+            return parts
+        case _:
+            return ()
+
+
+def sparsify(module: Typed, sizes: Mapping[str, int] = _NO_SIZES) -> Typed:
+    """Return the module with a capacity for each boxed set, map and bag in its fields.
+
+    `sizes` has the number of entries that must fit, by place; see `collection_sizes`. A module
+    without such a collection is returned unchanged.
+
+    Requires: the field types are bounded.
+    """
+    spare = max(_MIN_ABSTRACT_CAPACITY, 2 * max(sizes.values(), default=0))
+    fields = sparse_fields(module.fields, lambda place: _with_headroom(sizes.get(place, 0)))
+    refinements = tuple(
+        replace(
+            each,
+            abstract=replace(
+                each.abstract, fields=sparse_fields(each.abstract.fields, lambda _: spare)
+            ),
+        )
+        for each in module.refinements
+    )
+    if (fields, refinements) == (module.fields, module.refinements):
+        return module
+    return replace(module, fields=fields, refinements=refinements)
+
+
+def sparse_fields(fields: tuple[Field, ...], capacity: Callable[[str], int]) -> tuple[Field, ...]:
+    """Return the fields with the capacity that `capacity` gives for each place."""
+    return tuple(
+        replace(each, type=storage_type(each.type, capacity, each.name)) for each in fields
+    )
+
+
+def _with_headroom(size: int) -> int:
+    """Grow geometrically, because each overflow restarts the search."""
+    return max(MIN_CAPACITY, size + (size + 1) // 2)
+
+
+def storage_type(type_: Type, capacity: Callable[[str], int] | None, place: str = "") -> Type:
+    """Return the type with the given capacities, or without any if `capacity` is `None`."""
+
+    def inner(part: Type, step: str = "") -> Type:
+        return storage_type(part, capacity, place + step)
+
+    def room(key: Type) -> int | None:
+        if capacity is None or not is_boxed(value_type(type_)):
+            return None
+        return min(capacity(place), cardinality(value_type(key)))
+
+    match type_:
+        case RecordType(name=name, fields=fields):
+            parts = tuple((each, inner(part, f"/{name}.{each}")) for each, part in fields)
+            return replace(type_, fields=parts)
+        case UnionType(options=options):
+            return UnionType(tuple(map(inner, options)))
+        case ListType(element=element):
+            return replace(type_, element=inner(element, "/element"))
+        case SetType(element=element, frozen=frozen):
+            count, element = room(element), inner(element, "/key")
+            if count is None:
+                return SetType(element, frozen)
+            return SparseSetType(element, frozen, capacity=count)
+        case MapType(key=key, value=value, frozen=frozen):
+            count, key, value = room(key), inner(key, "/key"), inner(value, "/value")
+            if count is None:
+                return MapType(key, value, frozen)
+            return SparseMapType(key, value, frozen, capacity=count)
+        case BagType(element=element, max_count=max_count):
+            count, element = room(element), inner(element, "/key")
+            if count is None:
+                return BagType(element, max_count)
+            return SparseBagType(element, max_count, capacity=count)
+        case _:
+            return type_
+
+
+def value_type(type_: Type) -> Type:
+    """Return a storage type without its capacities."""
+    return storage_type(type_, None)
+
+
+def collection_sizes(field: Field, value: Value) -> dict[str, int]:
+    """Return the largest number of entries of the sets, maps and bags in a value, by place."""
+    sizes: dict[str, int] = {}
+    for place, size in _sizes(value, field.name):
+        sizes[place] = max(size, sizes.get(place, 0))
+    return sizes
+
+
+def _sizes(value: Value, place: str) -> Iterator[tuple[str, int]]:
+    match value:
+        case Record(type_name=name, names=names, values=values):
+            for each, part in zip(names, values, strict=True):
+                yield from _sizes(part, f"{place}/{name}.{each}")
+        case tuple():
+            for element in value:
+                yield from _sizes(element, f"{place}/element")
+        case frozenset():
+            yield place, len(value)
+            for member in value:
+                yield from _sizes(member, f"{place}/key")
+        case MapValue(items=items) | BagValue(counts=items):
+            yield place, len(items)
+            for key, item in items:
+                yield from _sizes(key, f"{place}/key")
+                yield from _sizes(item, f"{place}/value")
+        case _:
+            return
