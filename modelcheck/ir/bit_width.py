@@ -28,6 +28,29 @@ SATURATION_LIMIT: Final = 1 << 62
 """Cardinalities and widths are exact below this value and saturate at it."""
 
 
+def is_bounded(type_: Type) -> bool:
+    """Return whether the type has a fixed-width encoding."""
+    match type_:
+        case IntType(low, high):
+            return low is not None and high is not None
+        case BoolType() | EnumType() | SortType() | NoneType():
+            return True
+        case RecordType(fields=fields):
+            return all(is_bounded(part) for _, part in fields)
+        case UnionType(options=options):
+            return all(map(is_bounded, options))
+        case SetType(element=element):
+            return is_bounded(element)
+        case MapType(key=key, value=value):
+            return is_bounded(key) and is_bounded(value)
+        case ListType(element=element, max_length=capacity):
+            return capacity is not None and is_bounded(element)
+        case BagType(element=element, max_count=capacity):
+            return capacity is not None and is_bounded(element)
+        case _:
+            return isinstance(type_, NeverType)
+
+
 def cardinality(type_: Type) -> int:
     """Return the number of values of a type, saturating at `SATURATION_LIMIT`.
 

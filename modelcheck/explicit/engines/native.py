@@ -42,6 +42,7 @@ from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
@@ -79,6 +80,10 @@ def explore(
     """
     program = replace(program, module=spec_to_compile(program.module, options.properties))
     module, monitor, group = program.module, LimitMonitor(options.limits, observer), TRIVIAL_GROUP
+    for field in module.fields:
+        if not is_bounded(field.type):
+            message = f"`{field.name}` has no bounds"
+            raise Unsupported(message)
     if native.is_symmetric:
         group = monitor.run_with_limits(lambda: symmetry_group(module))
     check = _NativeCheck(program, module, group, options, native, monitor)

@@ -7,31 +7,6 @@ from typing import ClassVar
 from modelcheck.source.diagnostic import Diagnostic
 
 
-class UnboundedInt(Diagnostic):
-    """A field's type contains an `int` without bounds."""
-
-    code: ClassVar[str] = "MC201"
-    message_template: ClassVar[str] = "`int` has no {what} here"
-    help_template: ClassVar[str] = (
-        "write `Annotated[int, Interval(ge=0, le=3)]`, "
-        "with bounds that may use `len(...)` and constants"
-    )
-
-    what: str = "bounds"
-
-
-class UnboundedList(Diagnostic):
-    """A field's type contains a `list` without a maximum length."""
-
-    code: ClassVar[str] = "MC202"
-    message_template: ClassVar[str] = "`{type}` has no largest length"
-    help_template: ClassVar[str] = (
-        "write `Annotated[{type}, MaxLen(3)]`, with a length that may use `len(...)` and constants"
-    )
-
-    type: str
-
-
 class UnsupportedType(Diagnostic):
     """An annotation names an unsupported type."""
 
@@ -359,8 +334,6 @@ class TooManyBindings(Diagnostic):
 
 
 TYPE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
-    UnboundedInt,
-    UnboundedList,
     UnsupportedType,
     NestedMutableType,
     OverlappingRecords,

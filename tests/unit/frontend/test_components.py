@@ -302,7 +302,6 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
         ),
         (CONSTRUCTION, f"if MOST > 0:\n            {CONSTRUCTION}", "MC290", "has no statement"),
         (DECLARED, "answers: PerfectLinks", "MC293", "says not of which types"),
-        (DECLARED, "answers: PerfectLinks[Process, int]", "MC201", "has no bounds"),
         ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "`post` is not a field"),
         ("self.answers.send(p, q, ", "self.answers.send(p, ", "MC210", "expected Process"),
         ("self.answered.add(p)", "self.answers.net = {}", "MC294", "belongs to a component"),
@@ -335,10 +334,9 @@ def test_a_variant_that_reconstructs_a_component_after_super_gets_a_hint(
     assert result.help.startswith("`Variant` makes another one: let it call no `super()` here")
 
 
-def test_a_library_component_without_bounds_is_rejected(tmp_path: Path) -> None:
-    result = first_diagnostic(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks"))
-    assert result.code == "MC293"
-    assert result.message == "`FifoLinks` leaves the bounds of `queues` to those who use it"
+def test_a_library_component_needs_no_bounds(tmp_path: Path) -> None:
+    fields = lower_source(tmp_path, TWO_LINKS.replace("PerfectLinks", "FifoLinks")).module.fields
+    assert "answers.queues" in [each.name for each in fields]
 
 
 CUSTOM_COMPONENT = '''

@@ -35,7 +35,7 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
-from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Action, Claim
@@ -232,6 +232,8 @@ def check_enumerable(name: str, type_: Type, method: Method, *, allows_records: 
     span = next(method.unit.span(each) for each in method.definition.args.args if each.arg == name)
     for member in union_members(type_):
         match member:
+            case IntType() if not is_bounded(member):
+                raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
             case BoolType() | EnumType() | SortType() | IntType() | NoneType():
                 pass
             case SetType(element, frozen=True) if _is_powerset_enumerable(element):

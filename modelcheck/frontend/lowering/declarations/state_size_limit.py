@@ -8,7 +8,7 @@ from typing import Final
 from modelcheck.frontend.errors.typing import StateTooLarge
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.frontend.lowering.core.context import LoweringContext
-from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width
+from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, is_bounded
 from modelcheck.ir.module import Field
 
 STATE_LIMIT_BITS: Final = 8 << 20
@@ -16,8 +16,11 @@ STATE_LIMIT_BITS: Final = 8 << 20
 
 
 def check_state_size(fields: Sequence[Field], spec: SpecClass, context: LoweringContext) -> None:
-    """Report a state that exceeds the limit, pointing at its largest field."""
-    sizes = [(bit_width(each.type), each) for each in fields]
+    """Report a state that exceeds the limit, pointing at its largest field.
+
+    Fields without bounds do not count: their size depends on the reachable values.
+    """
+    sizes = [(bit_width(each.type), each) for each in fields if is_bounded(each.type)]
     total = min(sum(size for size, _ in sizes), SATURATION_LIMIT)
     if total > STATE_LIMIT_BITS:
         largest_bits, largest = max(sizes, key=lambda pair: pair[0])

@@ -20,7 +20,6 @@ from modelcheck.frontend.errors.classes import (
 )
 from modelcheck.frontend.errors.components import UnsupportedComponent
 from modelcheck.frontend.errors.statements import AsynchronousCode
-from modelcheck.frontend.errors.typing import UnboundedInt, UnboundedList
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
@@ -280,16 +279,9 @@ class _MemberCollector:
         is_user_class = not is_component_module(cls.__module__)
         span = unit.span(node.annotation) if is_user_class else self.span
         self.instance.poisoned.add(name)
-        try:
-            type_ = analyse_annotation(
-                annotation, self.context, span, bounded=True, variables=type_arguments
-            )
-        except LoweringError as error:
-            if is_user_class or not isinstance(error.diagnostic, UnboundedInt | UnboundedList):
-                raise
-            problem = f"`{cls.__name__}` leaves the bounds of `{name}` to those who use it"
-            hint = f"derive a class from it, declare `{name}` there with bounds, and use that"
-            raise LoweringError(UnsupportedComponent(problem, hint, span=span)) from None
+        type_ = analyse_annotation(
+            annotation, self.context, span, bounded=True, variables=type_arguments
+        )
         self.instance.poisoned.discard(name)
         previous = self.fields.get(name)
         if previous is not None and previous.type != type_:

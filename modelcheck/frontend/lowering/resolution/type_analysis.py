@@ -30,8 +30,6 @@ from modelcheck.frontend.errors.typing import (
     InvalidBounds,
     NestedMutableType,
     RecursiveType,
-    UnboundedInt,
-    UnboundedList,
     UnevaluableAnnotation,
     UnsupportedType,
 )
@@ -98,8 +96,8 @@ def analyse_annotation(
 ) -> Type:
     """Convert an evaluated annotation to an IR type.
 
-    `bounded` requires a finite type, as for fields and for parameters of actions and claims; locals
-    and helpers may use unbounded integers and lists. `variables` binds the type variables of a
+    `bounded` requires a concrete type, as for fields and for parameters of actions and claims;
+    locals and helpers may use `Sequence` and the like. `variables` binds the type variables of a
     generic helper. Records, enums and sorts are registered in `context`.
     Raises: `LoweringError` if the type is unsupported.
     """
@@ -165,14 +163,7 @@ class _TypeAnalyser:
         if get_origin(annotation) is Annotated:
             base, *metadata = get_args(annotation)
             return self._apply_bounds(base, _flatten_metadata(metadata))
-        return self._check_bounded(self._analyse_without_bounds(annotation), annotation)
-
-    def _check_bounded(self, result: Type, annotation: object) -> Type:
-        if self.bounded and result == INT:
-            raise LoweringError(UnboundedInt(span=self.span))
-        if self.bounded and isinstance(result, ListType):
-            raise LoweringError(UnboundedList(format_annotation(annotation), span=self.span))
-        return result
+        return self._analyse_without_bounds(annotation)
 
     def _apply_bounds(self, base: object, metadata: list[object]) -> Type:
         result = self._analyse_without_bounds(base)
@@ -193,7 +184,7 @@ class _TypeAnalyser:
                     InvalidBounds(f"no Counter counts up to {high}", span=self.span)
                 )
             return replace(result, max_count=high)
-        return self._check_bounded(result, base)
+        return result
 
     def _inclusive_bounds(
         self, metadata: list[object], kind: type[object], strict: type[object] | None, step: int
@@ -216,11 +207,7 @@ class _TypeAnalyser:
         return bounds
 
     def _interval_type(self, low: int | None, high: int | None) -> Type:
-        if low is None or high is None:
-            if self.bounded:
-                missing = "lower bound (`ge=`)" if low is None else "upper bound (`le=`)"
-                raise LoweringError(UnboundedInt(missing, span=self.span))
-        elif low > high:
+        if low is not None and high is not None and low > high:
             raise LoweringError(
                 InvalidBounds(f"no integer is at least {low} and at most {high}", span=self.span)
             )
@@ -291,12 +278,6 @@ class _TypeAnalyser:
         )
 
     def _analyse_immutable(self, annotation: object, role: str) -> Type:
-        if get_origin(annotation) is list:
-            # Report this first: adding the missing length bound would not help.
-            text = format_annotation(annotation)
-            raise LoweringError(
-                NestedMutableType(text, role, suggest_immutable_type(ListType(INT)), span=self.span)
-            )
         result = self.analyse(annotation)
         mutable = [option for option in union_members(result) if is_mutable(option)]
         if mutable:
