@@ -1,0 +1,222 @@
+"""Find the domains of a method's parameters in its leading guards, from the syntax alone.
+
+    def deliver(self, m, p):            m: {v for p in range(0, N) for v in self.inbox[p]}
+        require(0 <= p < N)             p: range(0, N)
+        require(m in self.inbox[p])
+
+A domain is a superset of the values that pass the guards, which still run. It reads only `self`,
+globals and earlier parameters, so bindings can be enumerated from left to right.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from copy import deepcopy
+from dataclasses import dataclass
+from enum import Enum
+from typing import Final, TypeAlias, TypeVar, cast
+
+from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
+from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, leading_guards, names_in
+from modelcheck.lang.marks import Role
+from modelcheck.lang.sorts import Sort
+
+_E = TypeVar("_E", bound=ast.expr)
+
+_Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
+"""An inclusive bound as an expression plus an offset, and the guards that imply it."""
+
+_ELEMENT: Final = "_element"
+
+
+@dataclass(frozen=True)
+class GuardDomain:
+    """The values of a parameter: `collection`, which may be evaluated if `conditions` hold.
+
+    `guards` are the guards that it comes from. If `is_exact`, all its members pass them.
+    """
+
+    collection: ast.expr
+    conditions: tuple[ast.expr, ...]
+    guards: tuple[Guard, ...]
+    is_constant: bool
+    is_exact: bool
+
+    @property
+    def guarded(self) -> ast.expr:
+        """The collection, or an empty one if a preceding guard is false."""
+        if not self.conditions:
+            return self.collection
+        return _union([_once(self.conditions)], self.collection)
+
+
+def find_domains(
+    definition: ast.FunctionDef, site: MethodSite, role: Role
+) -> dict[str, GuardDomain]:
+    """Return the domain of each parameter that the method's leading guards bound."""
+    if len(definition.args.args) < 2:  # noqa: PLR2004  # `self` and a parameter
+        return {}
+    finder = _DomainFinder(definition, site, leading_guards(definition, site, role))
+    domains = ((name, finder.domain(name)) for name in finder.parameters)
+    return {name: domain for name, domain in domains if domain is not None}
+
+
+def compile_domain(
+    definition: ast.FunctionDef, name: str, expression: ast.expr, namespace: Mapping[str, object]
+) -> Callable[..., Iterable[object]]:
+    """Compile a domain to a function of `self` and the arguments before `name`."""
+    names = [each.arg for each in definition.args.args]
+    earlier = [ast.arg(each) for each in names[: names.index(name)]]
+    arguments = ast.arguments([], earlier, None, [], [], None, [])
+    function = canonicalise_iteration(ast.Expression(ast.Lambda(arguments, deepcopy(expression))))
+    code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
+    return cast("Callable[..., Iterable[object]]", eval(code, dict(namespace)))  # noqa: S307
+
+
+def domain_hint(definition: ast.FunctionDef, name: str, role: Role) -> str:
+    """Return the help for a parameter that has no domain."""
+    annotation = next(each.annotation for each in definition.args.args if each.arg == name)
+    is_number = annotation is None or ast.unparse(annotation) == "int"
+    guard = f"require({name} in range(3))" if is_number else f"require({name} in ...)"
+    what = "with the range or collection" if is_number else "with the collection"
+    subject = "action" if role is Role.ACTION else "method"
+    return f"start the {subject} with `{guard}`, {what} that holds its values"
+
+
+class _DomainFinder:
+    def __init__(self, definition: ast.FunctionDef, site: MethodSite, guards: list[Guard]) -> None:
+        self.self_name = definition.args.args[0].arg
+        self.parameters = {each.arg: each.annotation for each in definition.args.args[1:]}
+        self.site = site
+        self.guards = guards
+
+    def domain(self, name: str) -> GuardDomain | None:
+        names = list(self.parameters)
+        return self._domain(name, frozenset(names[: names.index(name)]), frozenset({name}))
+
+    def _domain(
+        self, name: str, known: frozenset[str], pending: frozenset[str]
+    ) -> GuardDomain | None:
+        """Return a domain that reads only the `known` parameters, and none that are `pending`."""
+        for collection, guards, is_exact in self._candidates(name, known):
+            unknown = [each for each in self._parameters_in(collection) if each not in known]
+            if pending.isdisjoint(unknown):
+                loops = self._loops_over(unknown, known, pending)
+                if loops is not None:
+                    return self._build(collection, guards, loops, known, is_exact=is_exact)
+        return None
+
+    def _build(
+        self,
+        collection: ast.expr,
+        guards: tuple[Guard, ...],
+        loops: list[ast.comprehension],
+        known: frozenset[str],
+        *,
+        is_exact: bool,
+    ) -> GuardDomain:
+        if not names_in(collection) & {self.self_name, *self.parameters}:
+            return GuardDomain(collection, (), guards, is_constant=True, is_exact=is_exact)
+        bound = known.union(*(names_in(each.target) for each in loops))
+        conditions = [
+            each.test
+            for each in self.guards[: max(map(self.guards.index, guards))]
+            if bound.issuperset(self._parameters_in(each.test))
+        ]
+        if loops:
+            loops[-1].ifs, conditions = conditions, []
+            collection = _union(loops, collection)
+        return GuardDomain(collection, tuple(conditions), guards, is_constant=False, is_exact=False)
+
+    def _loops_over(
+        self, names: list[str], known: frozenset[str], pending: frozenset[str]
+    ) -> list[ast.comprehension] | None:
+        """Return loops over the values of later parameters, to project them out of a domain."""
+        loops: list[ast.comprehension] = []
+        for name in names:
+            values = self.parameters[name]
+            cls = None if values is None else self.site.resolve(values)
+            if values is None or not (isinstance(cls, type) and issubclass(cls, Sort | Enum)):
+                domain = self._domain(name, known, pending | {name})
+                if domain is None:
+                    return None
+                values = domain.guarded
+            target = ast.copy_location(ast.Name(name, ast.Store()), values)
+            loops.append(ast.comprehension(target, values, [], 0))
+            known |= {name}
+        return loops
+
+    def _candidates(
+        self, name: str, known: frozenset[str]
+    ) -> Iterator[tuple[ast.expr, tuple[Guard, ...], bool]]:
+        """Yield the collections that contain `name`: by membership, equality, then bounds."""
+        for guard in self.guards:
+            match guard.test:
+                case ast.Compare(ast.Name(id=left), [ast.In()], [container]) if left == name:
+                    yield container, (guard,), True
+                case _:
+                    pass
+        for guard, left, operator, right in self._comparisons():
+            for one, other in ((left, right), (right, left)):
+                if isinstance(operator, ast.Eq) and _is_name(one, name):
+                    yield _located(ast.List([other], ast.Load()), other), (guard,), True
+        annotation = self.parameters[name]
+        is_integer = annotation is None or self.site.resolve(annotation) is int
+        if is_integer and self.site.resolve(ast.Name("range")) is range:
+            for low, below, first in self._bounds(name, known, {name}, is_upper=False):
+                for high, above, second in self._bounds(name, known, {name}, is_upper=True):
+                    limits = [_plus(low, below), _plus(high, above + 1)]
+                    call = ast.Call(ast.Name("range", ast.Load()), limits, [])
+                    is_direct = len(first) == len(second) == 1
+                    yield _located(call, first[0].test), (*first, *second), is_direct
+
+    def _bounds(
+        self, name: str, known: frozenset[str], seen: set[str], *, is_upper: bool
+    ) -> Iterator[_Bound]:
+        """Yield the bounds of `name`, following comparisons with other parameters first."""
+        for guard, left, operator, right in self._comparisons():
+            if not isinstance(operator, ast.Lt | ast.LtE | ast.Gt | ast.GtE):
+                continue
+            is_ascending = isinstance(operator, ast.Lt | ast.LtE)
+            subject, limit = (left, right) if is_ascending == is_upper else (right, left)
+            if not _is_name(subject, name):
+                continue
+            offset = (-1 if is_upper else 1) if isinstance(operator, ast.Lt | ast.Gt) else 0
+            if isinstance(limit, ast.Name) and limit.id in self.parameters.keys() - seen:
+                further = self._bounds(limit.id, known, seen | {limit.id}, is_upper=is_upper)
+                yield from ((each, offset + more, (guard, *by)) for each, more, by in further)
+            yield limit, offset, (guard,)
+
+    def _comparisons(self) -> Iterator[tuple[Guard, ast.expr, ast.cmpop, ast.expr]]:
+        for guard in self.guards:
+            if isinstance(guard.test, ast.Compare):
+                yield guard, guard.test.left, guard.test.ops[0], guard.test.comparators[0]
+
+    def _parameters_in(self, node: ast.expr) -> list[str]:
+        names = names_in(node)
+        return [each for each in self.parameters if each in names]
+
+
+def _is_name(node: ast.expr, name: str) -> bool:
+    return isinstance(node, ast.Name) and node.id == name
+
+
+def _located(node: _E, source: ast.expr) -> _E:
+    return ast.fix_missing_locations(ast.copy_location(node, source))
+
+
+def _plus(node: ast.expr, offset: int) -> ast.expr:
+    return _located(ast.BinOp(node, ast.Add(), ast.Constant(offset)), node) if offset else node
+
+
+def _once(conditions: Iterable[ast.expr]) -> ast.comprehension:
+    """Return a loop that runs once if the conditions hold."""
+    single = ast.List([ast.Constant(0)], ast.Load())
+    return ast.comprehension(ast.Name("_", ast.Store()), single, list(conditions), 0)
+
+
+def _union(loops: list[ast.comprehension], collection: ast.expr) -> ast.expr:
+    """Return the members of `collection` over all iterations of `loops`."""
+    members = ast.comprehension(ast.Name(_ELEMENT, ast.Store()), collection, [], 0)
+    return _located(ast.GeneratorExp(ast.Name(_ELEMENT, ast.Load()), [*loops, members]), collection)

@@ -1,0 +1,322 @@
+"""Collect the conditions that a method's arguments must meet before it does anything.
+
+The guards of helpers that are called first are inlined, and so are locals that name an expression.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Iterator, Mapping
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from types import FunctionType, ModuleType
+from typing import Final
+
+from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.lang import oneof, require
+from modelcheck.lang.marks import Role
+
+MUTATING_METHODS: Final = frozenset(
+    {
+        *("add", "append", "appendleft", "clear", "difference_update", "discard", "extend"),
+        *("extendleft", "insert", "intersection_update", "move_to_end", "pop", "popitem"),
+        *("popleft", "remove", "reverse", "rotate", "setdefault", "sort", "subtract"),
+        *("symmetric_difference_update", "update"),
+    }
+)
+"""The methods that change a standard collection in place."""
+
+_VACUOUS_RESULTS: Final = {
+    Role.INVARIANT: True,
+    Role.STEP_INVARIANT: True,
+    Role.COVER: False,
+    Role.FAIR: False,
+}
+"""The result for which a binding has no effect on the verdict."""
+
+_NEGATIONS: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
+    ast.NotIn: ast.In,
+    ast.NotEq: ast.Eq,
+    ast.Lt: ast.GtE,
+    ast.LtE: ast.Gt,
+    ast.Gt: ast.LtE,
+    ast.GtE: ast.Lt,
+}
+_FRESH_VALUES: Final = (
+    *(ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp),
+    *(ast.Constant, ast.BinOp),
+)
+
+
+@dataclass(frozen=True, eq=False)
+class Guard:
+    """One conjunct, over `self`, globals and parameters, and the statement that it is from.
+
+    A comparison has one operator. `test` has no effect, but may raise.
+    """
+
+    test: ast.expr
+    statement: ast.stmt
+
+
+@dataclass(frozen=True)
+class MethodSite:
+    """Where a method is defined: the class of `self`, the defining class, and its module."""
+
+    cls: type
+    owner: type
+    tree: ast.Module
+    namespace: Mapping[str, object]
+
+    def resolve(self, node: ast.expr) -> object:
+        """Return the global that a possibly dotted name refers to, or `None`."""
+        match node:
+            case ast.Name(id=name):
+                return self.namespace.get(name, getattr(builtins, name, None))
+            case ast.Attribute(value=value, attr=name):
+                module = self.resolve(value)
+                return getattr(module, name, None) if isinstance(module, ModuleType) else None
+            case _:
+                return None
+
+    def callee(self, node: ast.expr, self_name: str) -> tuple[ast.FunctionDef, MethodSite] | None:
+        """Return the method or function of this module that `node` names."""
+        mro = self.cls.__mro__
+        match node:
+            case ast.Attribute(value=ast.Name(id=receiver), attr=name) if receiver == self_name:
+                owners = mro
+            case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=[]), attr=name):
+                owners = mro[mro.index(self.owner) + 1 :]
+            case _:
+                return self.definition_of(self.resolve(node))
+        owner = next((each for each in owners if name in vars(each)), None)
+        return owner and replace(self, owner=owner).definition_of(vars(owner)[name])
+
+    def definition_of(self, function: object) -> tuple[ast.FunctionDef, MethodSite] | None:
+        """Return the `def` of a function of this module."""
+        if not isinstance(function, FunctionType):
+            return None
+        if function.__module__ != self.namespace.get("__name__"):
+            return None
+        for node in walk(self.tree):
+            if isinstance(node, ast.FunctionDef) and node.name == function.__name__:
+                lines = {node.lineno, *(each.lineno for each in node.decorator_list)}
+                if function.__code__.co_firstlineno in lines:
+                    return node, self
+        return None
+
+
+def names_in(node: ast.AST) -> set[str]:
+    """Return the names that occur free in an expression; a loop variable hides its name."""
+    match node:
+        case ast.Name(id=name):
+            return {name}
+        case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+            free: set[str] = set()
+            bound: set[str] = set()
+            for loop in node.generators:
+                free |= names_in(loop.iter) - bound
+                bound |= names_in(loop.target)
+                free.update(*(names_in(each) - bound for each in loop.ifs))
+            results = (node.key, node.value) if isinstance(node, ast.DictComp) else (node.elt,)
+            return free.union(*(names_in(each) - bound for each in results))
+        case _:
+            return set[str]().union(*map(names_in, ast.iter_child_nodes(node)))
+
+
+def leading_guards(definition: ast.FunctionDef, site: MethodSite, role: Role) -> list[Guard]:
+    """Return the conjuncts of a method's leading guards, in evaluation order.
+
+    A guard is a `require` or, in a claim, a test that makes the result vacuous. After a conjunct
+    that may have an effect, those that read the state are left out.
+    """
+    collector = _GuardCollector(definition.args.args[0].arg)
+    collector.collect(definition, site, {}, _VACUOUS_RESULTS.get(role))
+    return collector.guards
+
+
+def conjuncts(test: ast.expr, *, truth: bool = True) -> Iterator[ast.expr]:
+    """Yield conditions whose conjunction says that `test` has this truth value."""
+    match test:
+        case ast.UnaryOp(op=ast.Not(), operand=operand):
+            yield from conjuncts(operand, truth=not truth)
+        case ast.BoolOp(op=operator, values=values) if isinstance(operator, ast.And) == truth:
+            for each in values:
+                yield from conjuncts(each, truth=truth)
+        case ast.Compare(left, operators, others) if truth:
+            for first, operator, second in zip((left, *others), operators, others, strict=False):
+                yield ast.copy_location(ast.Compare(first, [operator], [second]), test)
+        case ast.Compare(left, [operator], others) if type(operator) in _NEGATIONS:
+            yield ast.copy_location(ast.Compare(left, [_NEGATIONS[type(operator)]()], others), test)
+        case _:
+            yield test if truth else ast.copy_location(ast.UnaryOp(ast.Not(), test), test)
+
+
+class _GuardCollector:
+    def __init__(self, self_name: str) -> None:
+        self.self_name = self_name
+        self.guards: list[Guard] = []
+        self._is_after_effect = False
+        self._active: list[ast.FunctionDef] = []
+
+    def collect(
+        self,
+        definition: ast.FunctionDef,
+        site: MethodSite,
+        values: dict[str, ast.expr],
+        vacuous: bool | None,
+    ) -> bool:
+        """Collect the guards of a body whose names have `values`; return whether it has no more."""
+        for statement in definition.body:
+            match statement:
+                case ast.Expr(value=ast.Constant()) | ast.Pass() | ast.Assert():
+                    if self._has_effect(statement, site):
+                        return False
+                case ast.Expr(value=ast.Call(func=function, args=[test])) if (
+                    site.resolve(function) is require
+                ):
+                    if not self._add(test, statement, site, values, truth=True):
+                        return False
+                case ast.If(test=test, body=[only], orelse=[]) if _is_exit(only, site, vacuous):
+                    if not self._add(test, statement, site, values, truth=False):
+                        return False
+                case ast.Return(value=ast.expr() as result) if vacuous is not None:
+                    self._add(result, statement, site, values, truth=not vacuous)
+                    return False
+                case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                    inlined = _substitute(value, values)
+                    if inlined is None or self._has_effect(inlined, site):
+                        return False
+                    values = {**values, name: inlined}
+                case ast.Expr(value=ast.Call() as call):
+                    if not self._collect_callee(call, site, values):
+                        return False
+                case _:
+                    return False
+        return True
+
+    def _add(
+        self,
+        test: ast.expr,
+        statement: ast.stmt,
+        site: MethodSite,
+        values: Mapping[str, ast.expr],
+        *,
+        truth: bool,
+    ) -> bool:
+        """Add the conjuncts of a guard; return whether later guards can be understood."""
+        for conjunct in conjuncts(test, truth=truth):
+            inlined = _substitute(conjunct, values)
+            if inlined is None:
+                return False
+            if self._has_effect(inlined, site):
+                self._is_after_effect = True
+            elif not (self._is_after_effect and self.self_name in names_in(inlined)):
+                self.guards.append(Guard(inlined, statement))
+        return True
+
+    def _collect_callee(
+        self, call: ast.Call, site: MethodSite, values: Mapping[str, ast.expr]
+    ) -> bool:
+        function = _substitute(call.func, values)
+        callee = function and site.callee(function, self.self_name)
+        if callee is None or callee[0] in self._active:
+            return False
+        definition, callee_site = callee
+        names = [each.arg for each in definition.args.args]
+        arguments: dict[str | None, ast.expr | None] = {}
+        if site.resolve(call.func) is None and names:
+            arguments[names.pop(0)] = ast.copy_location(ast.Name(self.self_name, ast.Load()), call)
+        given = (*zip(names, call.args, strict=False), *((k.arg, k.value) for k in call.keywords))
+        arguments |= {name: _substitute(value, values) for name, value in given}
+        for name, default in zip(names[::-1], definition.args.defaults[::-1], strict=False):
+            arguments.setdefault(name, default if isinstance(default, ast.Constant) else None)
+        bound = {
+            name: value
+            for name, value in arguments.items()
+            if name and value and not self._has_effect(value, site)
+        }
+        if len(bound) != len(definition.args.args) or definition.args.kwonlyargs:
+            return False
+        self._active.append(definition)
+        is_only_guards = self.collect(definition, callee_site, bound, None)
+        self._active.pop()
+        return is_only_guards
+
+    def _has_effect(self, node: ast.AST, site: MethodSite) -> bool:
+        return _has_effect(node, site, self.self_name, set())
+
+
+def _is_exit(statement: ast.stmt, site: MethodSite, vacuous: bool | None) -> bool:
+    match statement:
+        case ast.Return(value=ast.Constant(value=bool(result))):
+            return result is vacuous
+        case ast.Expr(value=ast.Call(func=function, args=[ast.Constant(value=False)])):
+            return site.resolve(function) is require
+        case _:
+            return False
+
+
+def _has_effect(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.AST]) -> bool:
+    """Return whether `node`, or a function that it calls, visibly mutates or makes a choice."""
+    seen.add(node)
+    fresh = {
+        target.id
+        for each in ast.walk(node)
+        if isinstance(each, ast.Assign | ast.AnnAssign) and _is_fresh(each.value)
+        for target in (each.targets if isinstance(each, ast.Assign) else [each.target])
+        if isinstance(target, ast.Name)
+    }
+    for each in ast.walk(node):
+        match each:
+            case ast.Starred() if each is node:
+                return True
+            case (
+                ast.Attribute(value=changed, ctx=ast.Store() | ast.Del())
+                | ast.Subscript(value=changed, ctx=ast.Store() | ast.Del())
+            ) if getattr(changed, "id", None) not in fresh:
+                return True
+            case ast.Call(func=function) if callee := site.callee(function, self_name):
+                receiver = callee[0].args.args[0].arg if callee[0].args.args else self_name
+                if callee[0] not in seen and _has_effect(*callee, receiver, seen):
+                    return True
+            case ast.Call(func=ast.Attribute(value=changed, attr=name)) if name in MUTATING_METHODS:
+                if getattr(changed, "id", None) not in fresh:
+                    return True
+            case ast.Call(func=function) if site.resolve(function) is oneof:
+                return True
+            case _:
+                pass
+    return False
+
+
+def _is_fresh(value: ast.expr | None) -> bool:
+    is_constructor = isinstance(value, ast.Call) and isinstance(value.func, ast.Name)
+    return is_constructor or isinstance(value, _FRESH_VALUES)
+
+
+def _substitute(node: ast.expr, values: Mapping[str, ast.expr]) -> ast.expr | None:
+    """Replace names by their values; return `None` if `node` binds a name that matters."""
+    inner = list(ast.walk(node))
+    if any(isinstance(each, ast.NamedExpr) for each in inner):
+        return None
+    used = names_in(node) & values.keys()
+    if not used:
+        return node
+    bound = {each.arg for each in inner if isinstance(each, ast.arg)}
+    bound |= {e.id for e in inner if isinstance(e, ast.Name) and isinstance(e.ctx, ast.Store)}
+    if not bound.isdisjoint(used.union(*(names_in(values[each]) for each in used))):
+        return None
+    substituted: ast.expr = _Substituter({each: values[each] for each in used}).visit(
+        deepcopy(node)
+    )
+    return substituted
+
+
+class _Substituter(ast.NodeTransformer):
+    def __init__(self, values: Mapping[str, ast.expr]) -> None:
+        self.values = values
+
+    def visit_Name(self, node: ast.Name) -> ast.expr:
+        return self.values.get(node.id, node)
