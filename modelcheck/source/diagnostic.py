@@ -46,8 +46,29 @@ class Diagnostic(_LazyDataclass):
         """The formatted one-line suggestion."""
         return escape_controls(format_template(self.help_template, self._template_fields()))
 
+    @property
+    def rejects(self) -> bool:
+        """Whether no engine may check a spec that has this diagnostic."""
+        return True
+
     def _template_fields(self) -> dict[str, object]:
         return {each.name: getattr(self, each.name) for each in fields(self)}
+
+
+@dataclass(frozen=True)
+class NotCompilable(Diagnostic):
+    """Valid Python outside the compiled subset: the spec is checked by the Python engine.
+
+    The message names the construct, and the help says what to write for full speed.
+    """
+
+    is_mistake: bool = field(default=False, kw_only=True)
+    """Whether this occurrence is certainly a mistake, which rejects the spec."""
+
+    @property
+    def rejects(self) -> bool:
+        """Whether no engine may check a spec that has this diagnostic."""
+        return self.is_mistake
 
 
 class ModelcheckError(Exception):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class RecursiveHelper(Diagnostic):
+class RecursiveHelper(NotCompilable):
     """A helper calls itself, directly or through others."""
 
     code: ClassVar[str] = "MC123"
@@ -21,7 +21,7 @@ class RecursiveHelper(Diagnostic):
     path: str
 
 
-class UnknownMethod(Diagnostic):
+class UnknownMethod(NotCompilable):
     """A call to a method that the language does not support on this type."""
 
     code: ClassVar[str] = "MC139"
@@ -33,7 +33,7 @@ class UnknownMethod(Diagnostic):
     suggestion: str
 
 
-class UnsupportedBuiltin(Diagnostic):
+class UnsupportedBuiltin(NotCompilable):
     """A call to an unsupported Python builtin."""
 
     code: ClassVar[str] = "MC140"
@@ -44,7 +44,7 @@ class UnsupportedBuiltin(Diagnostic):
     instead: str
 
 
-class UnsupportedCall(Diagnostic):
+class UnsupportedCall(NotCompilable):
     """A call to something other than a helper or an intrinsic."""
 
     code: ClassVar[str] = "MC141"
@@ -58,7 +58,7 @@ class UnsupportedCall(Diagnostic):
     )
 
 
-class StarredArgument(Diagnostic):
+class StarredArgument(NotCompilable):
     """Argument unpacking or a starred assignment target."""
 
     code: ClassVar[str] = "MC142"
@@ -66,7 +66,7 @@ class StarredArgument(Diagnostic):
     help_template: ClassVar[str] = "write the arguments, or names, one by one"
 
 
-class MutationInExpression(Diagnostic):
+class MutationInExpression(NotCompilable):
     """A collection is mutated inside an expression."""
 
     code: ClassVar[str] = "MC151"
@@ -88,7 +88,7 @@ class InvalidOldArgument(Diagnostic):
     example: str
 
 
-class UnsupportedSuper(Diagnostic):
+class UnsupportedSuper(NotCompilable):
     """`super()` is used for something other than calling a method."""
 
     code: ClassVar[str] = "MC155"
@@ -99,7 +99,7 @@ class UnsupportedSuper(Diagnostic):
     instead: str
 
 
-class ImpureCallInExpression(Diagnostic):
+class ImpureCallInExpression(NotCompilable):
     """A helper that writes state or has a guard is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
@@ -112,7 +112,7 @@ class ImpureCallInExpression(Diagnostic):
     does: str
 
 
-class InvalidBuiltinArguments(Diagnostic):
+class InvalidBuiltinArguments(NotCompilable):
     """An intrinsic or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
@@ -123,7 +123,7 @@ class InvalidBuiltinArguments(Diagnostic):
     takes: str
 
 
-class NotAFunction(Diagnostic):
+class NotAFunction(NotCompilable):
     """A name is used as a helper but its definition is not a plain function."""
 
     code: ClassVar[str] = "MC174"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class SharedObjectChanged(Diagnostic):
+class SharedObjectChanged(NotCompilable):
     """An object is mutated while another live name aliases it."""
 
     code: ClassVar[str] = "MC180"
@@ -22,7 +22,7 @@ class SharedObjectChanged(Diagnostic):
     copy: str
 
 
-class StaleAlias(Diagnostic):
+class StaleAlias(NotCompilable):
     """A name is read after its object was mutated through an alias."""
 
     code: ClassVar[str] = "MC181"
@@ -40,7 +40,7 @@ class StaleAlias(Diagnostic):
     copy: str
 
 
-class ChangedWhileIterated(Diagnostic):
+class ChangedWhileIterated(NotCompilable):
     """A loop's body mutates the collection that it iterates over."""
 
     code: ClassVar[str] = "MC182"
@@ -55,7 +55,7 @@ class ChangedWhileIterated(Diagnostic):
     line: int
 
 
-class SharedEntries(Diagnostic):
+class SharedEntries(NotCompilable):
     """Several entries of a container alias one mutable object."""
 
     code: ClassVar[str] = "MC183"
@@ -67,7 +67,7 @@ class SharedEntries(Diagnostic):
     name: str
 
 
-class SharedFields(Diagnostic):
+class SharedFields(NotCompilable):
     """Two fields alias one object at the end of a step, and it is mutated elsewhere."""
 
     code: ClassVar[str] = "MC184"
@@ -82,7 +82,7 @@ class SharedFields(Diagnostic):
     copy: str
 
 
-class SymmetricElement(Diagnostic):
+class SymmetricElement(NotCompilable):
     """A method names a specific element of a symmetric sort."""
 
     code: ClassVar[str] = "MC185"
@@ -98,7 +98,7 @@ class SymmetricElement(Diagnostic):
     sort: str
 
 
-class OrderDependentList(Diagnostic):
+class OrderDependentList(NotCompilable):
     """A list is built from an unordered collection."""
 
     code: ClassVar[str] = "MC186"
@@ -111,7 +111,7 @@ class OrderDependentList(Diagnostic):
     instead: str
 
 
-class SymmetricLoopWrite(Diagnostic):
+class SymmetricLoopWrite(NotCompilable):
     """Several iterations of an unordered loop write the same place."""
 
     code: ClassVar[str] = "MC187"
@@ -128,7 +128,7 @@ class SymmetricLoopWrite(Diagnostic):
     variable: str
 
 
-class SymmetricLoopRead(Diagnostic):
+class SymmetricLoopRead(NotCompilable):
     """An iteration of an unordered loop reads what another iteration wrote."""
 
     code: ClassVar[str] = "MC188"
@@ -142,7 +142,7 @@ class SymmetricLoopRead(Diagnostic):
     instead: str
 
 
-class UnorderedLoopEarlyExit(Diagnostic):
+class UnorderedLoopEarlyExit(NotCompilable):
     """An unordered loop is exited early."""
 
     code: ClassVar[str] = "MC189"
@@ -157,7 +157,7 @@ class UnorderedLoopEarlyExit(Diagnostic):
     sort: str
 
 
-class CollidingKeys(Diagnostic):
+class CollidingKeys(NotCompilable):
     """A dict comprehension over an unordered collection may produce a key twice."""
 
     code: ClassVar[str] = "MC190"
@@ -171,7 +171,7 @@ class CollidingKeys(Diagnostic):
     what: str
 
 
-class ChoiceInUnordered(Diagnostic):
+class ChoiceInUnordered(NotCompilable):
     """A comprehension over an unordered collection makes a nondeterministic choice."""
 
     code: ClassVar[str] = "MC191"
@@ -200,7 +200,7 @@ class GhostRead(Diagnostic):
     use: str
 
 
-class ZeroCountObserved(Diagnostic):
+class ZeroCountObserved(NotCompilable):
     """A bag's keys are observed after one of its counts may have dropped to zero."""
 
     code: ClassVar[str] = "MC193"
@@ -213,7 +213,7 @@ class ZeroCountObserved(Diagnostic):
     line: int
 
 
-class FieldsUnset(Diagnostic):
+class FieldsUnset(NotCompilable):
     """`@init` may leave a field unassigned."""
 
     code: ClassVar[str] = "MC194"
@@ -224,7 +224,7 @@ class FieldsUnset(Diagnostic):
     fields: str
 
 
-class FieldReadBeforeSet(Diagnostic):
+class FieldReadBeforeSet(NotCompilable):
     """`@init` reads a field that may be unassigned."""
 
     code: ClassVar[str] = "MC195"
@@ -247,7 +247,7 @@ class ClaimChangesState(Diagnostic):
     name: str
 
 
-class ActionChangesNothing(Diagnostic):
+class ActionChangesNothing(NotCompilable):
     """An action assigns no field."""
 
     code: ClassVar[str] = "MC197"

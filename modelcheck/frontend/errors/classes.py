@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class UnboundedParameter(Diagnostic):
+class UnboundedParameter(NotCompilable):
     """A record parameter of an action has no container that bounds it."""
 
     code: ClassVar[str] = "MC161"
@@ -20,7 +20,7 @@ class UnboundedParameter(Diagnostic):
     type: str
 
 
-class UnknownDecorator(Diagnostic):
+class UnknownDecorator(NotCompilable):
     """A method has an unsupported decorator."""
 
     code: ClassVar[str] = "MC163"
@@ -46,7 +46,7 @@ class UndecoratedOverride(Diagnostic):
     role: str
 
 
-class ReservedMethod(Diagnostic):
+class ReservedMethod(NotCompilable):
     """A spec defines a special method or a property."""
 
     code: ClassVar[str] = "MC165"
@@ -89,7 +89,7 @@ class NoActions(Diagnostic):
     spec: str
 
 
-class ClassAttribute(Diagnostic):
+class ClassAttribute(NotCompilable):
     """A spec class has a member that is neither a field nor a method."""
 
     code: ClassVar[str] = "MC169"
@@ -102,7 +102,7 @@ class ClassAttribute(Diagnostic):
     name: str
 
 
-class WrongSignature(Diagnostic):
+class WrongSignature(NotCompilable):
     """A method has an unsupported signature."""
 
     code: ClassVar[str] = "MC170"
@@ -139,7 +139,7 @@ class UnknownActor(Diagnostic):
     action: str
 
 
-class SourceNotFound(Diagnostic):
+class SourceNotFound(NotCompilable):
     """The source of a method cannot be found where it was defined."""
 
     code: ClassVar[str] = "MC173"
@@ -162,7 +162,7 @@ class DuplicateName(Diagnostic):
     instead: str
 
 
-class NonSpecBase(Diagnostic):
+class NonSpecBase(NotCompilable):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class LambdaExpression(Diagnostic):
+class LambdaExpression(NotCompilable):
     """A `lambda` outside a temporal formula."""
 
     code: ClassVar[str] = "MC127"
@@ -17,7 +17,7 @@ class LambdaExpression(Diagnostic):
     help_template: ClassVar[str] = "write a helper method, or a comprehension"
 
 
-class WalrusExpression(Diagnostic):
+class WalrusExpression(NotCompilable):
     """An assignment expression (`:=`)."""
 
     code: ClassVar[str] = "MC133"
@@ -25,7 +25,7 @@ class WalrusExpression(Diagnostic):
     help_template: ClassVar[str] = "assign to a local in a statement of its own before"
 
 
-class StringValue(Diagnostic):
+class StringValue(NotCompilable):
     """A string is used as a value."""
 
     code: ClassVar[str] = "MC134"
@@ -33,7 +33,7 @@ class StringValue(Diagnostic):
     help_template: ClassVar[str] = 'use an `Enum` member; text stands only in `fail("why")`'
 
 
-class UnsupportedLiteral(Diagnostic):
+class UnsupportedLiteral(NotCompilable):
     """A literal of an unsupported type."""
 
     code: ClassVar[str] = "MC135"
@@ -45,7 +45,7 @@ class UnsupportedLiteral(Diagnostic):
     text: str
 
 
-class UnsupportedOperator(Diagnostic):
+class UnsupportedOperator(NotCompilable):
     """An unsupported operator."""
 
     code: ClassVar[str] = "MC136"
@@ -56,7 +56,7 @@ class UnsupportedOperator(Diagnostic):
     instead: str
 
 
-class IdentityTest(Diagnostic):
+class IdentityTest(NotCompilable):
     """`is` on a value other than `None` or an enum member."""
 
     code: ClassVar[str] = "MC137"
@@ -89,7 +89,7 @@ class UnknownField(Diagnostic):
     suggestion: str
 
 
-class SelfAsValue(Diagnostic):
+class SelfAsValue(NotCompilable):
     """The spec itself is used as a value."""
 
     code: ClassVar[str] = "MC153"
@@ -101,7 +101,7 @@ class SelfAsValue(Diagnostic):
     text: str
 
 
-class NonFinalGlobal(Diagnostic):
+class NonFinalGlobal(NotCompilable):
     """A method reads a global that is not `Final`."""
 
     code: ClassVar[str] = "MC157"
@@ -111,7 +111,7 @@ class NonFinalGlobal(Diagnostic):
     name: str
 
 
-class UnsupportedConstant(Diagnostic):
+class UnsupportedConstant(NotCompilable):
     """A module constant has an unsupported type."""
 
     code: ClassVar[str] = "MC158"
@@ -126,7 +126,7 @@ class UnsupportedConstant(Diagnostic):
     type: str
 
 
-class SliceStep(Diagnostic):
+class SliceStep(NotCompilable):
     """A slice has a step."""
 
     code: ClassVar[str] = "MC160"
@@ -134,7 +134,7 @@ class SliceStep(Diagnostic):
     help_template: ClassVar[str] = "write `[start:stop]`"
 
 
-class NotAValue(Diagnostic):
+class NotAValue(NotCompilable):
     """A function or class is used as a value."""
 
     code: ClassVar[str] = "MC176"

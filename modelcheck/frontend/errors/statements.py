@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class WhileLoop(Diagnostic):
+class WhileLoop(NotCompilable):
     """A `while` loop cannot be shown to terminate."""
 
     code: ClassVar[str] = "MC120"
@@ -19,7 +19,7 @@ class WhileLoop(Diagnostic):
     )
 
 
-class LoopOverUnordered(Diagnostic):
+class LoopOverUnordered(NotCompilable):
     """A `for` statement iterates over an unordered collection."""
 
     code: ClassVar[str] = "MC121"
@@ -32,7 +32,7 @@ class LoopOverUnordered(Diagnostic):
     what: str
 
 
-class LoopElse(Diagnostic):
+class LoopElse(NotCompilable):
     """A loop has an `else`."""
 
     code: ClassVar[str] = "MC122"
@@ -42,7 +42,7 @@ class LoopElse(Diagnostic):
     word: str
 
 
-class TryStatement(Diagnostic):
+class TryStatement(NotCompilable):
     """A `try` statement."""
 
     code: ClassVar[str] = "MC124"
@@ -52,7 +52,7 @@ class TryStatement(Diagnostic):
     help_template: ClassVar[str] = "test for the case first, as in `if key in self.table:`"
 
 
-class WithStatement(Diagnostic):
+class WithStatement(NotCompilable):
     """A `with` statement."""
 
     code: ClassVar[str] = "MC125"
@@ -62,7 +62,7 @@ class WithStatement(Diagnostic):
     help_template: ClassVar[str] = "write the statements without it"
 
 
-class NestedDefinition(Diagnostic):
+class NestedDefinition(NotCompilable):
     """A function or class is defined inside a method."""
 
     code: ClassVar[str] = "MC126"
@@ -86,7 +86,7 @@ class GlobalStatement(Diagnostic):
     word: str
 
 
-class ImportInBody(Diagnostic):
+class ImportInBody(NotCompilable):
     """An `import` inside a method."""
 
     code: ClassVar[str] = "MC129"
@@ -94,7 +94,7 @@ class ImportInBody(Diagnostic):
     help_template: ClassVar[str] = "import at the top of the file"
 
 
-class RaiseStatement(Diagnostic):
+class RaiseStatement(NotCompilable):
     """A `raise` statement."""
 
     code: ClassVar[str] = "MC130"
@@ -104,7 +104,7 @@ class RaiseStatement(Diagnostic):
     )
 
 
-class AssertStatement(Diagnostic):
+class AssertStatement(NotCompilable):
     """An `assert` statement in a claim."""
 
     code: ClassVar[str] = "MC131"
@@ -114,7 +114,7 @@ class AssertStatement(Diagnostic):
     claim: str
 
 
-class AsynchronousCode(Diagnostic):
+class AsynchronousCode(NotCompilable):
     """A method uses `await`, `yield` or another asynchronous construct."""
 
     code: ClassVar[str] = "MC132"
@@ -124,7 +124,7 @@ class AsynchronousCode(Diagnostic):
     word: str
 
 
-class ExpressionWithoutEffect(Diagnostic):
+class ExpressionWithoutEffect(NotCompilable):
     """An expression statement has no effect."""
 
     code: ClassVar[str] = "MC143"
@@ -134,7 +134,7 @@ class ExpressionWithoutEffect(Diagnostic):
     instead: str
 
 
-class ChainedAssignment(Diagnostic):
+class ChainedAssignment(NotCompilable):
     """One statement assigns to several targets."""
 
     code: ClassVar[str] = "MC144"
@@ -142,7 +142,7 @@ class ChainedAssignment(Diagnostic):
     help_template: ClassVar[str] = "write an assignment a line"
 
 
-class UnpackMismatch(Diagnostic):
+class UnpackMismatch(NotCompilable):
     """A value is unpacked into the wrong number of names."""
 
     code: ClassVar[str] = "MC145"
@@ -155,7 +155,7 @@ class UnpackMismatch(Diagnostic):
     what: str
 
 
-class ParameterReassigned(Diagnostic):
+class ParameterReassigned(NotCompilable):
     """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
@@ -165,7 +165,7 @@ class ParameterReassigned(Diagnostic):
     name: str
 
 
-class InvalidAssignmentTarget(Diagnostic):
+class InvalidAssignmentTarget(NotCompilable):
     """The target of an assignment or `del` is not an lvalue."""
 
     code: ClassVar[str] = "MC148"
@@ -178,7 +178,7 @@ class InvalidAssignmentTarget(Diagnostic):
     )
 
 
-class UnexpectedReturnValue(Diagnostic):
+class UnexpectedReturnValue(NotCompilable):
     """An action, or a helper without a result, returns a value."""
 
     code: ClassVar[str] = "MC149"
@@ -189,7 +189,7 @@ class UnexpectedReturnValue(Diagnostic):
     instead: str
 
 
-class MissingReturn(Diagnostic):
+class MissingReturn(NotCompilable):
     """A claim or helper may end without returning a value."""
 
     code: ClassVar[str] = "MC150"
@@ -199,7 +199,7 @@ class MissingReturn(Diagnostic):
     name: str
 
 
-class UnsupportedPattern(Diagnostic):
+class UnsupportedPattern(NotCompilable):
     """An unsupported `match` pattern."""
 
     code: ClassVar[str] = "MC154"
@@ -210,7 +210,7 @@ class UnsupportedPattern(Diagnostic):
     instead: str = "match records by class, enum members, `None`, integers and `_`"
 
 
-class FailWithoutMessage(Diagnostic):
+class FailWithoutMessage(NotCompilable):
     """`fail` is called without a string literal."""
 
     code: ClassVar[str] = "MC162"
@@ -218,7 +218,7 @@ class FailWithoutMessage(Diagnostic):
     help_template: ClassVar[str] = 'write `fail("why this must not happen")`'
 
 
-class UnreachableStatement(Diagnostic):
+class UnreachableStatement(NotCompilable):
     """A statement is unreachable."""
 
     code: ClassVar[str] = "MC177"
@@ -228,7 +228,7 @@ class UnreachableStatement(Diagnostic):
     why: str
 
 
-class ShadowedConstant(Diagnostic):
+class ShadowedConstant(NotCompilable):
     """A local shadows a module-level constant, sort or enum."""
 
     code: ClassVar[str] = "MC283"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
 class BooleanOperatorOnFormula(Diagnostic):
@@ -69,7 +69,7 @@ class MisplacedActionPredicate(Diagnostic):
     instead: str
 
 
-class NotAFormula(Diagnostic):
+class NotAFormula(NotCompilable):
     """A formula or state predicate is expected, but something else is found."""
 
     code: ClassVar[str] = "MC245"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
-class UnsupportedType(Diagnostic):
+class UnsupportedType(NotCompilable):
     """An annotation names an unsupported type."""
 
     code: ClassVar[str] = "MC203"
@@ -18,7 +18,7 @@ class UnsupportedType(Diagnostic):
     instead: str
 
 
-class NestedMutableType(Diagnostic):
+class NestedMutableType(NotCompilable):
     """A mutable type is used where an immutable one is required."""
 
     code: ClassVar[str] = "MC204"
@@ -30,7 +30,7 @@ class NestedMutableType(Diagnostic):
     instead: str
 
 
-class OverlappingRecords(Diagnostic):
+class OverlappingRecords(NotCompilable):
     """Two records of one union can be equal in CPython, which compares them as tuples."""
 
     code: ClassVar[str] = "MC205"
@@ -45,7 +45,7 @@ class OverlappingRecords(Diagnostic):
     instead: str
 
 
-class OverlappingUnion(Diagnostic):
+class OverlappingUnion(NotCompilable):
     """Two types of a union share values."""
 
     code: ClassVar[str] = "MC206"
@@ -81,7 +81,7 @@ class UnevaluableAnnotation(Diagnostic):
     instead: str = "import what it names at the top of the file, outside of `if TYPE_CHECKING:`"
 
 
-class StateTooLarge(Diagnostic):
+class StateTooLarge(NotCompilable):
     """The encoded state exceeds the size limit."""
 
     code: ClassVar[str] = "MC209"
@@ -99,7 +99,7 @@ class StateTooLarge(Diagnostic):
     limit: str
 
 
-class TypeMismatch(Diagnostic):
+class TypeMismatch(NotCompilable):
     """An expression does not have the expected type."""
 
     code: ClassVar[str] = "MC210"
@@ -111,7 +111,7 @@ class TypeMismatch(Diagnostic):
     instead: str
 
 
-class NotOrdered(Diagnostic):
+class NotOrdered(NotCompilable):
     """Values of an unordered type are compared or sorted."""
 
     code: ClassVar[str] = "MC211"
@@ -122,7 +122,7 @@ class NotOrdered(Diagnostic):
     instead: str
 
 
-class NonOverlappingComparison(Diagnostic):
+class NonOverlappingComparison(NotCompilable):
     """Values of unrelated types are compared."""
 
     code: ClassVar[str] = "MC212"
@@ -134,7 +134,7 @@ class NonOverlappingComparison(Diagnostic):
     instead: str = "compare values of one type"
 
 
-class NotIterable(Diagnostic):
+class NotIterable(NotCompilable):
     """Iteration or a membership test on a type that is not a collection."""
 
     code: ClassVar[str] = "MC213"
@@ -146,7 +146,7 @@ class NotIterable(Diagnostic):
     type: str
 
 
-class NotACondition(Diagnostic):
+class NotACondition(NotCompilable):
     """A condition is not a `bool`."""
 
     code: ClassVar[str] = "MC214"
@@ -157,7 +157,7 @@ class NotACondition(Diagnostic):
     instead: str
 
 
-class UnknownAttribute(Diagnostic):
+class UnknownAttribute(NotCompilable):
     """A record has no such field."""
 
     code: ClassVar[str] = "MC215"
@@ -169,7 +169,7 @@ class UnknownAttribute(Diagnostic):
     suggestion: str
 
 
-class NotNarrowed(Diagnostic):
+class NotNarrowed(NotCompilable):
     """A value of a union type is used without narrowing."""
 
     code: ClassVar[str] = "MC216"
@@ -182,7 +182,7 @@ class NotNarrowed(Diagnostic):
     what: str
 
 
-class NotIndexable(Diagnostic):
+class NotIndexable(NotCompilable):
     """A subscript on a type that cannot be indexed."""
 
     code: ClassVar[str] = "MC217"
@@ -193,7 +193,7 @@ class NotIndexable(Diagnostic):
     instead: str = "index lists by position, dicts by key, Counters by element"
 
 
-class NeedsAnnotation(Diagnostic):
+class NeedsAnnotation(NotCompilable):
     """The element type of an empty collection cannot be inferred."""
 
     code: ClassVar[str] = "MC218"
@@ -204,7 +204,7 @@ class NeedsAnnotation(Diagnostic):
     example: str
 
 
-class WrongArguments(Diagnostic):
+class WrongArguments(NotCompilable):
     """A record or helper is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC219"
@@ -215,7 +215,7 @@ class WrongArguments(Diagnostic):
     takes: str
 
 
-class LocalChangesType(Diagnostic):
+class LocalChangesType(NotCompilable):
     """A local is assigned values of different types."""
 
     code: ClassVar[str] = "MC220"
@@ -230,7 +230,7 @@ class LocalChangesType(Diagnostic):
     both: str
 
 
-class BoolAsInt(Diagnostic):
+class BoolAsInt(NotCompilable):
     """A `bool` is used as an integer."""
 
     code: ClassVar[str] = "MC221"
@@ -238,7 +238,7 @@ class BoolAsInt(Diagnostic):
     help_template: ClassVar[str] = "write `1 if ... else 0`, or `sum(1 for ... if ...)`"
 
 
-class PossiblyUndefined(Diagnostic):
+class PossiblyUndefined(NotCompilable):
     """A local is read before it is assigned on some path."""
 
     code: ClassVar[str] = "MC222"
@@ -249,7 +249,7 @@ class PossiblyUndefined(Diagnostic):
     instead: str = "assign to it before, on every path"
 
 
-class UnsupportedParameter(Diagnostic):
+class UnsupportedParameter(NotCompilable):
     """A parameter of an action or claim has a type whose values cannot be enumerated."""
 
     code: ClassVar[str] = "MC223"
@@ -273,7 +273,7 @@ class UnknownMember(Diagnostic):
     suggestion: str
 
 
-class RecursiveType(Diagnostic):
+class RecursiveType(NotCompilable):
     """A record contains itself."""
 
     code: ClassVar[str] = "MC225"
@@ -283,7 +283,7 @@ class RecursiveType(Diagnostic):
     type: str
 
 
-class ElementByNumber(Diagnostic):
+class ElementByNumber(NotCompilable):
     """An element of a sort or enum is converted to or from an integer."""
 
     code: ClassVar[str] = "MC226"
@@ -295,7 +295,7 @@ class ElementByNumber(Diagnostic):
     instead: str
 
 
-class UnsupportedOperandTypes(Diagnostic):
+class UnsupportedOperandTypes(NotCompilable):
     """An operator does not support its operand types."""
 
     code: ClassVar[str] = "MC227"
@@ -308,7 +308,7 @@ class UnsupportedOperandTypes(Diagnostic):
     instead: str
 
 
-class VoidResultUsed(Diagnostic):
+class VoidResultUsed(NotCompilable):
     """The result of a call that returns nothing is used."""
 
     code: ClassVar[str] = "MC228"
