@@ -1,7 +1,7 @@
 """A structural hash of an IR module that is stable across processes.
 
-The hash covers exactly the fields that take part in node equality, so docstrings and source
-locations do not affect it.
+The hash covers the fields that take part in node equality, so docstrings and source
+locations do not affect it.  Neither do the fields marked `NOT_IN_DIGEST`.
 """
 
 from __future__ import annotations
@@ -69,7 +69,9 @@ class _StructuralHasher:
 
 
 def _make_field_getter(cls: type) -> Callable[[object], tuple[object, ...]]:
-    names = [each.name for each in fields(cls) if each.compare]
+    names = [
+        each.name for each in fields(cls) if each.compare and each.metadata.get("digest", True)
+    ]
     if len(names) > 1:
         return attrgetter(*names)
     return lambda node: tuple(getattr(node, name) for name in names)

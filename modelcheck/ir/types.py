@@ -7,9 +7,14 @@ expressions and locals only, never to fields.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TypeAlias
+from enum import Enum
+from types import MappingProxyType
+from typing import Final, TypeAlias
 
 from modelcheck.ir.values import is_tuple, tuple_name
+
+NOT_IN_DIGEST: Final = MappingProxyType({"digest": False})
+"""Metadata of an attribute on which no back end depends."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +92,17 @@ class MapType:
     frozen: bool = False
 
 
+class ListKind(Enum):
+    """The Python class of a sequence.  Sequences of different kinds are never equal."""
+
+    LIST = "list"
+    TUPLE = "tuple"
+    DEQUE = "deque"
+
+
 @dataclass(frozen=True, slots=True)
 class ListType:
-    """`list` of at most `max_length` elements; `None` means unbounded.
+    """A sequence of at most `max_length` elements; `None` means unbounded.
 
     With `is_set` it represents a set as a sorted list of distinct elements.  Only the native engine
     uses that.
@@ -98,6 +111,9 @@ class ListType:
     element: Type
     max_length: int | None = None
     is_set: bool = False
+    kind: ListKind = field(default=ListKind.LIST, kw_only=True, metadata=NOT_IN_DIGEST)
+    maxlen: int | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
+    """The `maxlen` of a deque, beyond which it discards elements."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,7 +180,9 @@ def is_mutable(type_: Type) -> bool:
     match type_:
         case SetType(frozen=frozen) | MapType(frozen=frozen):
             return not frozen
-        case ListType() | BagType():
+        case ListType(kind=kind):
+            return kind in {ListKind.LIST, ListKind.DEQUE}
+        case BagType():
             return True
         case _:
             return False
@@ -191,9 +209,11 @@ def show_type(type_: Type) -> str:
             return f"{'frozenset' if frozen else 'set'}[{show_type(element)}]"
         case MapType(key, value, frozen):
             return f"{'Map' if frozen else 'dict'}[{show_type(key)}, {show_type(value)}]"
-        case ListType(element, max_length):
+        case ListType(element, max_length, kind=kind, maxlen=maxlen):
             bound = "" if max_length is None else f", at most {max_length}"
-            return f"list[{show_type(element)}{bound}]"
+            bound += "" if maxlen is None else f", maxlen={maxlen}"
+            ellipsis = ", ..." if kind is ListKind.TUPLE else ""
+            return f"{kind.value}[{show_type(element)}{ellipsis}{bound}]"
         case BagType(element, _):
             return f"Counter[{show_type(element)}]"
         case TupleType(items):

@@ -22,6 +22,12 @@ Ghost = Annotated[_T, GhostMark()]
 """A history variable: a field that only claims may read, invisible to the protocol."""
 
 
+class VariadicTuple(tuple[_V_co, ...]):
+    """A `tuple[T, ...]` in the Python engine's state: a sequence, whereas a tuple is a record."""
+
+    __slots__ = ()
+
+
 class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
     """An immutable, hashable dict, for use in sets, keys and records."""
 

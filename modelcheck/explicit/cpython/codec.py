@@ -6,7 +6,7 @@ A frozen value is canonical.  Immutable values stand for themselves, a `set` bec
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TypeAlias
@@ -14,11 +14,13 @@ from typing import TypeAlias
 from modelcheck.explicit.cpython import value_interning
 from modelcheck.explicit.cpython.value_conversion import PyObject, format_object, to_value
 from modelcheck.explicit.cpython.value_interning import Freezer, Frozen, TypeMismatch
+from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.types import (
     BagType,
     BoolType,
     EnumType,
     IntType,
+    ListKind,
     ListType,
     MapType,
     NoneType,
@@ -31,6 +33,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 from modelcheck.lang import Map
+from modelcheck.lang.values import VariadicTuple
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.source.diagnostic import InternalError
 
@@ -89,6 +92,12 @@ class Codecs:
             case SetType(element, frozen=True):
                 inner = self.for_type(element).freeze
                 return _immutable_codec(frozenset, value_interning.frozen_set_freezer(inner, type_))
+            case ListType(element, bound, kind=ListKind.TUPLE):
+                inner = self.for_type(element).freeze
+                freeze = value_interning.variadic_tuple_freezer(inner, bound, type_)
+                return Codec(
+                    (tuple, VariadicTuple), is_mutable=False, freeze=freeze, thaw=_identity
+                )
             case MapType(key, item, frozen=True):
                 keys, items = self.for_type(key).freeze, self.for_type(item).freeze
                 return _immutable_codec(Map, value_interning.frozen_map_freezer(keys, items, type_))
@@ -103,6 +112,12 @@ class Codecs:
                     self.for_type(element).freeze, type_, is_sort=is_sort
                 )
                 return Codec((set,), is_mutable=True, freeze=freeze, thaw=set)
+            case ListType(element, bound, kind=ListKind.DEQUE, maxlen=maxlen):
+                inner = self.for_type(element)
+                freeze = value_interning.list_freezer(inner.freeze, bound, type_, deque)
+                return Codec(
+                    (deque,), is_mutable=True, freeze=freeze, thaw=_deque_thawer(inner, maxlen)
+                )
             case ListType(element, bound):
                 inner = self.for_type(element)
                 freeze = value_interning.list_freezer(inner.freeze, bound, type_)
@@ -137,7 +152,7 @@ class Codecs:
 def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: str) -> str:
     """Describe the part of `obj`, named `place`, for which `freeze` raised `error`."""
     try:
-        violation = bounds_violation(to_value(obj), type_, place)
+        violation = bounds_violation(as_declared(to_value(obj), type_), type_, place)
     except TypeError:
         violation = None
     class_name, text = type(error.obj).__name__, format_object(error.obj)
@@ -168,6 +183,15 @@ def _list_thawer(inner: Codec) -> Thaw:
 
     def thaw_value(frozen: PyObject) -> PyObject:
         return list(map(thaw, frozen))
+
+    return thaw_value
+
+
+def _deque_thawer(inner: Codec, maxlen: int | None) -> Thaw:
+    thaw = inner.thaw
+
+    def thaw_value(frozen: PyObject) -> PyObject:
+        return deque(map(thaw, frozen), maxlen)
 
     return thaw_value
 

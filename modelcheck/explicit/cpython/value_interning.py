@@ -14,6 +14,7 @@ from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
+from modelcheck.lang.values import VariadicTuple
 
 Frozen: TypeAlias = Any  # hashable; its class depends on the type
 Freezer: TypeAlias = Callable[[PyObject], Frozen]
@@ -85,6 +86,17 @@ def frozen_map_freezer(key: Freezer, item: Freezer, type_: Type) -> Freezer:
     return _interning_freezer(Map, rebuild, type_)
 
 
+def variadic_tuple_freezer(element: Freezer, max_length: int | None, type_: Type) -> Freezer:
+    """Return a freezer for a `tuple[T, ...]`."""
+
+    def rebuild(obj: PyObject) -> PyObject:
+        if max_length is not None and len(obj) > max_length:
+            raise TypeMismatch(obj, type_)
+        return VariadicTuple(map(element, obj))
+
+    return _interning_freezer(tuple, rebuild, type_)
+
+
 def _interning_freezer(cls: type, rebuild: Callable[[PyObject], PyObject], type_: Type) -> Freezer:
     """Return a hash-consing freezer; `rebuild` checks and copies an object not seen before."""
     by_id: dict[int, PyObject] = {}
@@ -93,7 +105,7 @@ def _interning_freezer(cls: type, rebuild: Callable[[PyObject], PyObject], type_
     def freeze(obj: PyObject) -> Frozen:
         if id(obj) in by_id:  # `by_id` keeps its objects alive, so ids are not reused
             return obj
-        if class_of(obj) is not cls:
+        if class_of(obj) is not cls and not (cls is tuple and class_of(obj) is VariadicTuple):
             raise TypeMismatch(obj, type_)
         new = rebuild(obj)
         interned = by_content.setdefault(new, new)
@@ -115,12 +127,14 @@ def set_freezer(element: Freezer, type_: Type, *, is_sort: bool) -> Freezer:
     return freeze
 
 
-def list_freezer(element: Freezer, max_length: int | None, type_: Type) -> Freezer:
-    """Return a freezer from a `list` to a tuple."""
+def list_freezer(
+    element: Freezer, max_length: int | None, type_: Type, cls: type = list
+) -> Freezer:
+    """Return a freezer from a `list` or `deque` to a tuple."""
     maximum = float("inf") if max_length is None else max_length
 
     def freeze(obj: PyObject) -> Frozen:
-        if class_of(obj) is not list or len(obj) > maximum:
+        if class_of(obj) is not cls or len(obj) > maximum:
             raise TypeMismatch(obj, type_)
         return tuple(map(element, obj))
 

@@ -31,7 +31,7 @@ def erase_bounds(type_: Type) -> Type:
         case SetType(element=element):
             return replace(type_, element=erase_bounds(element))
         case ListType(element=element):
-            return ListType(erase_bounds(element))
+            return replace(type_, element=erase_bounds(element), max_length=None, is_set=False)
         case BagType(element=element):
             return BagType(erase_bounds(element))
         case MapType(key=key, value=value):
@@ -56,7 +56,8 @@ def widen(before: Type, after: Type) -> Type:
             return SetType(widen(before.element, after.element), frozen=after.frozen)
         case ListType(), ListType():
             max_length = after.max_length if before.max_length == after.max_length else None
-            return ListType(widen(before.element, after.element), max_length)
+            element = widen(before.element, after.element)
+            return replace(after, element=element, max_length=max_length, is_set=False)
         case MapType(), MapType():
             key = widen(before.key, after.key)
             return MapType(key, widen(before.value, after.value), frozen=after.frozen)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
     NEVER,
@@ -47,8 +49,12 @@ def is_assignable(source: Type, target: Type) -> bool:
                 and is_assignable(source_arg.key, target_arg.key)
                 and is_assignable(source_arg.value, target_arg.value)
             )
-        case ListType(element=source_arg), ListType(element=target_arg):
-            return is_assignable(source_arg, target_arg)
+        case ListType() as source_arg, ListType() as target_arg:
+            return (
+                source_arg.kind is target_arg.kind
+                and source_arg.maxlen == target_arg.maxlen
+                and is_assignable(source_arg.element, target_arg.element)
+            )
         case BagType(element=source_arg), BagType(element=target_arg):
             return is_assignable(source_arg, target_arg)
         case IterableType(element=source_arg), IterableType(element=target_arg):
@@ -70,6 +76,8 @@ def is_comparable(left: Type, right: Type) -> bool:
         return any(is_comparable(a, b) for a, b in pairs)
     if isinstance(left, SetType) and isinstance(right, SetType):
         return is_comparable(left.element, right.element)
+    if isinstance(left, ListType) and isinstance(right, ListType) and left.maxlen != right.maxlen:
+        return is_comparable(replace(left, maxlen=right.maxlen), right)
     if isinstance(left, MapType) and isinstance(right, MapType):
         same_kind = left.frozen == right.frozen
         return (

@@ -15,6 +15,7 @@ from modelcheck.ir.types import (
     BoolType,
     IntType,
     IterableType,
+    ListKind,
     ListType,
     MapType,
     RecordType,
@@ -38,6 +39,11 @@ def may_compare_equal(left: Type, right: Type) -> bool:
                 may_compare_equal(a, b)
                 for (_, a), (_, b) in zip(left_fields, right_fields, strict=True)
             )
+        case (RecordType() as record, ListType() as items) | (
+            ListType() as items,
+            RecordType() as record,
+        ):
+            return items.kind is ListKind.TUPLE and not record.by_class
         case (IntType() as number, BoolType()) | (BoolType(), IntType() as number):
             return _range_contains(number, 0) or _range_contains(number, 1)
         case IntType(low, high), IntType(other_low, other_high):
@@ -100,7 +106,14 @@ def overlapping_operands(left: Type, right: Type) -> tuple[Type, Type] | None:
 
 def _find_overlapping_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
     match [left, right]:
-        case (IntType(), BoolType()) | (BoolType(), IntType()):
+        case ListType(kind=kind), ListType(kind=other_kind) if kind is not other_kind:
+            return left, right  # the back ends would compare their elements
+        case (
+            (IntType(), BoolType())
+            | (BoolType(), IntType())
+            | (RecordType(), ListType())
+            | (ListType(), RecordType())
+        ):
             return (left, right) if may_compare_equal(left, right) else None
         case RecordType(name=name), RecordType(name=other) if name != other:
             return (left, right) if may_compare_equal(left, right) else None

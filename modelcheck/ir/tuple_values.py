@@ -1,0 +1,29 @@
+"""Convert between the two representations of a Python tuple: a record and a sequence."""
+
+from __future__ import annotations
+
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.types import BagType, ListKind, ListType, MapType, RecordType, SetType, Type
+from modelcheck.ir.values import BagValue, MapValue, Record, Value, is_tuple
+
+
+def as_declared(value: Value, type_: Type) -> Value:
+    """Return `value` with its tuples as sequences wherever `type_` has a `tuple[T, ...]`."""
+    for member in union_members(type_):
+        match [value, member]:
+            case Record(name, _, items), ListType(element, kind=ListKind.TUPLE) if is_tuple(name):
+                return tuple(as_declared(each, element) for each in items)
+            case Record(name, names, items), RecordType(other, fields) if name == other:
+                pairs = zip(items, fields, strict=True)
+                return Record(name, names, tuple(as_declared(a, b) for a, (_, b) in pairs))
+            case tuple(items), ListType(element):
+                return tuple(as_declared(each, element) for each in items)
+            case frozenset(members), SetType(element):
+                return frozenset(as_declared(each, element) for each in members)
+            case MapValue(entries), MapType(key, item):
+                return MapValue((as_declared(k, key), as_declared(v, item)) for k, v in entries)
+            case BagValue(counts), BagType(element):
+                return BagValue((as_declared(each, element), n) for each, n in counts)
+            case _:
+                pass
+    return value
