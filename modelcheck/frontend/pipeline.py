@@ -38,6 +38,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
+from modelcheck.ir.types import Type
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import Mark, Role
@@ -61,16 +62,26 @@ class LoadedSpec:
     """The specs that this one refines, by the name of the refinement mapping."""
 
 
-def lower(loaded: LoadedFile, name: str, *, is_refined: bool = False) -> LoadedSpec:
+def lower(
+    loaded: LoadedFile,
+    name: str,
+    *,
+    is_refined: bool = False,
+    field_types: Mapping[str, Type] | None = None,
+) -> LoadedSpec:
     """Lower the spec class `name` of a loaded file to typed IR, without running any method.
 
     With `is_refined`, the class is another spec's abstract spec, and its own refinements are
-    skipped.
+    skipped.  `field_types` replaces the declared types of some fields.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     spec = loaded.get_spec(name)
     context = LoweringContext(
-        loaded, spec.cls, Instance(spec.cls), Visitors(lower_expression, lower_block)
+        loaded,
+        spec.cls,
+        Instance(spec.cls),
+        Visitors(lower_expression, lower_block),
+        field_types or {},
     )
     members = collect_members(context)
     check_state_size(members.fields, spec, context)

@@ -21,6 +21,7 @@ from modelcheck.frontend.parametric.unbounded_sorts import (
     analyse_unbounded_sorts,
     check_size_independent,
 )
+from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.printer.expressions import show_expr
@@ -28,6 +29,7 @@ from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.symbolic.encoding.type_invariants import erase_int_bounds
 from modelcheck.symbolic.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
 from modelcheck.symbolic.first_order.signature import sort_size_constant
@@ -66,8 +68,24 @@ class ParameterizedProver:
 
     @cached_property
     def normal(self) -> NormalModule:
-        """The spec in normal form."""
-        return normalise(self.spec.loaded.module)
+        """The spec in normal form, after checking that it is the same at another size."""
+        sorts = self._unbounded_sorts.sorts
+        other = instantiate_spec(self.spec, {name: sort.size + 1 for name, sort in sorts.items()})
+        normal = self._normalise_without_symbolic_bounds(self.spec)
+        check_size_independent(normal, self._normalise_without_symbolic_bounds(other), sorts)
+        return normal
+
+    def _normalise_without_symbolic_bounds(self, spec: PreparedSpec) -> NormalModule:
+        """Lower counters again as plain integers, so that no type has a bound of one size."""
+        loaded = spec.loaded
+        erased = {
+            each.name: erase_int_bounds(each.type)
+            for each in loaded.module.fields
+            if each.name in self._unbounded_sorts.counters
+        }
+        if erased:
+            loaded = lower(loaded.file, loaded.module.name, field_types=erased)
+        return normalise(loaded.module)
 
     def proved_names(self) -> frozenset[str]:
         """Return the names of the proved claims.
@@ -78,14 +96,7 @@ class ParameterizedProver:
 
     @cached_property
     def _unbounded_sorts(self) -> UnboundedSorts:
-        """The unbounded sorts, after checking that nothing else depends on their sizes."""
-        module = self.spec.loaded.module
-        unbounded = analyse_unbounded_sorts(self.file, module, self.names)
-        other = instantiate_spec(
-            self.spec, {name: sort.size + 1 for name, sort in unbounded.sorts.items()}
-        )
-        check_size_independent(self.normal, normalise(other.loaded.module), unbounded.sorts)
-        return unbounded
+        return analyse_unbounded_sorts(self.file, self.spec.loaded, self.names)
 
     @cached_property
     def conditions(self) -> VerificationConditions:
@@ -93,7 +104,11 @@ class ParameterizedProver:
         unbounded = self._unbounded_sorts
         try:
             spec = FirstOrderSystem.encode(
-                self.normal, unbounded.sorts, unbounded.integers, unbounded.definitions
+                self.normal,
+                unbounded.sorts,
+                unbounded.integers,
+                unbounded.definitions,
+                unbounded.counters,
             )
             return verification_conditions(spec, self.deadline.check_cancelled)
         except EncodingError as error:
@@ -170,17 +185,19 @@ class ParameterizedProver:
         if violation is not None and isinstance(violation.verdict, Violated):
             return Refuted(violation.verdict.trace, sizes)
         declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
-        ((_, proof),) = InductionProver(spec, self.file, self.deadline).prove_claims(
-            [goal.name], declared_lemmas, None, None
-        )
+        try:
+            ((_, proof),) = InductionProver(spec, self.file, self.deadline).prove_claims(
+                [goal.name], declared_lemmas, None, None
+            )
+        except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
+            return Unknown(Reason.UNKNOWN, f"not inductive with {_format_sizes(sizes)}")
         match proof:
             case InductionFailure() | Refuted():
                 return replace(proof, values=sizes)
             case Unknown():
                 return proof
             case Proved():
-                shown = ", ".join(f"{name} = {size}" for name, size in sizes.items())
-                model = shown or "the declared sizes"
+                model = _format_sizes(sizes)
                 return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
 
     def _required_assumptions(
@@ -226,6 +243,10 @@ class ParameterizedProver:
             if violation is not None and isinstance(violation.verdict, Violated):
                 return ParameterCounterexample(None, tuple(sizes.items()), violation.verdict.trace)
         return None
+
+
+def _format_sizes(sizes: Mapping[str, int]) -> str:
+    return ", ".join(f"{name} = {size}" for name, size in sizes.items()) or "the declared sizes"
 
 
 def _proved_names(outcomes: Mapping[str, Outcome]) -> frozenset[str]:

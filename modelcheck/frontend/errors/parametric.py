@@ -68,10 +68,10 @@ class NonCounterField(Diagnostic):
     """A field is not a counter, so the spec cannot be proved for every size."""
 
     code: ClassVar[str] = "MC344"
-    message_template: ClassVar[str] = "the field `{name}` does not count: {why}"
+    message_template: ClassVar[str] = "the field `{name}` is not a counter: {why}"
     help_template: ClassVar[str] = (
-        "for a proof of all sizes, keep numbers: integers, and dicts and records of them, "
-        "between bounds such as `Interval(ge=0, le=N - F)`"
+        "only the bounds of integers, and of dicts and records of them, can be symbolic, "
+        "as in `Interval(ge=0, le=N - F)`"
     )
 
     name: str
@@ -110,9 +110,9 @@ class SizeDependentSpec(Diagnostic):
     """The spec's structure depends on the size of a sort that is to be left symbolic."""
 
     code: ClassVar[str] = "MC347"
-    message_template: ClassVar[str] = "{what} depends on how many elements {sorts} has, as `{text}`"
+    message_template: ClassVar[str] = "{what} depends on the size of {sorts}: `{text}`"
     help_template: ClassVar[str] = (
-        "for a proof of every size, write `len({name})` in the method that needs it"
+        "use plain `int`, and state the bound as an invariant or a guard with `len({name})`"
     )
 
     what: str

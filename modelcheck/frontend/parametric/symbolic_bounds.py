@@ -61,11 +61,11 @@ class _BoundsExtractor:
             ):
                 return self._annotated_bounds(base, metadata, type_)
             case ast.Subscript(slice=ast.Tuple(elts=[key, value])), MapType():
-                if self.dependencies.parameters_in(key):
+                is_sort = _unqualified_name(key) in self.dependencies.arithmetic.sorts
+                if self.dependencies.parameters_in(key) and not is_sort:
                     raise LoweringError(
                         self._not_a_counter_error(
-                            f"how many keys, `{ast.unparse(key)}`, "
-                            f"it has {self._format_dependencies(key)}"
+                            f"its key type `{ast.unparse(key)}` {self._format_dependencies(key)}"
                         )
                     )
                 return MapBounds(self.extract(value, type_.value))
@@ -88,7 +88,7 @@ class _BoundsExtractor:
         if is_partly_concrete and isinstance(type_, IntType) and _unqualified_name(base) != "int":
             # Both bounds apply, and which is tighter depends on the parameters.
             raise LoweringError(
-                self._not_a_counter_error(f"bounds stand in `{ast.unparse(base)}` and beside it")
+                self._not_a_counter_error(f"`{ast.unparse(base)}` already has bounds")
             )
         if is_concrete:
             return self.extract(base, type_)
@@ -99,12 +99,10 @@ class _BoundsExtractor:
             case ListType():
                 raise LoweringError(self._not_a_counter_error(f"the length of the list {depends}"))
             case BagType():
-                raise LoweringError(
-                    self._not_a_counter_error(f"what the Counter may hold {depends}")
-                )
+                raise LoweringError(self._not_a_counter_error(f"the maximum count {depends}"))
             case _:
                 raise LoweringError(
-                    self._not_a_counter_error(f"what bounds `{ast.unparse(base)}` {depends}")
+                    self._not_a_counter_error(f"the bound on `{ast.unparse(base)}` {depends}")
                 )
 
     def _interval_bounds(self, metadata: list[ast.expr]) -> IntBounds:
@@ -135,7 +133,9 @@ class _BoundsExtractor:
                 raise LoweringError(self._unsupported_bound_error(node))
 
     def _unsupported_bound_error(self, bound: ast.AST) -> NonCounterField:
-        return self._not_a_counter_error(f"the bound `{ast.unparse(bound)}` is not followed")
+        return self._not_a_counter_error(
+            f"the bound `{ast.unparse(bound)}` is not plain arithmetic"
+        )
 
     def _not_a_counter_error(self, reason: str) -> NonCounterField:
         return NonCounterField(self.field.name, reason, span=self.field.span)

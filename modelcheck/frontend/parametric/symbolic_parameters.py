@@ -58,7 +58,7 @@ def analyse_symbolic_parameters(
     dependencies = analyse_file_dependencies(loaded, names, {})
     diagnostics = [*dependencies.diagnostics]
     bounds: list[tuple[str, Bounds]] = []
-    annotations = _local_field_annotations(loaded, spec, dependencies)
+    annotations = local_field_annotations(loaded, spec, dependencies)
     for field in spec.module.fields:
         try:
             bounds.append(
@@ -140,7 +140,7 @@ def _describe_non_integer(parameter: ParameterValue) -> str | None:
             return None
 
 
-def _local_field_annotations(
+def local_field_annotations(
     loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
 ) -> Mapping[str, ast.expr]:
     """Return the annotations of the fields that are declared in the spec's own file."""
@@ -163,7 +163,7 @@ def _reject_components(
     spec: LoadedSpec, source: SourceFile, annotations: Mapping[str, ast.expr]
 ) -> Iterator[Diagnostic]:
     for wiring in spec.components:
-        reason = f"it is a `{wiring.cls.__name__}`, and what components are given is not followed"
+        reason = f"it is a `{wiring.cls.__name__}`, whose arguments cannot be symbolic"
         annotation = annotations.get(wiring.path.partition(".")[0])
         span = spec.module.span if annotation is None else source.span(annotation)
         yield NonCounterField(wiring.path, reason, span=span)

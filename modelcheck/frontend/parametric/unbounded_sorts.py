@@ -12,34 +12,39 @@ from dataclasses import dataclass
 
 from modelcheck.frontend.errors.parametric import SizeDependentSpec, UnsupportedDependency
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.parametric.dependency_analysis import (
     Dependencies,
     format_names,
-    symbolic_dependencies,
 )
+from modelcheck.frontend.parametric.symbolic_bounds import field_bounds
 from modelcheck.frontend.parametric.symbolic_parameters import (
     analyse_file_dependencies,
     find_name_collisions,
+    local_field_annotations,
 )
+from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Module, NormalModule
 from modelcheck.ir.printer.modules import show_normal_claim, show_step
+from modelcheck.ir.symbolic_parameters import Bounds
 from modelcheck.ir.types import SortType, show_type
-from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.diagnostic import ConfigError
 
 
 @dataclass(frozen=True)
 class UnboundedSorts:
     """The sorts of symbolic size, the symbolic integers, and the constants derived from them.
 
-    `definitions` is in dependency order.
+    `definitions` is in dependency order.  `counters` has the symbolic bounds of fields, by name.
     """
 
     sorts: Mapping[str, SortType]
     integers: tuple[str, ...]
     definitions: tuple[tuple[str, Expr], ...]
+    counters: Mapping[str, Bounds]
 
 
 def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType]:
@@ -49,32 +54,52 @@ def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType
 
 
 def analyse_unbounded_sorts(
-    loaded: LoadedFile, module: Module, names: tuple[str, ...]
+    loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]
 ) -> UnboundedSorts:
     """Analyse what depends on the parameters `names`, some of which are sorts.
 
     Raises: `ConfigError` if one cannot be symbolic (MC340, MC341), has an unsupported dependant
-    (MC342, MC343), or shares its name with another constant (MC346).
+    (MC342 to MC344, MC347), or shares its name with another constant (MC346).
     """
+    module = spec.module
     sorts = sorts_among(module, names)
     dependencies = analyse_file_dependencies(loaded, names, sorts)
-    diagnostics = [
-        *dependencies.diagnostics,
-        *_reject_dependent_bounds(loaded, dependencies, sorts),
-    ]
+    diagnostics = [*dependencies.diagnostics]
+    annotations = local_field_annotations(loaded, spec, dependencies)
+    fields = {
+        loaded.source.span(annotations[each.name]): each
+        for each in module.fields
+        if each.name in annotations
+    }
+    counters: dict[str, Bounds] = {}
+    for name, annotation in _dependent_annotations(loaded, dependencies, sorts):
+        span = loaded.source.span(annotation)
+        if span in fields:
+            try:
+                counters[name] = field_bounds(fields[span], annotation, dependencies)
+            except LoweringError as error:
+                diagnostics += [each for each in [error.diagnostic] if each is not None]
+            continue
+        parameters = dependencies.parameters_in(annotation)
+        subject = f"the type of `{name}`", format_names(parameters), ast.unparse(annotation)
+        diagnostics.append(
+            SizeDependentSpec(*subject, min(parameters), span=span)
+            if parameters <= sorts.keys()
+            else UnsupportedDependency(*subject, span=span)
+        )
     integers = tuple(name for name in names if name not in sorts)
     diagnostics += find_name_collisions(
         module, {*integers, *(name for name, _ in dependencies.definitions)}
     )
     if diagnostics:
         raise ConfigError(*diagnostics)
-    return UnboundedSorts(sorts, integers, dependencies.definitions)
+    return UnboundedSorts(sorts, integers, dependencies.definitions, counters)
 
 
-def _reject_dependent_bounds(
+def _dependent_annotations(
     loaded: LoadedFile, dependencies: Dependencies, sorts: Mapping[str, SortType]
-) -> Iterator[Diagnostic]:
-    """Report types whose bounds depend on a parameter: they were lowered at one value of it."""
+) -> Iterator[tuple[str, ast.expr]]:
+    """Yield the names and annotations whose bounds depend on a parameter."""
     tree = normalise_annotations(parse(loaded.source))
     dependent_names = {
         name for name, parameters in dependencies.by_name.items() if parameters - sorts.keys()
@@ -93,19 +118,11 @@ def _reject_dependent_bounds(
     for node in ast.walk(tree):
         match node:
             case ast.AnnAssign(target=target, annotation=annotation) if is_dependent(annotation):
-                description = f"the type of `{ast.unparse(target)}`"
+                yield ast.unparse(target), annotation
             case ast.arg(arg=name, annotation=ast.expr() as annotation) if is_dependent(annotation):
-                description = f"the type of `{name}`"
+                yield name, annotation
             case _:
-                continue
-        parameters = symbolic_dependencies(annotation, dependencies.by_name)
-        text, span = ast.unparse(annotation), loaded.source.span(annotation)
-        if parameters <= sorts.keys():
-            yield SizeDependentSpec(
-                description, format_names(parameters), text, min(parameters), span=span
-            )
-        else:
-            yield UnsupportedDependency(description, format_names(parameters), text, span=span)
+                pass
 
 
 def _mentioned_names(expression: ast.expr) -> frozenset[str]:

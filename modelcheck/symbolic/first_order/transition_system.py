@@ -22,6 +22,7 @@ from modelcheck.ir.module import (
     NormalClaim,
     NormalModule,
 )
+from modelcheck.ir.symbolic_parameters import Bounds, IntBounds, MapBounds, NoSymbolicBounds
 from modelcheck.ir.types import IntType, MapType, RecordType, SetType, SortType, Type, UnionType
 from modelcheck.symbolic.first_order.environment import (
     CardinalityDefinition,
@@ -33,6 +34,7 @@ from modelcheck.symbolic.first_order.expressions import (
     contains,
     evaluate,
     evaluate_bool,
+    evaluate_int,
     evaluate_iterable,
 )
 from modelcheck.symbolic.first_order.signature import Signature, forall
@@ -98,6 +100,8 @@ class FirstOrderSystem:
     normal: NormalModule
     signature: Signature
     constants: Mapping[str, Value]
+    counters: Mapping[str, Bounds]
+    """The symbolic bounds of fields, whose types have none."""
 
     @cached_property
     def fields(self) -> Mapping[str, Value]:
@@ -118,6 +122,7 @@ class FirstOrderSystem:
         open_sorts: Mapping[str, SortType],
         integers: Sequence[str] = (),
         definitions: Sequence[tuple[str, Expr]] = (),
+        counters: Mapping[str, Bounds] | None = None,
     ) -> FirstOrderSystem:
         """Encode a spec for all sizes of `open_sorts` and all values of `integers`.
 
@@ -138,7 +143,7 @@ class FirstOrderSystem:
                 constants[name] = evaluate(
                     expr, FirstOrderEnv(signature, dict(constants), {}, SideConditions())
                 )
-            system = FirstOrderSystem(normal, signature, constants)
+            system = FirstOrderSystem(normal, signature, constants, counters or {})
             lacking = {
                 name
                 for transition in (system.init_transition, *system.transitions)
@@ -153,10 +158,46 @@ class FirstOrderSystem:
 
     def type_invariant(self) -> Formula:
         """Encode the integer bounds of all fields in the pre-state."""
-        module = self.normal.module
+        return self._within_bounds(self.fields)
+
+    def _within_bounds(self, values: Mapping[str, Value]) -> Formula:
+        types = {each.name: each.type for each in self.normal.module.fields}
         return conj_all(
-            bounds_invariant(each.type, self.fields[each.name], self.signature)
-            for each in module.fields
+            conj(
+                bounds_invariant(types[name], value, self.signature),
+                self._within_symbolic_bounds(self.counters.get(name), value),
+            )
+            for name, value in values.items()
+        )
+
+    def _within_symbolic_bounds(self, bounds: Bounds | None, value: Value) -> Formula:
+        match bounds, value:
+            case None | NoSymbolicBounds(), _:
+                return True
+            case _, GuardedUnion(alternatives):
+                return conj_all(
+                    guarded_by(guard, self._within_symbolic_bounds(bounds, each))
+                    for guard, each in alternatives
+                )
+            case IntBounds(low, high), SymbolicInt(number):
+                return conj(
+                    True if low is None else number >= self._evaluate_bound(low),
+                    True if high is None else number <= self._evaluate_bound(high),
+                )
+            case MapBounds(inner), MapFunction(key_type, has_key, value_at):
+                return self.signature.forall_values(
+                    (key_type,),
+                    lambda key: guarded_by(
+                        has_key(key), self._within_symbolic_bounds(inner, value_at(key))
+                    ),
+                )
+            case _:
+                message = "symbolic bounds on something other than an integer or a dict of them"
+                raise EncodingError(message)
+
+    def _evaluate_bound(self, bound: Expr) -> Term:
+        return evaluate_int(
+            bound, FirstOrderEnv(self.signature, self.constants, {}, SideConditions())
         )
 
     @cached_property
@@ -196,10 +237,7 @@ class FirstOrderSystem:
                     env.raise_if(evaluate_bool(test, env))
         changed = {name: evaluate(value, env) for name, value in step.updates}
         after = {**fields, **changed}
-        types = {each.name: each.type for each in self.normal.module.fields}
-        within_bounds = conj_all(
-            bounds_invariant(types[each], after[each], self.signature) for each in changed
-        )
+        within_bounds = self._within_bounds(changed)
         defined = conj_all(side_conditions.definitions)
         guards = conj(defined, *side_conditions.guards)
         is_unguarded = env.path is True

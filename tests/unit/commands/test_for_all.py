@@ -98,19 +98,20 @@ class Sized(Spec):
 @pytest.mark.parametrize(
     ("bound", "code"), [("N", "MC343"), ("MAJORITY", "MC347"), ("len(Process) // 2", "MC347")]
 )
-def test_bounds_derived_from_a_size_are_rejected(tmp_path: Path, bound: str, code: str) -> None:
+def test_parameter_bounds_derived_from_a_size_are_rejected(
+    tmp_path: Path, bound: str, code: str
+) -> None:
     text = f"""
 class Sized(Spec):
-    count: Annotated[int, Interval(ge=0, le={bound})]
+    count: int
 
     @init
     def start(self) -> None:
         self.count = 0
 
     @action
-    def more(self, p: Process) -> None:
-        require(self.count < {bound})
-        self.count += 1
+    def more(self, p: Process, by: Annotated[int, Interval(ge=0, le={bound})]) -> None:
+        self.count += by
 """
     with pytest.raises(ConfigError) as raised:
         proved_claims(tmp_path, text, "Process", "N")
@@ -292,3 +293,56 @@ def test_a_sort_named_int_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as raised:
         proved_claims(tmp_path, text, "Int")
     assert [each.code for each in raised.value.diagnostics] == ["MC356"]
+
+
+COUNTER: Final = """
+class Sized(Spec):
+    n: Annotated[int, Interval(ge=0, {bound})]
+    tries: dict[Process, Annotated[int, Interval(ge=0, le={tries})]]
+    done: set[Process]
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+        self.tries = {{p: 0 for p in Process}}
+        self.done = set()
+
+    @action
+    def add(self, p: Process) -> None:
+        require(p not in self.done)
+        self.done.add(p)
+        self.n += 1
+
+    @action
+    def retry(self, p: Process) -> None:
+        require(self.tries[p] < N)
+        self.tries[p] += 1
+
+    @assume
+    def room(self) -> bool:
+        return N >= len(Process)
+
+    @invariant
+    def counted(self) -> bool:
+        return self.n == len(self.done)
+
+    @invariant
+    def small(self) -> bool:
+        return self.n <= 2
+"""
+
+
+@pytest.mark.parametrize(
+    ("bound", "tries", "is_within_bounds"),
+    [
+        ("le=N", "N", True),
+        ("le=len(Process)", "N", True),
+        ("lt=len(Process)", "N", False),
+        ("le=N", "len(Process)", False),
+    ],
+)
+def test_a_counter_may_be_bounded_by_a_symbolic_size(tmp_path, bound, tries, is_within_bounds):
+    text = COUNTER.format(bound=bound, tries=tries)
+    proved = proved_claims(tmp_path, text, "Process", "N")
+    # `small` follows from the bounds at the declared sizes only.
+    assert proved == {"counted", *(["evaluation"] if is_within_bounds else [])}

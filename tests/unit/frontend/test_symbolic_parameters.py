@@ -308,11 +308,11 @@ def test_an_unsupported_use_of_a_symbolic_parameter_is_rejected(
         ("seen: set[Count]", "`set[Count]` depends on `N`, `T`"),
         ("seen: Annotated[list[Node], MaxLen(N)]", "the length of the list depends on `N`"),
         ("seen: Annotated[list[Count], MaxLen(2)]", "`list[Count]` depends on `N`, `T`"),
-        ("seen: dict[Count, bool]", "how many keys, `Count`, it has depends on `N`, `T`"),
+        ("seen: dict[Count, bool]", "its key type `Count` depends on `N`, `T`"),
         ("seen: Count | None", "`Count | None` depends on `N`, `T`"),
         ("seen: Annotated[int, Interval(ge=0, le=max(N, 9))]", "the bound `max(N, 9)`"),
         ("seen: Annotated[int, Interval(ge=0), Interval(ge=T, le=9)]", "the bound `T`"),
-        ("seen: Annotated[Count, Interval(ge=T)]", "what bounds `Count` depends on `T`"),
+        ("seen: Annotated[Count, Interval(ge=T)]", "the bound on `Count` depends on `T`"),
         ("seen: dict[Side, 'set[Count]']", "`set[Count]` depends on `N`, `T`"),
     ],
 )
@@ -328,7 +328,7 @@ def test_an_unsupported_field_type_is_rejected_with_the_reason(
         analyse(tmp_path, text.replace(old, new))
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC344"
-    assert diagnostic.message.startswith("the field `seen` does not count: ")
+    assert diagnostic.message.startswith("the field `seen` is not a counter: ")
     assert why in diagnostic.message
     line = text.replace(old, new).splitlines()[diagnostic.span.line - 1]
     assert line.strip() == new
@@ -353,7 +353,7 @@ def test_a_component_field_is_rejected(tmp_path: Path) -> None:
         analyse(tmp_path, text)
     (diagnostic,) = caught.value.diagnostics
     assert diagnostic.code == "MC344"
-    assert "the field `faults` does not count: it is a `CrashFaults`" in diagnostic.message
+    assert "the field `faults` is not a counter: it is a `CrashFaults`" in diagnostic.message
     assert text.splitlines()[diagnostic.span.line - 1] == "    faults: CrashFaults[Node]"
 
 
@@ -405,4 +405,4 @@ def test_diagnostics_are_rendered_with_their_source_lines(tmp_path: Path) -> Non
         analyse_symbolic_parameters(file, spec, ("SPARE",))
     text = render_diagnostics(caught.value.diagnostics, {file.path: file.source})
     assert "class Node(Symmetric, size=SPARE):" in text
-    assert "the field `nodes` does not count: `set[Node]` depends on `SPARE`" in text
+    assert "the field `nodes` is not a counter: `set[Node]` depends on `SPARE`" in text

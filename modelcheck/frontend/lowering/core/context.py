@@ -64,6 +64,8 @@ class LoweringContext:
     root: Instance
     """The spec itself, at the root of the component tree."""
     visitors: Visitors
+    field_types: Mapping[str, Type] = field(default_factory=dict[str, Type])
+    """Types that replace the annotations of these fields, by qualified name."""
     named_types: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
     classes: dict[str, type] = field(default_factory=dict[str, type])
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])

@@ -283,6 +283,7 @@ class _MemberCollector:
             annotation, self.context, span, bounded=True, variables=type_arguments
         )
         self.instance.poisoned.discard(name)
+        type_ = self.context.field_types.get(self.instance.qualified_name(name), type_)
         previous = self.fields.get(name)
         if previous is not None and previous.type != type_:
             hint = "keep its type, or use another name"
