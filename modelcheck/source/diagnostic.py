@@ -71,6 +71,13 @@ class NotCompilable(Diagnostic):
         return self.is_mistake
 
 
+@dataclass(frozen=True)
+class LikelyMistake(NotCompilable):
+    """An error, unless the place that reports it knows that CPython may run the code."""
+
+    is_mistake: bool = field(default=True, kw_only=True)
+
+
 class ModelcheckError(Exception):
     """The base class of exceptions that carry diagnostics."""
 

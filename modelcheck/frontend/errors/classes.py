@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
 
 
 class UnboundedParameter(NotCompilable):
@@ -102,7 +102,7 @@ class ClassAttribute(NotCompilable):
     name: str
 
 
-class WrongSignature(NotCompilable):
+class WrongSignature(LikelyMistake):
     """A method has an unsupported signature."""
 
     code: ClassVar[str] = "MC170"
@@ -162,7 +162,7 @@ class DuplicateName(Diagnostic):
     instead: str
 
 
-class NonSpecBase(NotCompilable):
+class NonSpecBase(LikelyMistake):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake
 
 
 class BooleanOperatorOnFormula(Diagnostic):
@@ -69,7 +69,7 @@ class MisplacedActionPredicate(Diagnostic):
     instead: str
 
 
-class NotAFormula(NotCompilable):
+class NotAFormula(LikelyMistake):
     """A formula or state predicate is expected, but something else is found."""
 
     code: ClassVar[str] = "MC245"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
 
 
 class UnsupportedType(NotCompilable):
@@ -122,7 +122,7 @@ class NotOrdered(NotCompilable):
     instead: str
 
 
-class NonOverlappingComparison(NotCompilable):
+class NonOverlappingComparison(LikelyMistake):
     """Values of unrelated types are compared."""
 
     code: ClassVar[str] = "MC212"
@@ -204,7 +204,7 @@ class NeedsAnnotation(NotCompilable):
     example: str
 
 
-class WrongArguments(NotCompilable):
+class WrongArguments(LikelyMistake):
     """A record or helper is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC219"
@@ -261,7 +261,7 @@ class UnsupportedParameter(NotCompilable):
     instead: str
 
 
-class UnknownMember(Diagnostic):
+class UnknownMember(LikelyMistake):
     """An enum has no such member."""
 
     code: ClassVar[str] = "MC224"

@@ -81,7 +81,7 @@ def check_returns_value(call: Call, node: ast.Call, scope: Scope) -> None:
     if is_decorated and scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
         intrinsic = "happened" if scope.allows_old else "possible"
         hint = f"a claim takes no step: ask `{intrinsic}({name}, ...)`"
-    raise LoweringError(VoidResultUsed(name, hint, span=scope.span(node)))
+    raise LoweringError(VoidResultUsed(name, hint, span=scope.span(node), is_mistake=is_decorated))
 
 
 def called_method(node: ast.Call, scope: Scope) -> object:

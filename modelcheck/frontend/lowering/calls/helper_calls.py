@@ -255,7 +255,9 @@ def _required_annotations(
             subject = "a result" if name == "return" else f"the parameter `{name}`"
             problem = f"`{definition.name}` has {subject} without a type"
             raise LoweringError(
-                WrongSignature(problem, "annotate parameters and result", span=span)
+                WrongSignature(
+                    problem, "annotate parameters and result", span=span, is_mistake=False
+                )
             )
     return hints
 
@@ -325,7 +327,7 @@ def _lower_argument_or_default(
     if default is None:
         problem = f"`{ast.unparse(node.func)}` needs `{parameter}`"
         usage = ", ".join(name for name in declared if helper.owner is None or name != "self")
-        raise LoweringError(WrongArguments(problem, usage, span=span))
+        raise LoweringError(WrongArguments(problem, usage, span=span, is_mistake=not has_default))
     return Literal(*default, span=span)
 
 

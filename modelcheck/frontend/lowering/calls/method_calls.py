@@ -11,6 +11,7 @@ from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
     collection_name,
@@ -107,8 +108,11 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
         hint = spelling_hint(function.attr, methods)
         if not hint.startswith("did you"):
             hint = f"it has {', '.join(methods)}" if methods else "it has no methods"
+    is_mistake = lacks_attribute(type_, function.attr, scope.context.classes)
     return LoweringError(
-        UnknownMethod(format_type_with_article(type_), function.attr, hint, span=span)
+        UnknownMethod(
+            format_type_with_article(type_), function.attr, hint, span=span, is_mistake=is_mistake
+        )
     )
 
 

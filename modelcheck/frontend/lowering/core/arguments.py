@@ -49,7 +49,9 @@ def check_evaluation_order(
         is_nondeterministic(lowered[name]) for name in lowered_order
     ):
         problem = "`oneof` stands in arguments that are not in their order"
-        raise LoweringError(WrongArguments(problem, ", ".join(lowered), span=scope.span(node)))
+        raise LoweringError(
+            WrongArguments(problem, ", ".join(lowered), span=scope.span(node), is_mistake=False)
+        )
 
 
 def signature_error(node: ast.Call, scope: Scope, usage: str) -> LoweringError:

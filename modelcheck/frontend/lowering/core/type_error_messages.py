@@ -12,6 +12,7 @@ from modelcheck.frontend.errors.typing import (
     TypeMismatch,
     UnsupportedOperandTypes,
 )
+from modelcheck.frontend.lowering.core.mistakes import is_wrong_type
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.overlap import may_compare_equal
@@ -60,7 +61,11 @@ def collection_name(type_: Type) -> str:
 
 def type_mismatch_error(expected: Type, actual: Type, span: Span) -> TypeMismatch:
     return TypeMismatch(
-        format_type(expected), format_type(actual), _mismatch_hint(expected, actual), span=span
+        format_type(expected),
+        format_type(actual),
+        _mismatch_hint(expected, actual),
+        span=span,
+        is_mistake=is_wrong_type(expected, actual),
     )
 
 
@@ -69,13 +74,15 @@ def not_indexable_error(type_: Type, text: str, span: Span) -> NotIndexable:
     match type_:
         case SetType():
             hint = f"ask `x in {text}`; `add` and `discard` change it"
+            return NotIndexable(format_type(type_), hint, span=span, is_mistake=True)
         case RecordType(name=name, fields=fields) if is_tuple(name):
             hint = f"write which part is meant: {', '.join(f'`[{part}]`' for part, _ in fields)}"
         case RecordType(fields=fields):
             names = ", ".join(f"`.{name}`" for name, _ in fields)
             hint = f"name the field: {names or 'it has none'}"
         case _:
-            return NotIndexable(format_type(type_), span=span)
+            is_scalar = isinstance(type_, IntType | SortType)
+            return NotIndexable(format_type(type_), span=span, is_mistake=is_scalar)
     return NotIndexable(format_type(type_), hint, span=span)
 
 
@@ -140,7 +147,10 @@ def operand_types_error(
             hint = f"a {format_type(left)} is not a number: compare it with `==`"
         case _:
             hint = "give it two integers, two sets, two lists or two Counters"
-    return UnsupportedOperandTypes(symbol, format_type(left), format_type(right), hint, span=span)
+    is_mistake = isinstance(left, SortType) or (symbol == "+" and isinstance(left, SetType))
+    return UnsupportedOperandTypes(
+        symbol, format_type(left), format_type(right), hint, span=span, is_mistake=is_mistake
+    )
 
 
 def _mismatch_hint(expected: Type, actual: Type) -> str:

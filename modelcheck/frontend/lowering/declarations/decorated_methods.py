@@ -206,14 +206,14 @@ def typed_parameters(
         result = "None" if returns is None else returns.__name__
         problem = f"`{method.name}` must be annotated to return `{result}`"
         hint = f"write `def {method.name}(self, ...) -> {result}:`"
-        raise LoweringError(WrongSignature(problem, hint, span=method.span))
+        raise LoweringError(WrongSignature(problem, hint, span=method.span, is_mistake=False))
     parameters: list[tuple[str, Type]] = []
     for parameter in method.definition.args.args[1:]:
         span = method.unit.span(parameter)
         if parameter.annotation is None:
             problem = f"the parameter `{parameter.arg}` of `{method.name}` has no type"
             hint = f"write `{parameter.arg}: Type`: its values are all that the type has"
-            raise LoweringError(WrongSignature(problem, hint, span=span))
+            raise LoweringError(WrongSignature(problem, hint, span=span, is_mistake=False))
         annotation_span = method.unit.span(parameter.annotation)
         annotation, type_arguments = annotations[parameter.arg], method.instance.type_arguments
         type_ = analyse_annotation(

@@ -134,7 +134,9 @@ def _statement_in_formula_error(statement: ast.stmt, scope: Scope) -> LoweringEr
             pass
     problem = "has no place beside a formula"
     hint = "a formula is returned at once: write the rest in a condition or a helper"
-    return LoweringError(NotAFormula(text, problem, hint, span=scope.span(statement)))
+    return LoweringError(
+        NotAFormula(text, problem, hint, span=scope.span(statement), is_mistake=False)
+    )
 
 
 def _if_then_else_formula(condition: Expr, then: Formula, otherwise: Formula) -> Formula:

@@ -18,6 +18,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
     element_by_index_error,
@@ -178,7 +179,13 @@ def _lower_enum_member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
             if not hint.startswith("did you"):
                 hint = f"its members are {', '.join(members)}"
             raise LoweringError(
-                UnknownMember(name, node.attr, hint, span=scope.attribute_span(node))
+                UnknownMember(
+                    name,
+                    node.attr,
+                    hint,
+                    span=scope.attribute_span(node),
+                    is_mistake=not hasattr(owner, node.attr),
+                )
             )
         case SortType():
             raise LoweringError(element_by_index_error(domain.of, scope.span(node)))
@@ -202,16 +209,13 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
             type_ = assignable_join(type_, _record_field_type(member, node.attr) or NEVER)
         return Attribute(operand, node.attr, type_, span=span)
     match operand.type:
-        case RecordType(name, fields):
+        case RecordType(_, fields):
             type_ = _record_field_type(operand.type, node.attr) or NEVER
             if type_ != NEVER:
                 return Attribute(operand, node.attr, type_, span=span)
             hint = spelling_hint(node.attr, [each for each, _ in fields])
             if not hint.startswith("did you"):
                 hint = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
-            raise LoweringError(
-                UnknownAttribute(name, node.attr, hint, span=scope.attribute_span(node))
-            )
         case SortType() if node.attr == "index":
             raise LoweringError(element_by_index_error(operand.type, span))
         case EnumType(name, members):
@@ -223,8 +227,11 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
         case _:
             hint = "only records have fields"
     type_name = format_type(operand.type)
+    is_mistake = lacks_attribute(operand.type, node.attr, scope.context.classes)
     raise LoweringError(
-        UnknownAttribute(type_name, node.attr, hint, span=scope.attribute_span(node))
+        UnknownAttribute(
+            type_name, node.attr, hint, span=scope.attribute_span(node), is_mistake=is_mistake
+        )
     )
 
 

@@ -19,6 +19,7 @@ from modelcheck.frontend.errors.typing import (
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.mistakes import are_never_equal
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import (
     is_tuple_constant,
@@ -293,7 +294,11 @@ def _build_comparison(
             if isinstance(left.type, EnumType) or isinstance(right.type, EnumType):
                 return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
-                raise LoweringError(IdentityTest(span=span))
+                # Unlike other objects, these keep their identity when a state is stored.
+                is_singleton = any(
+                    isinstance(each.type, BoolType | SortType) for each in (left, right)
+                )
+                raise LoweringError(IdentityTest(span=span, is_mistake=not is_singleton))
             if not is_comparable(strip_narrowing(left).type, right.type):
                 unnarrowed = (
                     scope.unnarrowed_types.get(left.name) if isinstance(left, Local) else None
@@ -302,7 +307,7 @@ def _build_comparison(
                     return Literal(isinstance(op, ast.IsNot), BOOL, span=span)
                 raise LoweringError(
                     NonOverlappingComparison(
-                        _format_operand(left), _format_operand(right), span=span
+                        _format_operand(left), _format_operand(right), span=span, is_mistake=False
                     )
                 )
             relation = Relation.EQ if isinstance(op, ast.Is) else Relation.NE
@@ -328,7 +333,10 @@ def _build_comparison(
                     raise LoweringError(overlap_error(*sides, span))
                 raise LoweringError(
                     NonOverlappingComparison(
-                        format_type(left.type), format_type(right.type), span=span
+                        format_type(left.type),
+                        format_type(right.type),
+                        span=span,
+                        is_mistake=are_never_equal(left.type, right.type),
                     )
                 )
             return Compare(_RELATIONS[type(op)], left, right, span=span)
@@ -453,4 +461,8 @@ def check_orderable(type_: Type, expr: Expr) -> None:
             hint = "compare with `==`, or use bounded integers"
         case _:
             hint = "compare what has an order: integers, ordered sorts, records and lists of these"
-    raise LoweringError(NotOrdered(format_type(unorderable), hint, span=expr.span))
+    # Tuples are compared lexicographically, so CPython may never reach an unordered item.
+    is_mistake = isinstance(type_, SortType)
+    raise LoweringError(
+        NotOrdered(format_type(unorderable), hint, span=expr.span, is_mistake=is_mistake)
+    )

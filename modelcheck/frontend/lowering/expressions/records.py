@@ -37,7 +37,12 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
         if default is None:
             raise LoweringError(
-                WrongArguments(f"`{type_.name}` needs `{name}`", _signature_text(type_), span=span)
+                WrongArguments(
+                    f"`{type_.name}` needs `{name}`",
+                    _signature_text(type_),
+                    span=span,
+                    is_mistake=name not in defaults,
+                )
             )
         values[name] = Literal(*default, span=span)
     check_evaluation_order(node, scope, arguments, values)
@@ -93,7 +98,9 @@ def lower_replace(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operand = dispatch.lower_expr(node.args[0], scope) if len(node.args) == 1 else None
     if operand is None or not isinstance(operand.type, RecordType) or not operand.type.by_class:
         problem = "`replace` takes a dataclass, and fields by name"
-        raise LoweringError(WrongArguments(problem, "record, name=value", span=span))
+        raise LoweringError(
+            WrongArguments(problem, "record, name=value", span=span, is_mistake=False)
+        )
     keyword_call = ast.copy_location(ast.Call(node.func, [], node.keywords), node)
     return lower_record_update(operand, operand.type, keyword_call, scope)
 
@@ -111,10 +118,14 @@ def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope:
     arguments = _match_arguments(node, type_, scope)
     if len(arguments) == len(type_.fields):
         problem = f"`_replace` keeps no field: write `{type_.name}(...)`"
-        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
+        raise LoweringError(
+            WrongArguments(problem, _signature_text(type_), span=span, is_mistake=False)
+        )
     if is_nondeterministic(operand):
         problem = "`_replace` is called on a choice: make it in a statement of its own before"
-        raise LoweringError(WrongArguments(problem, _signature_text(type_), span=span))
+        raise LoweringError(
+            WrongArguments(problem, _signature_text(type_), span=span, is_mistake=False)
+        )
     values = {
         name: dispatch.lower_as(arguments[name], scope, field_type)
         if name in arguments

@@ -79,7 +79,9 @@ def check_positional_parameters(
     if special:
         problem = f"`{name}` has a parameter after `*`, `**` or before `/`"
         hint = "write plain parameters: `name: Type`"
-        raise LoweringError(WrongSignature(problem, hint, span=unit.span(special[0])))
+        raise LoweringError(
+            WrongSignature(problem, hint, span=unit.span(special[0]), is_mistake=False)
+        )
     if is_method and not _takes_self(parameters.args):
         problem = f"`{name}` does not take `self`"
         hint = f"write `def {name}({', '.join(['self', *map(ast.unparse, parameters.args)])})`"
