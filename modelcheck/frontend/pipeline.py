@@ -38,6 +38,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
+from modelcheck.ir.string_pool import resolve_strings, string_pool
 from modelcheck.ir.types import Type
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
@@ -119,6 +120,7 @@ def lower(
     )
     if violations := (*run_checks(_with_all_claim_bodies(module)), *uncalled):
         raise SpecError(*violations)
+    module = resolve_strings(module, string_pool([module]))
     return LoadedSpec(
         module,
         spec.cls,

@@ -19,6 +19,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -33,6 +34,8 @@ def is_bounded(type_: Type) -> bool:
     match type_:
         case IntType(low, high):
             return low is not None and high is not None
+        case StrType(members=()):
+            return False
         case BoolType() | EnumType() | SortType() | NoneType():
             return True
         case RecordType(fields=fields):
@@ -63,7 +66,7 @@ def _unclamped_cardinality(type_: Type) -> int:
     match type_:
         case NeverType():
             return 0
-        case TupleType() | IterableType():
+        case TupleType() | IterableType() | StrType(members=()):
             return SATURATION_LIMIT
         case NoneType():
             return 1

@@ -6,12 +6,14 @@ expressions and locals only, never to fields.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import Enum
+from operator import lt
 from types import MappingProxyType
 from typing import Final, TypeAlias
 
-from modelcheck.ir.values import is_tuple, tuple_name
+from modelcheck.ir.values import format_value, is_tuple, tuple_name
 
 NOT_IN_DIGEST: Final = MappingProxyType({"digest": False})
 """Metadata of an attribute on which no back end depends."""
@@ -41,6 +43,37 @@ class EnumType:
 
     name: str
     members: tuple[str, ...]
+    values: tuple[int, ...] | tuple[str, ...] = field(
+        default=(), kw_only=True, repr=False, metadata=NOT_IN_DIGEST
+    )
+    """The values that the members equal, if the enum derives from `int` or `str`."""
+
+    @property
+    def is_ordered(self) -> bool:
+        """Whether `<` is defined and agrees with the order of `members`."""
+        return bool(self.values) and all(map(lt, self.values, self.values[1:]))
+
+
+@dataclass(frozen=True, slots=True)
+class StrType(EnumType):
+    """`str`, as an enum of sorted strings.  Its values are `str` objects, not atoms.
+
+    With `is_literal`, `members` is a bound, like an integer range.  Otherwise it is the spec's
+    string pool, and empty until the front end has found that: see `ir.string_pool`.
+    """
+
+    name: str = "str"
+    members: tuple[str, ...] = ()
+    is_literal: bool = False
+
+    @property
+    def is_ordered(self) -> bool:
+        return True
+
+
+def literal_type(strings: Iterable[str]) -> StrType:
+    """Return `Literal[*strings]`."""
+    return StrType(members=tuple(sorted(set(strings))), is_literal=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,6 +204,7 @@ Type: TypeAlias = (
 
 BOOL = BoolType()
 INT = IntType()
+STR = StrType()
 NONE = NoneType()
 NEVER = NeverType()
 
@@ -201,6 +235,8 @@ def show_type(type_: Type) -> str:
             return "None"
         case RecordType(name, fields) if is_tuple(name):
             return f"tuple[{', '.join(show_type(each) for _, each in fields)}]"
+        case StrType(members=members, is_literal=True):
+            return f"Literal[{', '.join(map(format_value, members))}]"
         case EnumType(name) | SortType(name) | RecordType(name):
             return name
         case UnionType(options):

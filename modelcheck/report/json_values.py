@@ -23,6 +23,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -107,6 +108,9 @@ def decode(json: object, type_: Type, path: str = "the value") -> Value:
         case NoneType():
             if json is None:
                 return None
+        case StrType():
+            if isinstance(json, str):
+                return json
         case EnumType(name, members):
             return _decode_atom(json, name, members, path)
         case SortType(name, size, _):

@@ -27,6 +27,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
 )
@@ -87,6 +88,8 @@ def rank(value: Value, type_: Type) -> int:
             return int(value)
         case IntType(low=int() as low), int():
             return value - low
+        case StrType(members=members), str():
+            return members.index(value)
         case ((EnumType() | SortType()), Atom(index=index)):
             return index
         case RecordType(fields=fields), Record(values=values):
@@ -232,6 +235,8 @@ def unrank(index: int, type_: Type) -> Value:
             return bool(index)
         case IntType(low=int() as low):
             return low + index
+        case StrType(members=members):
+            return members[index]
         case EnumType(name=name, members=members):
             return Atom(name, members[index], index)
         case SortType(name=name):

@@ -21,6 +21,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
 )
@@ -31,6 +32,7 @@ _TYPE_ORDER: dict[type, int] = {
     IntType: 2,
     SortType: 3,
     EnumType: 3,
+    StrType: 3,
     RecordType: 4,
     ListType: 5,
     SetType: 6,

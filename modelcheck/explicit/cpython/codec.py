@@ -27,6 +27,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
     show_type,
@@ -80,6 +81,10 @@ class Codecs:
                 return _immutable_codec(type(None), value_interning.leaf_freezer(type(None), type_))
             case IntType(low, high):
                 return _immutable_codec(int, value_interning.int_freezer(low, high, type_))
+            case StrType(members=members, is_literal=True):
+                return _immutable_codec(str, value_interning.literal_freezer(members, type_))
+            case StrType():
+                return _immutable_codec(str, value_interning.leaf_freezer(str, type_))
             case EnumType(name) | SortType(name):
                 cls = self.classes[name]
                 return _immutable_codec(cls, value_interning.leaf_freezer(cls, type_))

@@ -11,7 +11,7 @@ from modelcheck.explicit.cpython.codec import Codecs
 from modelcheck.explicit.cpython.loaded_spec import Domain
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object
 from modelcheck.ir.stmt import Function, Parameter
-from modelcheck.ir.types import EnumType, SortType, Type
+from modelcheck.ir.types import EnumType, SortType, StrType, Type
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
@@ -101,7 +101,7 @@ def _dynamic_domain(
 
 
 def _enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
-    if isinstance(type_, (SortType, EnumType)):
+    if isinstance(type_, (SortType, EnumType)) and not isinstance(type_, StrType):
         elements: PyObject = classes[type_.name]
         return list(elements)
     return [to_object(value, type_, classes) for value in enumerate_type(type_)]

@@ -18,6 +18,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
     show_type,
@@ -88,7 +89,7 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
     Raises: `TypeError` if `value` is of a different type.
     """
     match type_, value:
-        case (BoolType(), bool()) | (IntType(), int()) | (NoneType(), None):
+        case (BoolType(), bool()) | (IntType(), int()) | (StrType(), str()) | (NoneType(), None):
             return value
         case ((SortType(name) | EnumType(name)), Atom(type_name, _, index)) if name == type_name:
             elements: PyObject = classes[name]

@@ -32,10 +32,22 @@ class TypeMismatch(Exception):
 
 
 def leaf_freezer(cls: type, type_: Type) -> Freezer:
-    """Return a freezer for `bool`, `None`, an enum or a sort."""
+    """Return a freezer for `bool`, `None`, `str`, an enum or a sort."""
 
     def freeze(obj: PyObject) -> Frozen:
         if class_of(obj) is cls:
+            return obj
+        raise TypeMismatch(obj, type_)
+
+    return freeze
+
+
+def literal_freezer(strings: tuple[str, ...], type_: Type) -> Freezer:
+    """Return a freezer for a `str` among `strings`."""
+    allowed = frozenset(strings)
+
+    def freeze(obj: PyObject) -> Frozen:
+        if class_of(obj) is str and obj in allowed:
             return obj
         raise TypeMismatch(obj, type_)
 

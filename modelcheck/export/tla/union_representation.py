@@ -10,12 +10,19 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.export.tla.syntax.identifiers import escape_non_ascii, to_identifier, unique_name
+from modelcheck.export.tla.syntax.identifiers import (
+    escape_non_ascii,
+    is_verbatim_string,
+    to_identifier,
+    unique_name,
+)
 from modelcheck.export.tla.syntax.prelude import KEYWORDS, RESERVED
 from modelcheck.ir.expr import BagBinary, Call, Compare, Membership, SetBinary
+from modelcheck.ir.string_pool import string_pool
 from modelcheck.ir.traversal import is_expr, walk
 from modelcheck.ir.type_relations.accessors import element_type, union_members
 from modelcheck.ir.types import (
+    STR,
     BagType,
     EnumType,
     IterableType,
@@ -26,6 +33,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
 )
@@ -74,7 +82,10 @@ def choose_encoding(module: Module) -> Encoding:
     tagged: set[str] = set()
     model_values: set[str] = set()
     qualified: set[str] = set()
-    for options in _comparable_type_sets(_type_groups(module)):
+    modules = (module, *(each.abstract for each in module.refinements))
+    strings = StrType(members=string_pool(modules))
+    for group in _comparable_type_sets(_type_groups(module)):
+        options = tuple(strings if isinstance(each, StrType) else each for each in group)
         named = {
             each.name: each
             for each in options
@@ -152,14 +163,14 @@ def _atom_spellings(
 ) -> dict[tuple[str, str], str]:
     """Spell all elements. Only strings that never meet in a union may be spelled alike."""
     spellings: dict[tuple[str, str], str] = {}
-    taken = {*RESERVED, *types}
+    taken = {*RESERVED, *types, *element_names(types.get(STR.name, STR))}
     for type_name, type_ in sorted(types.items(), key=lambda item: isinstance(item[1], EnumType)):
         is_model_value = type_name in model_values
         if isinstance(type_, SortType) and not is_model_value:
             continue
         for name in element_names(type_):
             spelling = f"{type_name}_{name}" if type_name in qualified else name
-            if is_model_value or spelling != name or not name.isascii():
+            if is_model_value or spelling != name or not is_verbatim_string(name):
                 spelling = unique_name(to_identifier(spelling), taken)
                 taken.add(spelling)
             spellings[type_name, name] = spelling

@@ -3,6 +3,7 @@
 a symmetric sort     a set of model values, defined in the configuration
 an ordered sort      the numbers from 1; model values if mixed with other kinds of values
 an enum              strings; model values if mixed with other kinds of values
+a string             likewise; spelled as an identifier unless it is printable ASCII
 None                 a model value
 a record             a record, with a `type` field if mixed with other record types
 set, dict, list      a set, a function, a sequence
@@ -29,6 +30,7 @@ from modelcheck.export.tla.syntax.terms import (
 from modelcheck.export.tla.union_representation import Encoding, choose_encoding
 from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
+    STR,
     BoolType,
     EnumType,
     IntType,
@@ -38,6 +40,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
     show_type,
@@ -107,7 +110,7 @@ class ValueEncoding:
             case int():
                 return Term(str(value), Precedence.ATOM if value >= 0 else Precedence.SUM)
             case str():
-                return Term(string_literal(value))
+                return self.member(STR.name, value)
             case Atom(type_name, name, index):
                 is_sort = isinstance(self.encoding.types.get(type_name), SortType)
                 if is_sort and type_name not in self.encoding.model_values:
@@ -158,6 +161,8 @@ class ValueEncoding:
                 )
             case IntType(low):
                 return Term("Int" if low is None or low < 0 else "Nat")
+            case StrType(members=members):
+                return self.literal(frozenset(members))
             case EnumType(name) | SortType(name):
                 return self.reference(name)
             case RecordType(name) if not is_tuple(name):

@@ -20,6 +20,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -53,6 +54,8 @@ def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
             return raw
         case NoneType() if raw == "None":
             return None
+        case StrType(members=members) if raw in members:
+            return str(raw)
         case EnumType(name, members) if raw in members:
             return Atom(name, str(raw), members.index(str(raw)))
         case EnumType(name) if isinstance(raw, str) and raw.startswith(f"{name}."):

@@ -42,6 +42,7 @@ from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
     BOOL,
     NONE,
+    STR,
     IntType,
     Type,
 )
@@ -109,7 +110,7 @@ def _lower_literal(value: object, node: ast.Constant, scope: Scope) -> Expr:
         case int():
             return Literal(value, IntType(value, value), span=span)
         case str():
-            raise LoweringError(StringValue(span=span))
+            return Literal(value, STR, span=span)
         case _:
             text = ast.get_source_segment(scope.unit.source.text, node) or ast.unparse(node)
             raise LoweringError(UnsupportedLiteral(text, span=span))

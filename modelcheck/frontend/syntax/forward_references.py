@@ -47,6 +47,10 @@ class _AnnotationNormaliser(ast.NodeTransformer):
 
 
 class _ForwardReferenceParser(ast.NodeTransformer):
+    def visit_Subscript(self, node: ast.Subscript) -> ast.AST:
+        is_literal = ast.unparse(node.value).rpartition(".")[2] == "Literal"
+        return node if is_literal else self.generic_visit(node)
+
     def visit_Constant(self, node: ast.Constant) -> ast.expr:
         if not isinstance(node.value, str):
             return node

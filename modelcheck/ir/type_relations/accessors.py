@@ -11,6 +11,7 @@ from modelcheck.ir.types import (
     NeverType,
     RecordType,
     SetType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -20,6 +21,24 @@ from modelcheck.ir.types import (
 def union_members(type_: Type) -> tuple[Type, ...]:
     """Return the members of a union; any other type is its own sole member."""
     return type_.options if isinstance(type_, UnionType) else (type_,)
+
+
+def string_types(type_: Type) -> tuple[StrType, ...]:
+    """Return the string types within `type_`, in order."""
+    match type_:
+        case StrType():
+            return (type_,)
+        case UnionType(parts) | TupleType(parts):
+            pass
+        case RecordType(fields=fields):
+            parts = tuple(each for _, each in fields)
+        case MapType(key, value):
+            parts = (key, value)
+        case IterableType(element) | ListType(element) | SetType(element) | BagType(element):
+            parts = (element,)
+        case _:
+            return ()
+    return tuple(each for part in parts for each in string_types(part))
 
 
 def try_element_type(type_: Type) -> Type | None:

@@ -8,6 +8,7 @@ from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
     INT,
+    STR,
     BagType,
     IntType,
     IterableType,
@@ -16,6 +17,7 @@ from modelcheck.ir.types import (
     NeverType,
     RecordType,
     SetType,
+    StrType,
     Type,
     UnionType,
     tuple_type,
@@ -28,6 +30,8 @@ def erase_bounds(type_: Type) -> Type:
     match type_:
         case IntType():
             return INT
+        case StrType():
+            return STR
         case SetType(element=element):
             return replace(type_, element=erase_bounds(element))
         case ListType(element=element):
@@ -84,7 +88,7 @@ def same_erased_type(left: Type, right: Type) -> bool:
         return left.name == right.name
     return left == right or (
         type(left) is type(right)
-        and isinstance(left, IntType | SetType | MapType | ListType | BagType)
+        and isinstance(left, IntType | StrType | SetType | MapType | ListType | BagType)
     )
 
 

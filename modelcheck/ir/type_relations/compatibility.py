@@ -17,6 +17,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -37,7 +38,7 @@ def is_assignable(source: Type, target: Type) -> bool:
             return all(is_assignable(member, target) for member in options)
         case _, UnionType(options):
             return any(is_assignable(source, member) for member in options)
-        case IntType(), IntType():
+        case (IntType(), IntType()) | (StrType(), StrType()):
             return True
         case SetType() as source_arg, SetType() as target_arg:
             return source_arg.frozen == target_arg.frozen and is_assignable(

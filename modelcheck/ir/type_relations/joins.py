@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.accessors import string_types, union_members
 from modelcheck.ir.type_relations.bounds import max_bound, same_erased_type
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     INT,
     NONE,
+    STR,
     BagType,
     IntType,
     IterableType,
@@ -24,6 +25,7 @@ from modelcheck.ir.types import (
     NeverType,
     RecordType,
     SetType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -39,6 +41,8 @@ def interval_join(left: Type, right: Type) -> Type:
             low = None if left.low is None or right.low is None else min(left.low, right.low)
             high = None if left.high is None or right.high is None else max(left.high, right.high)
             return IntType(low, high)
+        case StrType(), StrType():
+            return _join_strings(left, right)
         case SetType(), SetType():
             return SetType(interval_join(left.element, right.element), frozen=left.frozen)
         case ListType(), ListType():
@@ -67,6 +71,13 @@ def interval_join(left: Type, right: Type) -> Type:
             return left if left == right else _join_as_union(left, right)
 
 
+def _join_strings(left: StrType, right: StrType) -> StrType:
+    if STR in {left, right}:
+        return STR
+    members = tuple(sorted({*left.members, *right.members}))
+    return StrType(members=members, is_literal=left.is_literal and right.is_literal)
+
+
 def _join_as_union(left: Type, right: Type) -> Type:
     members: list[Type] = []
     for member in (*union_members(left), *union_members(right)):
@@ -82,9 +93,13 @@ def _join_as_union(left: Type, right: Type) -> Type:
 def assignable_join(left: Type, right: Type) -> Type:
     """Return a type that both are assignable to, preferably one of the two.
 
-    Bounds are joined for top-level integers but not inside containers.
+    Bounds are joined for top-level integers but not inside containers.  Strings are always joined.
     """
     if isinstance(left, IntType) and isinstance(right, IntType):
+        return interval_join(left, right)
+    if string_types(left) != string_types(right) and (
+        is_assignable(left, right) or is_assignable(right, left)
+    ):
         return interval_join(left, right)
     if is_assignable(left, right):
         return right
@@ -104,6 +119,8 @@ def unbounded_join(first: Type, second: Type) -> Type:
             return first
         case IntType(), IntType():
             return INT
+        case _ if string_types(first) and string_types(second):
+            return interval_join(first, second)
         case SetType(left), SetType(right):
             return SetType(unbounded_join(left, right), first.frozen)
         case ListType(left), ListType(right):

@@ -36,7 +36,9 @@ def supports_less_than(type_: Type) -> bool:
             return supports_less_than(element)
         case UnionType(options):
             return all(map(supports_less_than, options))
-        case NoneType() | EnumType() | MapType() | BagType() | IterableType():
+        case EnumType():
+            return type_.is_ordered
+        case NoneType() | MapType() | BagType() | IterableType():
             return False
 
 
@@ -50,6 +52,8 @@ def unorderable_component(type_: Type) -> Type | None:
             return None
         case SortType(symmetric=symmetric):
             return type_ if symmetric else None
+        case EnumType() if type_.is_ordered:
+            return None
         case RecordType(ordered=False):
             return type_
         case RecordType(fields=fields):

@@ -11,8 +11,11 @@ from itertools import combinations, product
 
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
+    INT,
+    STR,
     BagType,
     BoolType,
+    EnumType,
     IntType,
     IterableType,
     ListKind,
@@ -20,6 +23,7 @@ from modelcheck.ir.types import (
     MapType,
     RecordType,
     SetType,
+    StrType,
     Type,
     UnionType,
 )
@@ -50,6 +54,10 @@ def may_compare_equal(left: Type, right: Type) -> bool:
             return not (_is_known_less(high, other_low) or _is_known_less(other_high, low))
         case (SetType(), SetType()) | (MapType(), MapType()) | (ListType(), ListType()):
             return True  # the empty collections are equal
+        case StrType(), StrType():
+            return True
+        case (EnumType(values=(value, *_)), other) | (other, EnumType(values=(value, *_))):
+            return may_compare_equal(other, STR if isinstance(value, str) else INT)
         case _:
             return left == right
 
@@ -65,7 +73,7 @@ def _is_known_less(high: int | None, low: int | None) -> bool:
 def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
     """Return two overlapping members of a union within `type_`, or `None`.
 
-    Two integer types do not count: a value in both is the same value.
+    Two integer or string types do not count: a value in both is the same value.
     """
     match type_:
         case UnionType(options):
@@ -80,7 +88,7 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
 
 
 def _is_ambiguous_pair(left: Type, right: Type) -> bool:
-    both = isinstance(left, IntType) and isinstance(right, IntType)
+    both = type(left) is type(right) and isinstance(left, IntType | StrType)
     return not both and is_overlapping(left, right)
 
 
@@ -114,6 +122,8 @@ def _find_overlapping_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
             | (RecordType(), ListType())
             | (ListType(), RecordType())
         ):
+            return (left, right) if may_compare_equal(left, right) else None
+        case (EnumType(values=(_, *_)), _) | (_, EnumType(values=(_, *_))) if left != right:
             return (left, right) if may_compare_equal(left, right) else None
         case RecordType(name=name), RecordType(name=other) if name != other:
             return (left, right) if may_compare_equal(left, right) else None

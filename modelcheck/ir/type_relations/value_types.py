@@ -5,7 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 
 from modelcheck.ir.type_relations.joins import interval_join
-from modelcheck.ir.types import BOOL, NEVER, IntType, ListType, MapType, RecordType, SetType, Type
+from modelcheck.ir.types import (
+    BOOL,
+    NEVER,
+    IntType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    literal_type,
+)
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 
 
@@ -16,6 +26,8 @@ def type_of_value(value: Value, declared: Type) -> Type:
             return BOOL
         case int():
             return IntType(value, value)
+        case str():
+            return literal_type([value])
         case tuple() if isinstance(declared, ListType):
             element_type: Type = NEVER
             for item in value:
@@ -37,5 +49,5 @@ def type_of_value(value: Value, declared: Type) -> Type:
             pairs = zip(declared.fields, values, strict=True)
             narrowed = tuple((each, type_of_value(v, t)) for (each, t), v in pairs)
             return replace(declared, fields=narrowed)
-        case Atom() | str() | BagValue() | None | tuple() | frozenset() | MapValue() | Record():
+        case Atom() | BagValue() | None | tuple() | frozenset() | MapValue() | Record():
             return declared

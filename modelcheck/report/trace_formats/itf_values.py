@@ -31,7 +31,6 @@ from modelcheck.ir.values import (
     MapValue,
     Record,
     Value,
-    format_value,
     is_tuple,
     sorted_canonically,
 )
@@ -134,8 +133,9 @@ def _union_value(value: Value, union: UnionType) -> Json:
 def _variant_tags(union: UnionType) -> dict[Type, str]:
     """Return the tag of each member, or nothing if the values are distinct without tags."""
     named = [each for each in union.options if isinstance(each, EnumType | SortType)]
-    names = [format_value(value) for each in named for value in enumerate_type(each)]
-    if len(set(map(itf_type, union.options))) == 1 and len(set(names)) == len(names):
+    names = [itf_value(value) for each in named for value in enumerate_type(each)]
+    names.append("None")
+    if len(set(map(itf_type, union.options))) == 1 and len(set(map(str, names))) == len(names):
         return {}
     others = [each for each in union.options if not isinstance(each, NoneType)]
 

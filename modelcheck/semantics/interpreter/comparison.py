@@ -55,6 +55,8 @@ def _compare_ordered(relation: Relation, left: Value, right: Value) -> bool:
     match left, right:
         case (int(), int()):
             return _compare_integers(relation, left, right)
+        case (str(), str()):
+            return _compare_integers(relation, int(left > right), int(left < right))
         case (Atom(), Atom()) if left.type_name == right.type_name:
             return _compare_integers(relation, left.index, right.index)
         case (Record(), Record()):

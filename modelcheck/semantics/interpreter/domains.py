@@ -18,6 +18,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -48,6 +49,8 @@ def enumerate_type(type_: Type) -> tuple[Value, ...]:
             return (False, True)
         case NoneType():
             return (None,)
+        case StrType(members=members):
+            return members
         case EnumType(name, members):
             return tuple(Atom(name, member, index) for index, member in enumerate(members))
         case SortType(name, size, _):
@@ -80,6 +83,8 @@ def is_instance(value: Value, type_: Type) -> bool:
             return isinstance(value, int)
         case NoneType():
             return value is None
+        case StrType():
+            return isinstance(value, str)
         case EnumType(name) | SortType(name):
             return isinstance(value, Atom) and value.type_name == name
         case RecordType(name):
@@ -112,6 +117,8 @@ def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
             below = low is not None and value < low
             above = high is not None and value > high
             return f"{place} is {value}, outside {show_type(type_)}" if below or above else None
+        case (str(), StrType(members=members, is_literal=True)) if value not in members:
+            return f"{place} is {format_value(value)}, outside {show_type(type_)}"
         case (_, UnionType(options)):
             violations = [
                 bounds_violation(value, option, place)

@@ -14,10 +14,11 @@ from modelcheck.ir.types import (
     NoneType,
     RecordType,
     SetType,
+    StrType,
     Type,
     show_type,
 )
-from modelcheck.ir.values import Atom, Value
+from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.terms import Term
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -103,6 +104,9 @@ class _AccessPath:
                 )
             case NoneType():
                 return
+            case StrType(members=members):
+                texts = tuple(map(format_value, members))
+                yield SourceName(next(self.terms), self.text, self.presence_bits, texts)
             case EnumType(name, members):
                 texts = tuple(f"{name}.{each}" for each in members)
                 yield SourceName(next(self.terms), self.text, self.presence_bits, texts)
@@ -138,8 +142,8 @@ class _AccessPath:
         match key:
             case Atom(type_name, name) if isinstance(inner_type, EnumType):
                 return f"{type_name}.{name}"
-            case bool() | int() | None:
-                return str(key)
+            case bool() | int() | str() | None:
+                return format_value(key)
             case _:
                 reason = f"keys of {show_type(inner_type)}, which have no names in the source"
                 raise self._encoding_error(reason)

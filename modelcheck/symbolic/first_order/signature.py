@@ -8,6 +8,7 @@ from itertools import count, product
 from typing import Final, TypeAlias
 
 from modelcheck.ir.types import (
+    STR,
     BoolType,
     EnumType,
     IntType,
@@ -131,8 +132,10 @@ class Signature:
             entry = self._cardinality_names[sorts, as_term(formula).get_id()] = (formula, name)
         return entry[1]
 
-    def encode_atom(self, atom: Atom) -> Value:
-        """Encode an enum member or sort element that the spec names."""
+    def encode_atom(self, atom: Atom | str) -> Value:
+        """Encode an enum member, string or sort element that the spec names."""
+        if isinstance(atom, str):
+            return EnumMember(STR.name, atom, 0)
         if atom.type_name not in self.open_sorts:
             return EnumMember(atom.type_name, atom.name, atom.index)
         named_terms = self.named_elements.setdefault(atom.type_name, {})
@@ -153,7 +156,7 @@ class Signature:
                 return SymbolicInt(value)
             case None, _:
                 return NONE_VALUE
-            case Atom(), _:
+            case Atom() | str(), _:
                 return self.encode_atom(value)
             case Record(name, names, values), RecordType(fields=fields):
                 types = (field_type for _, field_type in fields)
@@ -244,7 +247,7 @@ class Signature:
                 term = self.fresh_constant(self.declare_sort(name), name.lower())
                 yield QuantifiedElement((term,), True, SortElement(term))
             case EnumType() | SortType():
-                atoms = (each for each in enumerate_type(type_) if isinstance(each, Atom))
+                atoms = (each for each in enumerate_type(type_) if isinstance(each, Atom | str))
                 yield from (QuantifiedElement((), True, self.encode_atom(each)) for each in atoms)
             case IntType(int(low), int(high)) if high - low < _MAX_ENUMERATED_RANGE:
                 yield from (
@@ -286,7 +289,7 @@ class Signature:
             case SortType(sort) if sort in self.open_sorts:
                 return SortElement(apply_uninterpreted(name, arguments, self.declare_sort(sort)))
             case EnumType() | SortType():
-                atoms = [each for each in enumerate_type(type_) if isinstance(each, Atom)]
+                atoms = [each for each in enumerate_type(type_) if isinstance(each, Atom | str)]
                 return _select_one(name, arguments, [self.encode_atom(each) for each in atoms])
             case IntType():
                 return SymbolicInt(apply_uninterpreted(name, arguments, z3.IntSort()))
@@ -388,7 +391,7 @@ class Signature:
                     else self.order_relation(str(mine.sort()))(mine, theirs)
                 )
             case EnumMember(), EnumMember():
-                return left.index < right.index
+                return (left.index, left.name) < (right.index, right.name)
             case _:
                 raise EncodingError("ordering records")  # noqa: EM101, TRY003  # short
 

@@ -15,8 +15,10 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
+    literal_type,
 )
 from modelcheck.symbolic.first_order.values import (
     EnumMember,
@@ -71,6 +73,8 @@ def has_type(value: Value, type_: Type) -> Formula:
             return disj_all(has_type(value, each) for each in kinds)
         case IntType(), SymbolicInt(number):
             return in_bounds(type_, number)
+        case StrType(name, members), EnumMember(type_name, string):
+            return type_name == name and string in members
         case IntType(), SymbolicBool():
             raise EncodingError("a Boolean as a number")  # noqa: EM101, TRY003  # short
         case RecordType(name, fields), Struct(type_name, _, parts):
@@ -82,7 +86,7 @@ def has_type(value: Value, type_: Type) -> Formula:
 
 
 def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
-    """Return `type_` with integer bounds that cover `values`.
+    """Return `type_` with integer bounds and strings that cover `values`.
 
     An expression is typed with the bounds of its destination field, which its value may exceed.
     """
@@ -96,6 +100,9 @@ def widen_bounds(type_: Type, values: Iterable[Value]) -> Type:
                 if constants and len(constants) == len(numbers)
                 else INT
             )
+        case StrType():
+            strings = [each.name for each in members if isinstance(each, EnumMember)]
+            return literal_type(strings) if strings else type_
         case RecordType(fields=fields):
             parts = [
                 each.parts for each in members if isinstance(each, Struct) and has_kind(each, type_)

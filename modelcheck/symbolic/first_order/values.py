@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import product
 from typing import Final, TypeAlias
+from urllib.parse import quote
 
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import Type
@@ -49,7 +50,7 @@ class SortElement:
 
 @dataclass(frozen=True, slots=True)
 class EnumMember:
-    """An enum member, or an element of a sort of fixed size."""
+    """An enum member, an element of a sort of fixed size, or a string (with index 0)."""
 
     type_name: str
     name: str
@@ -298,7 +299,8 @@ def split_into_shapes(value: Value) -> Iterator[tuple[Formula, str, tuple[Term, 
         case SymbolicInt(number):
             yield True, "#", (z3.IntVal(number) if isinstance(number, int) else number,)
         case EnumMember(of, name):
-            yield True, f"{of}.{name}", ()
+            # Any string may occur, and the names of different shapes must differ.
+            yield True, f"{of}.{name if name.isidentifier() else quote(ascii(name), safe='')}", ()
         case NoneValue():
             yield True, "None", ()
         case Struct(name, _, parts):

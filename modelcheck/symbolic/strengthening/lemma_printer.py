@@ -43,7 +43,17 @@ from modelcheck.ir.printer.document import render
 from modelcheck.ir.printer.expressions import expr_doc, show_expr
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.traversal import rewrite, walk
-from modelcheck.ir.types import BOOL, INT, EnumType, IntType, IterableType, SetType, SortType
+from modelcheck.ir.types import (
+    BOOL,
+    INT,
+    EnumType,
+    IntType,
+    IterableType,
+    ListType,
+    SetType,
+    SortType,
+    StrType,
+)
 from modelcheck.ir.values import Atom, is_tuple, sorted_canonically
 from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.symbolic.strengthening.english_printer import describe_clause
@@ -104,9 +114,11 @@ def print_lemmas(
         all_variables = _name_variables(clause.variables, module, bound)
         operands = _clause_disjuncts(clause, all_variables, templates)
         names[each.goal.name] = name = _derive_lemma_name(operands, taken)
-        condition = _quantify_over_integers(_disjunction(operands), all_variables)
+        condition = _quantify_over_unnamed_types(_disjunction(operands), all_variables)
         variables = [
-            (each, type_) for each, type_ in all_variables if not isinstance(type_, IntType)
+            (each, type_)
+            for each, type_ in all_variables
+            if not isinstance(type_, IntType | StrType)
         ]
         taken.add(name)
         source = _format_method_template(name, rewrite(condition, _qualify_names), variables)
@@ -156,14 +168,17 @@ def _format_docstring(summary: str, why: str) -> str:
     return indent("\n".join([f'"""{first}', *others, "", *reason, '"""']), "    ")
 
 
-def _quantify_over_integers(condition: Expr, variables: Sequence[_Variable]) -> Expr:
-    """Wrap `condition` in `all(...)` over its integer variables."""
+def _quantify_over_unnamed_types(condition: Expr, variables: Sequence[_Variable]) -> Expr:
+    """Wrap `condition` in `all(...)` over its integer and string variables."""
     generators: list[Generator] = []
     for name, type_ in variables:
         if isinstance(type_, IntType):
             start, stop = (Literal(at, INT) for at in (type_.low, (type_.high or 0) + 1))
             numbers = Range(start, stop, Literal(1, INT), IterableType(INT, ordered=True))
             generators.append(Generator((name,), unpack=False, iterable=numbers, conditions=()))
+        elif isinstance(type_, StrType):
+            strings = Literal(type_.members, ListType(type_))
+            generators.append(Generator((name,), unpack=False, iterable=strings, conditions=()))
     if not generators:
         return condition
     return Quantified(Quantifier.ALL, condition, tuple(generators))

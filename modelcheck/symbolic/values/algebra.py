@@ -77,6 +77,31 @@ class Algebra:
         }
         return Algebra(numbers, atoms, check_cancelled)
 
+    def members(self, value: SymbolicEnum) -> tuple[Value, ...]:
+        """Return the values that the index of `value` selects from."""
+        return value.strings or self.atoms[value.type_name]
+
+    def reindex(self, value: SymbolicEnum, strings: tuple[str, ...]) -> tuple[SymbolicInt, Formula]:
+        """Return the index of a string in `strings`, and the condition that it is among them."""
+        if value.strings == strings:
+            return value.index, True
+        cases = [
+            (self.numbers.equal(value.index, concrete(index)), each)
+            for index, each in enumerate(value.strings)
+        ]
+        found = [(test, concrete(strings.index(each))) for test, each in cases if each in strings]
+        result = found[0][1] if found else concrete(0)
+        for test, index in found[1:]:
+            result = self.numbers.ite(test, index, result)
+        return result, conj_all(neg(test) for test, each in cases if each not in strings)
+
+    def _common_indexes(
+        self, left: SymbolicEnum, right: SymbolicEnum
+    ) -> tuple[SymbolicInt, SymbolicInt, tuple[str, ...]]:
+        """Return comparable indexes of two values of one kind, and the strings that they select."""
+        strings = tuple(sorted({*left.strings, *right.strings}))
+        return self.reindex(left, strings)[0], self.reindex(right, strings)[0], strings
+
     # If-then-else
 
     def ite(self, test: Formula, then: Symbolic, otherwise: Symbolic) -> Symbolic:
@@ -91,8 +116,9 @@ class Algebra:
                 return SymbolicBool(ite(test, a, b))
             case SymbolicInt() as a, SymbolicInt() as b:
                 return self.numbers.ite(test, a, b)
-            case SymbolicEnum(name, a), SymbolicEnum(other, b) if name == other:
-                return SymbolicEnum(name, self.numbers.ite(test, a, b))
+            case SymbolicEnum(name) as a, SymbolicEnum(other) as b if name == other:
+                first, second, strings = self._common_indexes(a, b)
+                return SymbolicEnum(name, self.numbers.ite(test, first, second), strings)
             case SymbolicNone(), SymbolicNone():
                 return then
             case SymbolicRecord(name, names, a), SymbolicRecord(_, _, b) if type_tag(
@@ -214,8 +240,8 @@ class Algebra:
                 return iff(a, b)
             case (SymbolicInt() | SymbolicBool(), SymbolicInt() | SymbolicBool()):
                 return self.numbers.equal(self.to_int(left), self.to_int(right))
-            case SymbolicEnum(name, a), SymbolicEnum(other, b):
-                return name == other and self.numbers.equal(a, b)
+            case SymbolicEnum(name) as a, SymbolicEnum(other) as b:
+                return name == other and self.numbers.equal(*self._common_indexes(a, b)[:2])
             case SymbolicNone(), SymbolicNone():
                 return True
             case SymbolicRecord(name), SymbolicRecord(other) if name != other:
@@ -284,8 +310,8 @@ class Algebra:
                 )
             case (SymbolicInt() | SymbolicBool(), SymbolicInt() | SymbolicBool()):
                 return self._int_less(self.to_int(left), self.to_int(right), or_equal=or_equal)
-            case SymbolicEnum(_, a), SymbolicEnum(_, b):
-                return self._int_less(a, b, or_equal=or_equal)
+            case SymbolicEnum() as a, SymbolicEnum() as b:
+                return self._int_less(*self._common_indexes(a, b)[:2], or_equal=or_equal)
             case (
                 SymbolicRecord(parts=a) | SymbolicTuple(a),
                 SymbolicRecord(parts=b) | SymbolicTuple(b),
@@ -514,11 +540,11 @@ class Algebra:
                 return (formula,)
             case SymbolicInt():
                 return None if value.concrete_value is None else (value.concrete_value,)
-            case SymbolicEnum(type_name, index):
+            case SymbolicEnum(_, index):
                 return (
                     None
                     if index.concrete_value is None
-                    else (self.atoms[type_name][index.concrete_value],)
+                    else (self.members(value)[index.concrete_value],)
                 )
             case SymbolicNone():
                 return (None,)

@@ -44,10 +44,10 @@ def _enumerate_cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formul
         case SymbolicInt(low=int() as low, high=int() as high) if high - low <= MAX_CASES:
             numbers = range(low, high + 1)
             cases = [(algebra.numbers.equal(value, concrete(each)), each) for each in numbers]
-        case SymbolicEnum(type_name, index):
+        case SymbolicEnum(_, index):
             cases = [
                 (algebra.numbers.equal(index, concrete(position)), atom)
-                for position, atom in enumerate(algebra.atoms[type_name])
+                for position, atom in enumerate(algebra.members(value))
             ]
         case SymbolicNone():
             cases = [(True, None)]

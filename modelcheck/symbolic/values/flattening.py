@@ -25,6 +25,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
     show_type,
@@ -232,6 +233,8 @@ def unflatten(
             return _expect_int(next(leaf_values))
         case NoneType():
             return SymbolicNone()
+        case StrType(name, members):
+            return SymbolicEnum(name, _expect_int(next(leaf_values)), members)
         case EnumType(name) | SortType(name):
             return SymbolicEnum(name, _expect_int(next(leaf_values)))
         case RecordType(name, fields):
@@ -365,6 +368,9 @@ class _Flattener:
                 return FlattenedValue((number,), conj(below, above))
             case NoneType(), SymbolicNone():
                 return FlattenedValue((), fits=True)
+            case StrType(name, members), SymbolicEnum(other) as string if name == other:
+                index, fits = self.algebra.reindex(string, members)
+                return FlattenedValue((index,), fits)
             case (EnumType(name) | SortType(name), SymbolicEnum(other, index)) if name == other:
                 return FlattenedValue((index,), fits=True)
             case RecordType(name, fields), SymbolicRecord(other, _, parts) if name == other:
@@ -467,6 +473,8 @@ def decode_leaves(
             return int(next(parts))
         case NoneType():
             return None
+        case StrType(members=members):
+            return members[int(next(parts))]
         case EnumType(name) | SortType(name):
             return atom(name, int(next(parts)))
         case RecordType(name, fields):

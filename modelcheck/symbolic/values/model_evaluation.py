@@ -46,9 +46,9 @@ class ModelEvaluator:
                     if value.concrete_value is None
                     else value.concrete_value
                 )
-            case SymbolicEnum(name, index):
+            case SymbolicEnum(_, index):
                 position = self.evaluate(index)
-                return self.algebra.atoms[name][position if isinstance(position, int) else 0]
+                return self.algebra.members(value)[position if isinstance(position, int) else 0]
             case SymbolicNone():
                 return None
             case SymbolicRecord(name, names, parts):

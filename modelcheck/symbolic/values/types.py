@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
 from modelcheck.ir.types import (
+    STR,
     BagType,
     BoolType,
     EnumType,
@@ -22,6 +23,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -53,10 +55,12 @@ class SymbolicNone:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicEnum:
-    """A sort element or enum member, by index."""
+    """A sort element, enum member or string, by index."""
 
     type_name: str
     index: SymbolicInt
+    strings: tuple[str, ...] = ()
+    """For a string, the sorted strings that `index` selects from."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -160,7 +164,7 @@ def lift(value: Value) -> Symbolic:
         case None:
             return SymbolicNone()
         case str():
-            raise NotImplementedError
+            return SymbolicEnum(STR.name, concrete(0), (value,))
         case Atom(type_name, _, index):
             return SymbolicEnum(type_name, concrete(index))
         case Record(type_name, names, values):
@@ -182,6 +186,8 @@ def placeholder_value(type_: Type) -> Symbolic:
             return SymbolicBool(formula=False)
         case IntType(low):
             return concrete(low or 0)
+        case StrType(name, members):
+            return SymbolicEnum(name, concrete(0), members)
         case EnumType(name) | SortType(name):
             return SymbolicEnum(name, concrete(0))
         case RecordType(name, fields):

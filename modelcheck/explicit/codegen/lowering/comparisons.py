@@ -20,6 +20,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     UnionType,
 )
 
@@ -53,6 +54,8 @@ def emit_equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) ->
             SortType(name=other),
         ) if one != other:
             return emitter.false()
+        case StrType(), StrType():
+            return _less_and_equal(emitter, left, right)[1]
         case (IntType(), IntType()) | (EnumType(), EnumType()) | (SortType(), SortType()):
             return builder.icmp_unsigned("==", left.only, right.only)
         case BoolType(), BoolType():
@@ -113,7 +116,11 @@ def _less_and_equal(
         case BoolType(), BoolType():
             less = builder.icmp_unsigned("<", left.only, right.only)
             return less, builder.icmp_unsigned("==", left.only, right.only)
-        case (IntType(), IntType()) | (SortType(), SortType()):
+        case StrType(), StrType() if left.type != right.type:
+            joined = interval_join(left.type, right.type)
+            a, b = convert(emitter, left, joined), convert(emitter, right, joined)
+            return _less_and_equal(emitter, a, b)
+        case (IntType(), IntType()) | (SortType(), SortType()) | (EnumType(), EnumType()):
             less = builder.icmp_signed("<", left.only, right.only)
             return less, builder.icmp_signed("==", left.only, right.only)
         case RecordType(), RecordType():

@@ -8,6 +8,7 @@ from typing import Final
 from modelcheck.explicit.codegen.lowering.context import Scope
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.type_relations.accessors import string_types
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BagType,
@@ -93,7 +94,8 @@ def inferred_type(expr: Expr, scope: Scope) -> Type:
 
 def storage_type(expr: Expr, scope: Scope) -> Type:
     """Return the type of a new collection: its static type if bounded, else the inferred one."""
-    return expr.type if is_bounded(expr.type) else inferred_type(expr, scope)
+    is_tight = is_bounded(expr.type) and all(each.is_literal for each in string_types(expr.type))
+    return expr.type if is_tight else inferred_type(expr, scope)
 
 
 def join_types(types: list[Type]) -> Type:

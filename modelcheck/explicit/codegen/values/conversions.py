@@ -40,6 +40,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     TupleType,
     Type,
     UnionType,
@@ -66,6 +67,8 @@ def try_convert(
     match [value.type, type_]:
         case IntType() as have, IntType() as into:
             return _in_range(emitter, value, have, into), TypedValue(type_, value.parts)
+        case StrType() as have, StrType() as into:
+            return _convert_string(emitter, value, have, into)
         case UnionType(), _:
             return _convert_from_union(emitter, value, type_)
         case _, UnionType() as into:
@@ -90,6 +93,23 @@ def try_convert(
             return emitter.false(), zero_value(type_)
         case _:
             raise Unsupported((value.type, type_))
+
+
+def _convert_string(
+    emitter: FunctionEmitter, value: TypedValue, source_type: StrType, type_: StrType
+) -> tuple[Value, TypedValue]:
+    """Map an index among one type's strings to the index among another's."""
+    builder, fits = emitter.builder, emitter.true()
+    if source_type.members == type_.members:
+        return fits, TypedValue(type_, value.parts)
+    result = emitter.constant(0)
+    for index, string in enumerate(source_type.members):
+        is_this = builder.icmp_unsigned("==", value.only, emitter.constant(index))
+        if string in type_.members:
+            result = builder.select(is_this, emitter.constant(type_.members.index(string)), result)
+        else:
+            fits = builder.and_(fits, builder.not_(is_this))
+    return fits, TypedValue(type_, (result,))
 
 
 def _convert_parts(

@@ -1,4 +1,4 @@
-"""Python's `<` on numbers, booleans, ordered sorts, records, tuples and lists."""
+"""Python's `<` on numbers, booleans, strings, ordered sorts, records, tuples and lists."""
 
 from __future__ import annotations
 
@@ -14,16 +14,19 @@ from modelcheck.export.tla.syntax.terms import (
     junction,
     prefix_operation,
 )
-from modelcheck.export.tla.value_encoding import unsupported_error
+from modelcheck.export.tla.union_representation import element_names
+from modelcheck.export.tla.value_encoding import sequence_literal, unsupported_error
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BoolType,
+    EnumType,
     IntType,
     ListType,
     NeverType,
     RecordType,
     SortType,
+    StrType,
     Type,
     show_type,
 )
@@ -52,6 +55,11 @@ def less_than(type_: Type, a: Term, b: Term, scope: Scope, span: Span) -> Term:
     match type_:
         case BoolType():
             return junction("/\\", [prefix_operation("~", a, Precedence.APPLIED), b])
+        case StrType(name):  # TLA+ has no order on strings
+            strings = element_names(scope.values.encoding.types[name])
+            order = sequence_literal([scope.values.literal(each) for each in strings])
+            left, right = (apply_operator("Position", order, each) for each in (a, b))
+            return infix_operation(left, "<", right, Precedence.COMPARE)
         case RecordType() if is_tuple(type_.name):
             return lexicographic_less_than(type_, a, b, scope, span)
         case ListType(element):
@@ -85,6 +93,6 @@ def lexicographic_less_than(type_: RecordType, a: Term, b: Term, scope: Scope, s
 
 
 def _named_order(type_: Type, scope: Scope) -> str | None:
-    if isinstance(type_, SortType | RecordType) and not is_numeric(type_, scope):
+    if isinstance(type_, SortType | EnumType | RecordType) and not is_numeric(type_, scope):
         return scope.values.orders.get(type_.name)
     return None

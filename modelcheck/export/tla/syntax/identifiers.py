@@ -49,6 +49,11 @@ def string_literal(text: str) -> str:
     return f'"{escape_non_ascii("".join(escaped))}"'
 
 
+def is_verbatim_string(text: str) -> bool:
+    """Check whether `text` stands for itself in a string literal, in TLC's input and output."""
+    return text.isascii() and text.isprintable() and not _STRING_ESCAPES.keys() & set(text)
+
+
 def escape_comment(text: str) -> str:
     """Return `text` with a space inside each comment delimiter, since comments nest in TLA+."""
     return re.sub(r"(?<=\()(?=\*)|(?<=\*)(?=\))", " ", text)

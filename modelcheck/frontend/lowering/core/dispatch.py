@@ -17,6 +17,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import format_type, t
 from modelcheck.ir.expr import And, Compare, Conditional, Expr, Literal, Narrow, Or, Relation, Size
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
@@ -34,9 +35,11 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
 )
+from modelcheck.ir.values import Atom, Value
 
 
 def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Expr:
@@ -145,16 +148,46 @@ def truth_test(value: Expr) -> Expr | None:
         case IntType():
             return Compare(Relation.NE, value, Literal(0, zero, span=span), span=span)
         case UnionType(options) if NONE in options and all(
-            isinstance(each, NoneType | SortType | EnumType) or _is_always_truthy(each)
-            for each in options
+            each == NONE or _is_always_truthy(each) for each in options
         ):
             return Compare(Relation.NE, value, Literal(None, NONE, span=span), span=span)
+        case _ if any(isinstance(each, EnumType) for each in union_members(value.type)):
+            return _differs_from_falsy_values(value)
         case _:
             return None
 
 
+def _differs_from_falsy_values(value: Expr) -> Expr | None:
+    """Return the truth test of a string or enum member, which may be optional."""
+    tests: list[Expr] = []
+    for option in union_members(value.type):
+        match option:
+            case NoneType():
+                falsy: Value = None
+            case StrType():
+                falsy = ""
+            case EnumType(name, members, values=values) if not all(values):
+                index = [bool(each) for each in values].index(False)
+                falsy = Atom(name, members[index], index)
+            case _:
+                return None
+        constant = Literal(falsy, erase_bounds(option), span=value.span)
+        tests.append(Compare(Relation.NE, value, constant, span=value.span))
+    if len(tests) == 1:
+        return tests[0]
+    return None if is_nondeterministic(value) else And(tuple(tests), span=value.span)
+
+
 def _is_always_truthy(type_: Type) -> bool:
-    return isinstance(type_, RecordType) and (type_.by_class or bool(type_.fields))
+    match type_:
+        case StrType():
+            return False
+        case EnumType(values=values):
+            return all(values)
+        case RecordType(fields=fields, by_class=by_class):
+            return by_class or bool(fields)
+        case _:
+            return isinstance(type_, SortType)
 
 
 def _suggest_explicit_test(node: ast.expr, type_: Type) -> str:

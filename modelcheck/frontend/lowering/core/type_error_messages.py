@@ -184,7 +184,7 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
             return "write `dict(...)` around it"
         case SortType(name=name), IterableType(element=SortType(name=other)) if name == other:
             return f"name one element: a parameter, a constant, or `oneof({name})`"
-        case EnumType(name=name, members=members), _:
+        case EnumType(name=name, members=members), _ if type(wanted) is EnumType:
             return f"name a member, as `{name}.{members[0]}`"
         case _:
             return f"give a value of type {format_type(expected)}"

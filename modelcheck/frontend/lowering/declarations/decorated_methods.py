@@ -51,6 +51,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
 )
 from modelcheck.lang import require
@@ -232,7 +233,7 @@ def check_enumerable(name: str, type_: Type, method: Method, *, allows_records: 
     span = next(method.unit.span(each) for each in method.definition.args.args if each.arg == name)
     for member in union_members(type_):
         match member:
-            case IntType() if not is_bounded(member):
+            case IntType() | StrType() if not is_bounded(member):
                 raise LoweringError(UnboundedParameter(name, format_type(type_), span=span))
             case BoolType() | EnumType() | SortType() | IntType() | NoneType():
                 pass

@@ -218,7 +218,7 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
                 hint = f"its fields are {', '.join(each for each, _ in fields) or 'none'}"
         case SortType() if node.attr == "index":
             raise LoweringError(element_by_index_error(operand.type, span))
-        case EnumType(name, members):
+        case EnumType(name, members) if type(operand.type) is EnumType:
             hint = f"compare it with its members, as in `== {name}.{members[0]}`"
         case SetType() | ListType() | MapType() | BagType() if node.attr in _LENGTH_ALIASES:
             hint = f"write `len({ast.unparse(node.value)})`"

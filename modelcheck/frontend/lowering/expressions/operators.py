@@ -291,7 +291,7 @@ def _build_comparison(
         case ast.Is() | ast.IsNot():
             if _is_none(left):
                 left, right = right, left
-            if isinstance(left.type, EnumType) or isinstance(right.type, EnumType):
+            if EnumType in {type(left.type), type(right.type)}:
                 return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
                 # Unlike other objects, these keep their identity when a state is stored.

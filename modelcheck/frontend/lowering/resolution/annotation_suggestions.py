@@ -31,13 +31,12 @@ from modelcheck.ir.types import (
 from modelcheck.lang import Map
 
 _REPLACEMENTS: Final[Mapping[object, str]] = {
-    str: "use an `Enum`: text has no bounds",
     float: "use integers with bounds: floats are neither finite nor exact",
     complex: "use integers with bounds",
     bytes: "use a bounded list of bounded integers",
     object: "name the type itself",
     tuple: "say of what: `tuple[T, U]`; of any number, write `Annotated[list[T], MaxLen(n)]`",
-    Literal: "use an `Enum`, or an `int` with bounds",
+    Literal: 'list the values: `Literal["idle", "busy"]`',
     Callable: "functions are not values: use an `Enum` of cases",
     Sequence: "use a bounded list: `Annotated[list[T], MaxLen(n)]`",
     Iterable: "use a bounded list: `Annotated[list[T], MaxLen(n)]`",

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass, replace
 from enum import Enum, Flag
+from functools import reduce
 from inspect import cleandoc
 from types import FunctionType
 from typing import (
@@ -47,11 +48,14 @@ from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
 )
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.type_relations.overlap import is_overlapping
 from modelcheck.ir.types import (
     BOOL,
     INT,
+    NEVER,
     NONE,
+    STR,
     BagType,
     EnumType,
     IntType,
@@ -60,10 +64,12 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     TypeDeclaration,
     UnionType,
     is_mutable,
+    literal_type,
     show_type,
     tuple_type,
 )
@@ -220,11 +226,15 @@ class _TypeAnalyser:
             return BOOL
         if annotation is int:
             return INT
+        if annotation is str:
+            return STR
         if annotation is None or annotation is types.NoneType:
             return NONE
         origin = get_origin(annotation)
         if origin is typing.Union or origin is types.UnionType:
             return self._analyse_union(get_args(annotation))
+        if origin is typing.Literal:
+            return self._analyse_literal(annotation)
         if origin is Annotated:
             return self.analyse(annotation)
         if origin is not None:
@@ -288,7 +298,29 @@ class _TypeAnalyser:
         return result
 
     def _analyse_union(self, options: tuple[object, ...]) -> Type:
-        members = tuple(dict.fromkeys(self.analyse(option) for option in options))
+        return self._make_union([self.analyse(option) for option in options])
+
+    def _analyse_literal(self, annotation: object) -> Type:
+        """Return the union of the strings, the runs of consecutive integers, `bool` and `None`."""
+        values: tuple[object, ...] = get_args(annotation)
+        numbers = sorted(each for each in values if type(each) is int)
+        options: list[Type] = [literal_type([each]) for each in values if type(each) is str]
+        lows = (each for each in numbers if each - 1 not in numbers)
+        options += map(IntType, lows, (each for each in numbers if each + 1 not in numbers))
+        others = {each for each in values if type(each) not in {str, int}}
+        if others - {None} not in (set[object](), {False, True}) or not values:
+            hint = "list strings, integers and `None`, or name an enum or `bool`"
+            raise LoweringError(
+                UnsupportedType(format_annotation(annotation), hint, span=self.span)
+            )
+        options += [type_ for value, type_ in ((True, BOOL), (None, NONE)) if value in others]
+        return self._make_union(options)
+
+    def _make_union(self, options: list[Type]) -> Type:
+        flat = [member for option in options for member in union_members(option)]
+        strings = reduce(interval_join, (each for each in flat if isinstance(each, StrType)), NEVER)
+        merged = (strings if isinstance(each, StrType) else each for each in flat)
+        members = tuple(dict.fromkeys(merged))
         for index, left in enumerate(members):
             for right in members[index + 1 :]:
                 if is_overlapping(left, right):
@@ -318,7 +350,7 @@ class _TypeAnalyser:
 
     def _register_type(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
         self._check_no_special_methods(cls)
-        if self.context.classes.get(cls.__name__, cls) is not cls:
+        if self.context.classes.get(cls.__name__, cls) is not cls or cls.__name__ == STR.name:
             hint = f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]

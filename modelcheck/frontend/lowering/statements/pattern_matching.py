@@ -65,6 +65,7 @@ from modelcheck.ir.types import (
     ListType,
     RecordType,
     SortType,
+    StrType,
     Type,
 )
 from modelcheck.ir.values import Atom
@@ -211,7 +212,7 @@ def _is_exhaustive(subject: Expr, scope: Scope, seen: frozenset[object]) -> bool
     narrowed = dispatch.apply_narrowing(_strip_narrowing(subject), scope)
     if narrowed.type == NEVER:
         return True
-    if not isinstance(narrowed.type, EnumType):
+    if not isinstance(narrowed.type, EnumType) or isinstance(narrowed.type, StrType):
         return False
     names = {
         each.name
@@ -298,7 +299,7 @@ def _compile_pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> Patte
 def _check_capture_name(name: str, subject: Expr, pattern: ast.pattern, scope: Scope) -> None:
     """Reject a capture pattern whose name suggests an enum member or a constant."""
     enum = subject.type
-    if isinstance(enum, EnumType) and name in enum.members:
+    if type(enum) is EnumType and name in enum.members:
         hint = f"write `{enum.name}.{name}`"
     elif name.isupper() and lookup_global(name, scope) is not MISSING:
         hint = f"write `case each if each == {name}`"

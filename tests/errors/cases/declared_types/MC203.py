@@ -37,7 +37,7 @@ class Info(TypedDict):
 class Row(NamedTuple):
     """A record with text."""
 
-    text: str  # error: MC203
+    text: bytes  # error: MC203
 
 
 class Fuzzy(Enum):
@@ -99,12 +99,12 @@ class Shop(Spec):
     """A field of each kind."""
 
     order: Order  # error: MC203
-    name: str  # error: MC203
+    name: bytes  # error: MC203
     share: float  # error: MC203
     many: tuple[bool, ...]  # error: MC203
     bare: list  # error: MC203
     anything: Any  # error: MC203
-    choice: Literal["a", "b"]  # error: MC203
+    choice: Literal[b"a", b"b"]  # error: MC203
     color: Color  # error: MC203
     twice: Twice  # error: MC203
     empty: Empty  # error: MC203
@@ -120,8 +120,8 @@ class Shop(Spec):
     constant: Final[bool]  # error: MC203
     table: dict[bool]  # error: MC203
     three: 3  # error: MC203
-    some: set[str]  # error: MC203
-    maybe: "str | None"  # error: MC203
+    some: set[bytes]  # error: MC203
+    maybe: "bytes | None"  # error: MC203
     fine: Optional[bool]
 
     @init
@@ -131,5 +131,5 @@ class Shop(Spec):
 
     @action
     def pay(self) -> None:
-        local: str = 3  # error: MC203
+        local: bytes = 3  # error: MC203
         self.fine = ()  # error: MC203

@@ -46,11 +46,5 @@ class Commit(Spec):
     @action
     def name(self, n: Node) -> None:
         """A docstring is not a value."""
-        color = "red" if self.decided else "green"  # error: MC134
-        self.decided = color == "green"
-        self.phase[n] = "prepared"  # error: MC134
-        self.decided = self.phase[n] == "prepared"  # error: MC134
-        self.decided = f"{n}" in self.phase  # error: MC134
-        self.phase["n"] = Phase.WORKING  # error: MC134
-        if n in {"a", "b"}:  # error: MC134
-            self.decided = True
+        color = "red" if self.decided else "green"
+        self.decided = color == f"{n}"  # error: MC134
