@@ -13,7 +13,7 @@ from modelcheck.commands.check import check_with_search
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
-from modelcheck.commands.proofs.errors import NotEncodable
+from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import module_signature, spec_model
@@ -35,7 +35,6 @@ from modelcheck.semantics.results.verdict import (
     Statistics,
 )
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult
 from modelcheck.symbolic.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.symbolic.encoding.encoder import (
@@ -43,6 +42,11 @@ from modelcheck.symbolic.encoding.encoder import (
     SpecialisedTransitions,
     encode_for_reachable_states,
     encode_system,
+)
+from modelcheck.symbolic.encoding.finite_fields import (
+    FiniteFields,
+    integer_encoding,
+    with_inductive_bounds,
 )
 from modelcheck.symbolic.encoding.smtlib_printer import format_system
 from modelcheck.symbolic.smt.cancellation import (
@@ -99,7 +103,8 @@ def smt_text(spec: PreparedSpec) -> str:
     Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
     with _reporting_encoding_errors(spec):
-        return format_system(encode_system(normalise(spec.loaded.module), BitVectorEncoding()))
+        normal = with_inductive_bounds(normalise(spec.loaded.module), Deadline(None))
+        return format_system(encode_system(normal, integer_encoding(normal)))
 
 
 @contextmanager
@@ -108,7 +113,7 @@ def _reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
     try:
         yield
     except (EncodingError, TooWideError) as error:
-        raise ConfigError(NotEncodable(str(error), spec.spec)) from None
+        raise not_encodable(error, spec) from None
 
 
 @dataclass(eq=False)
@@ -158,20 +163,41 @@ def _check_safety(
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
         with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
-            normal = normalise(spec.loaded.module)
-            steps = encode_for_reachable_states(
-                normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
+            fields = FiniteFields(normalise(spec.loaded.module), bounds_integers=True)
+            return _search_with_growing_bounds(
+                fields.with_initial_states(budget.tick), bounds, budget
             )
-            system = steps.build_system(normal)
-            return run_safety_bmc(
-                system, bounds, budget.clock, budget.start_length, budget.tick
-            ), steps
     except CancelledError as error:
         return _empty_result(error.reason), None
     except MemoryError:
         return _empty_result(Reason.MEMORY), None
     except KeyboardInterrupt:
         return _empty_result(Reason.INTERRUPTED), None
+
+
+def _search_with_growing_bounds(
+    fields: FiniteFields, options: BmcOptions, budget: _BmcBudget
+) -> tuple[BmcResult, SpecialisedTransitions]:
+    """Run the safety search, and start again whenever a step exceeds an inferred bound."""
+    while True:
+        steps = encode_for_reachable_states(
+            fields.normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
+        )
+        system = steps.build_system(fields.normal)
+        result = run_safety_bmc(system, options, budget.clock, budget.start_length, budget.tick)
+        errors = [each for each in result.counterexamples if each.kind is ClaimKind.EVALUATION]
+        if not errors or not fields.inferred:
+            return result, steps
+        sources = (each.trace.steps[-2:-1] for each in errors if each.raiser is None)
+        source = next((step.state for each in sources for step in each), None)
+        grown = None if source is None else fields.with_successors(source, budget.tick)
+        if grown is not None:
+            fields = grown
+        elif options.keep_going:
+            # After a real error the search no longer looks for steps that exceed a bound.
+            options = replace(options, keep_going=False)
+        else:
+            return result, steps
 
 
 def _check_liveness(

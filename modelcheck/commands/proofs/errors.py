@@ -118,10 +118,11 @@ class NotEncodable(Diagnostic):
 
     code: ClassVar[str] = "MC356"
     message_template: ClassVar[str] = "cannot encode `{spec}` for the SMT solver: it uses {why}"
-    help_template: ClassVar[str] = "use `mc check` instead"
+    help_template: ClassVar[str] = "{advice}"
 
     why: str
     spec: str
+    advice: str = "use `mc check` instead"
 
 
 class SymbolicConstantFixed(Diagnostic):

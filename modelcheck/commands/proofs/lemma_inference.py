@@ -15,6 +15,7 @@ from modelcheck.commands.proofs.induction import InductionProver, proof_goals
 from modelcheck.commands.proofs.reachable_states import collect_reachable_states
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.packed_states import PackedStates
@@ -77,6 +78,11 @@ def prove_with_inferred_lemmas(
     proved = _prove_with_existing_lemmas(spec, file, names, deadline)
     if proved:
         return InferredLemmas(proved, (), {}, None)
+    if not all(is_bounded(each.type) for each in spec.loaded.module.fields):
+        # Candidate lemmas are evaluated on bit-packed states.
+        declared = [each.name for each in spec.loaded.module.claims if each.lemma]
+        proofs = InductionProver(spec, file, deadline).prove_claims(names, declared, None, None)
+        return InferredLemmas(proofs, (), {}, None)
     search_deadline = replace(
         deadline, expires_at=deadline.now() + _SEARCH_TIME_FRACTION * deadline.remaining_s
     )

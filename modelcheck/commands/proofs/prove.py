@@ -36,6 +36,7 @@ from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.semantics.results.certificate import Certificate, InductionProof
@@ -392,9 +393,16 @@ class _ProofSession:
             proofs=tuple(claim_proofs),
             unknowns=self.request.for_all,
             certificate=certificate,
-            note=_NO_CERTIFICATE_NOTE if is_missing else None,
+            note=_NO_CERTIFICATE_NOTE if is_missing else self._inference_note(undecided),
             lemmas=self.lemmas,
         )
+
+    def _inference_note(self, undecided: Sequence[str]) -> str | None:
+        """Return why `--find` could not try all of its methods, if that left a claim open."""
+        unbounded = [each.name for each in self.module.fields if not is_bounded(each.type)]
+        if not (self.request.find and undecided and unbounded) or self.request.for_all:
+            return None
+        return f"to infer lemmas from reachable states, declare bounds on `{unbounded[0]}`"
 
     def _build_certificate(
         self, build: Callable[[CancellationCheck], Certificate]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
@@ -14,16 +15,27 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normal_form import normalise
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
+from modelcheck.symbolic.encoding.finite_fields import (
+    UnboundedFieldError,
+    integer_encoding,
+    with_inductive_bounds,
+)
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.induction.k_induction import ProofContext
-from modelcheck.symbolic.smt.cancellation import CancellationCheck, CancelledError
-from modelcheck.symbolic.smt.integers import BitVectorEncoding, TooWideError, UnboundedIntEncoding
+from modelcheck.symbolic.smt.cancellation import CancelledError
+from modelcheck.symbolic.smt.integers import TooWideError, UnboundedIntEncoding
 from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_UNROLLED_BINDINGS: Final = 64
 """In a counter system, an action with at most this many bindings gets a transition for each."""
+
+_BOUNDS_ADVICE: Final = (
+    "declare bounds on its lists and on the integers in its sets and keys, as in "
+    "`Annotated[list[int], MaxLen(4)]` and `Annotated[int, Interval(ge=0, le=3)]`, with "
+    "`from typing import Annotated` and `from annotated_types import Interval, MaxLen`"
+)
 
 
 def encode_spec(
@@ -46,10 +58,10 @@ def encode_spec(
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
         with current_latch().deferred():
             system = _encode_transition_system(
-                spec, file, for_all, deadline.check_cancelled, as_counters=as_counters
+                spec, file, for_all, deadline, as_counters=as_counters
             )
     except (EncodingError, TooWideError) as error:
-        raise ConfigError(NotEncodable(str(error), spec.spec)) from None
+        raise not_encodable(error, spec) from None
     if not for_all:
         # With concrete constants the assumptions hold, or this is a variant that may break them.
         return ProofContext(
@@ -68,17 +80,27 @@ def encode_spec(
     return context
 
 
+def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
+    """Return the error MC356 for a failure to encode `spec`."""
+    diagnostic = NotEncodable(str(error), spec.spec)
+    if isinstance(error, UnboundedFieldError):
+        diagnostic = replace(diagnostic, advice=_BOUNDS_ADVICE, span=error.field.span)
+    return ConfigError(diagnostic)
+
+
 def _encode_transition_system(
     spec: PreparedSpec,
     file: LoadedFile,
     for_all: tuple[str, ...],
-    check_cancelled: CancellationCheck,
+    deadline: Deadline,
     *,
     as_counters: bool,
 ) -> TransitionSystem:
-    normal = normalise(spec.loaded.module)
+    normal, check_cancelled = normalise(spec.loaded.module), deadline.check_cancelled
+    if not for_all:
+        normal = with_inductive_bounds(normal, deadline)
     if not for_all and not as_counters:
-        return encode_system(normal, BitVectorEncoding(), check_cancelled=check_cancelled)
+        return encode_system(normal, integer_encoding(normal), check_cancelled=check_cancelled)
     unknown = (
         analyse_symbolic_parameters(file, spec.loaded, for_all)
         if for_all

@@ -9,7 +9,7 @@ from itertools import chain, product
 from math import prod
 from typing import Final
 
-from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.module import (
     Bind,
     Claim,
@@ -19,10 +19,11 @@ from modelcheck.ir.module import (
     NormalClaim,
     NormalModule,
 )
+from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.symbolic_parameters import SymbolicParameters
 from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.ir.values import Value
-from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
 from modelcheck.semantics.trace import State
 from modelcheck.symbolic.encoding.action_predicates import ActionPredicates
 from modelcheck.symbolic.encoding.environment import (
@@ -58,6 +59,7 @@ from modelcheck.symbolic.smt.terms import (
     z3,
 )
 from modelcheck.symbolic.values.algebra import Algebra, EncodingError
+from modelcheck.symbolic.values.case_splitting import case_split
 from modelcheck.symbolic.values.flattening import (
     NO_ORIGINS,
     BoolLeaf,
@@ -70,6 +72,7 @@ from modelcheck.symbolic.values.flattening import (
     type_leaves,
     unflatten,
 )
+from modelcheck.symbolic.values.inferred_bounds import infer_bounds
 from modelcheck.symbolic.values.types import Symbolic, lift
 
 MAX_EXPANDED_BINDINGS: Final = 256
@@ -302,7 +305,7 @@ class _Encoder:
         pairs = zip(self.now, after, strict=True)
         within = map(self._encode_leaf_bounds, chain(*self.leaves), self.now)
         canonical = (now == term for now, term in pairs if term is not None)
-        return conj(fits, conj_all(within), conj_all(canonical))
+        return conj(conj_all(fits.values()), conj_all(within), conj_all(canonical))
 
     def _encode_leaf_bounds(self, leaf: Leaf, term: Term) -> Formula:
         if isinstance(leaf, BoolLeaf):
@@ -311,10 +314,10 @@ class _Encoder:
 
     def _flatten_updates(
         self, fields: Mapping[str, Symbolic], before: Mapping[str, Symbolic], origins: Origins
-    ) -> tuple[tuple[Term | None, ...], Formula]:
-        """Return the new leaf terms (`None` if unchanged) and that they are within bounds."""
+    ) -> tuple[tuple[Term | None, ...], dict[str, Formula]]:
+        """Return the new leaf terms (`None` if unchanged), and that each field is within bounds."""
         after: list[Term | None] = []
-        fits: list[Formula] = []
+        fits: dict[str, Formula] = {}
         remaining = iter(zip(self.now, self.current_leaves, strict=True))
         for type_, each, parts in zip(self.types, self.module.fields, self.leaves, strict=True):
             terms = [next(remaining) for _ in parts]
@@ -322,14 +325,14 @@ class _Encoder:
                 after += [None for _ in parts]
                 continue
             flattened = flatten(type_, fields[each.name], self.algebra, origins)
-            fits.append(flattened.fits)
+            fits[each.name] = flattened.fits
             for (term, own), leaf, leaf_value in zip(
                 terms, parts, flattened.leaf_values, strict=True
             ):
                 now = None if leaf_value is own else self._leaf_to_term(leaf, leaf_value)
                 is_same = now is None or now.eq(term) or now.eq(self._leaf_to_term(leaf, own))
                 after.append(None if is_same else now)
-        return tuple(after), conj_all(fits)
+        return tuple(after), fits
 
     def _leaf_to_term(self, leaf: Leaf, leaf_value: LeafTerm) -> Term:
         """Convert a leaf value to a term of the same z3 sort as the leaf's variable."""
@@ -393,7 +396,8 @@ class _Encoder:
         arguments: list[tuple[str, Type, tuple[Term, ...]]] = []
         symbolic_args: list[Symbolic] = []
         for each in step.parameters:
-            parameter_leaves = type_leaves(each.type, f"{step.name}.{each.name}")
+            type_ = self._parameter_type(each, env)
+            parameter_leaves = type_leaves(type_, f"{step.name}.{each.name}")
             terms: list[Term] = []
             leaf_values: list[LeafTerm] = []
             for leaf in parameter_leaves:
@@ -401,8 +405,8 @@ class _Encoder:
                 terms.append(term)
                 leaf_values.append(leaf_value)
                 side_conditions.inputs.append(Input(leaf, term))
-            value = unflatten(each.type, iter(leaf_values), self.algebra)
-            flattened = flatten(each.type, value, self.algebra)
+            value = unflatten(type_, iter(leaf_values), self.algebra)
+            flattened = flatten(type_, value, self.algebra)
             canonical = [
                 term == self._leaf_to_term(leaf, leaf_value)
                 for term, leaf, leaf_value in zip(
@@ -413,7 +417,7 @@ class _Encoder:
             side_conditions.input_constraints.append(
                 conj_all((*within, flattened.fits, *canonical))
             )
-            arguments.append((each.name, each.type, tuple(terms)))
+            arguments.append((each.name, type_, tuple(terms)))
             symbolic_args.append(value)
             if each.domain is not None:
                 container = evaluate(each.domain, env)
@@ -423,6 +427,19 @@ class _Encoder:
             step.name, step, side_conditions, env, tuple(arguments)
         )
         return replace(transition, symbolic_args=tuple(symbolic_args))
+
+    def _parameter_type(self, parameter: Parameter, env: SymbolicEnv) -> Type:
+        """Return a parameter's type, with any missing bounds taken from its domain."""
+        if parameter.domain is None or is_bounded(parameter.type):
+            return parameter.type
+        scratch = replace(env, side_conditions=SideConditions(""))
+        try:
+            members = self.algebra.elements(evaluate(parameter.domain, scratch))
+            values = [value for _, each in members for _, value in case_split(each, self.algebra)]
+        except EncodingError:
+            return parameter.type  # the domain has unbounded integers
+        instances = [each for each in values if is_instance(each, parameter.type)]
+        return infer_bounds(parameter.type, instances, bounds_integers=True, is_exact=True)
 
     def _encode_guarded_command(
         self,
@@ -441,7 +458,8 @@ class _Encoder:
                 case FailIf(test):
                     env.raise_if(evaluate_bool(test, env))
         changed = {name: evaluate(value, env) for name, value in step.updates}
-        after, fits = self._flatten_updates({**env.fields, **changed}, env.fields, self.origins)
+        after, by_field = self._flatten_updates({**env.fields, **changed}, env.fields, self.origins)
+        fits = conj_all(by_field.values())
         limits = conj_all(side_conditions.input_constraints)
         completes = conj(limits, env.path, neg(side_conditions.error_condition))
         return Transition(
@@ -452,6 +470,8 @@ class _Encoder:
             inputs=tuple(side_conditions.inputs),
             arguments=arguments,
             choices=tuple(side_conditions.chosen),
+            completes=completes,
+            fits=by_field,
         )
 
     def _encode_claim(

@@ -10,7 +10,7 @@ is not part of the state gets the prefix `the ` wherever a field or action could
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 
 from modelcheck.ir.claims import ClaimKind
@@ -73,6 +73,10 @@ class Transition:
     """The nondeterministic choices, in evaluation order."""
     symbolic_args: tuple[Symbolic, ...] = ()
     """The symbolic value of each parameter."""
+    completes: Formula = True
+    """The guards hold and the body does not raise; bounds are not considered."""
+    fits: Mapping[str, Formula] = field(default_factory=dict[str, Formula])
+    """For each written field, the condition that its new value is within bounds."""
 
     @property
     def writes(self) -> frozenset[int]:
