@@ -159,8 +159,16 @@ class ValueEncoding:
                 return infix_operation(
                     self.literal(low), "..", self.literal(high), Precedence.RANGE
                 )
-            case IntType(low):
-                return Term("Int" if low is None or low < 0 else "Nat")
+            case IntType(None, None):
+                return Term("Int")
+            case IntType(0, None):
+                return Term("Nat")
+            case IntType(low, high):
+                n = self.local_name("i")
+                relation, bound = ("<=", high) if low is None else (">=", low)
+                return Term(
+                    concat(rf"{{{n} \in Int : {n} {relation} ", self.literal(bound).text, "}")
+                )
             case StrType(members=members):
                 return self.literal(frozenset(members))
             case EnumType(name) | SortType(name):

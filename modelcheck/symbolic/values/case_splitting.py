@@ -44,6 +44,9 @@ def _enumerate_cases(value: Symbolic, algebra: Algebra) -> Iterable[tuple[Formul
         case SymbolicInt(low=int() as low, high=int() as high) if high - low <= MAX_CASES:
             numbers = range(low, high + 1)
             cases = [(algebra.numbers.equal(value, concrete(each)), each) for each in numbers]
+        case SymbolicInt():
+            message = "a set element or a dict key with an integer that has no small bounds"
+            raise EncodingError(message)
         case SymbolicEnum(_, index):
             cases = [
                 (algebra.numbers.equal(index, concrete(position)), atom)

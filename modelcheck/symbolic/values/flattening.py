@@ -303,9 +303,13 @@ def flatten(
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Return the canonical leaves of an absent value."""
     return tuple(
-        False if isinstance(leaf, BoolLeaf) else concrete(0 if leaf.low is None else leaf.low)
+        False if isinstance(leaf, BoolLeaf) else concrete(_padding_integer(leaf))
         for leaf in _generate_leaves(type_, "")
     )
+
+
+def _padding_integer(leaf: IntLeaf) -> int:
+    return min(0, leaf.high or 0) if leaf.low is None else leaf.low
 
 
 @dataclass(frozen=True, slots=True)
