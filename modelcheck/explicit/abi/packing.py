@@ -47,10 +47,6 @@ RankFunction: TypeAlias = Callable[[Value, Type], int]
 """Returns a value's index among all values of its type."""
 
 
-class SparseSetOverflow(Exception):  # control flow, not an error
-    """A sparse set exceeds its capacity; see `codegen.sparse_set`."""
-
-
 class CapacityOverflow(Exception):  # control flow, not an error
     """A sparse collection exceeds its capacity; `sparsify` makes room for `sizes`."""
 
@@ -139,7 +135,7 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
             tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
             return tag | pack(value, options[tag], rank_function) << (len(options) - 1).bit_length()
         case ((SparseSetType() | SparseMapType() | SparseBagType()) as sparse, _):
-            entries = _sorted_entries(value)
+            entries = sorted_entries(value)
             if len(entries) > sparse.capacity:
                 raise CapacityOverflow({})
             return pack(entries, as_entry_list(sparse), rank_function)
@@ -154,11 +150,6 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
                     count + key_rank * width
                 )
             return packed
-        case ListType(element=element, max_length=int() as capacity, is_set=True), frozenset():
-            if len(value) > capacity:
-                raise SparseSetOverflow
-            members = sorted(value, key=lambda each: rank_function(each, element))
-            return pack(tuple(members), type_, rank_function)
         case ListType(element=element, max_length=int() as capacity), tuple():
             offset, width = capacity.bit_length(), bit_width(element)
             packed = len(value)
@@ -172,7 +163,8 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
             return rank_function(value, type_)
 
 
-def _sorted_entries(collection: Value) -> tuple[Value, ...]:
+def sorted_entries(collection: Value) -> tuple[Value, ...]:
+    """Return the entries of a set, map or bag in canonical order; see `entry_type`."""
     match collection:
         case MapValue(items=items) | BagValue(counts=items):
             return tuple(map(make_tuple_value, items))
@@ -216,7 +208,7 @@ def unpack(packed: int, type_: Type) -> Value:
             width, start = bit_width(element), capacity.bit_length()
             length, mask = packed & ((1 << start) - 1), (1 << width) - 1
             items = (unpack(packed >> start + i * width & mask, element) for i in range(length))
-            return frozenset(items) if type_.is_set else tuple(items)
+            return tuple(items)
         case BagType(element=element, max_count=int() as capacity):
             width = capacity.bit_length()
             mask = (1 << width) - 1

@@ -9,9 +9,10 @@
 | map | a presence bit per key, then a value per key (0 if absent) |
 | list | the length, then the elements up to the maximum length (0 beyond the length) |
 | bag | a count per value of the element's type |
+| sparse set, map or bag | a list of its entries in canonical order (see `ir.sparse`) |
 
 Equal values have equal bits, so states are equal exactly if their words are.  A field of at
-most 64 bits never crosses a word boundary.
+most 64 bits never crosses a word boundary, and one with a boxed part has its words to itself.
 
 If the spec has a step constraint, the last bit of a state is the excluded bit: it is set in the
 target of a step that the constraint rejects.
@@ -27,6 +28,7 @@ from tabulate import tabulate
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Field, Module
+from modelcheck.ir.sparse import has_boxed_part, value_type
 from modelcheck.ir.types import show_type
 
 WORD_BITS: Final = 64
@@ -44,6 +46,16 @@ class FieldSlot:
     def word(self) -> int:
         """The index of its first word."""
         return self.offset // WORD_BITS
+
+    @property
+    def words(self) -> int:
+        """The number of words that it fills, if it starts at a word boundary."""
+        return -(-self.width // WORD_BITS)
+
+    @property
+    def is_boxed(self) -> bool:
+        """Whether compiled code decodes it into arrays."""
+        return has_boxed_part(value_type(self.field.type))
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,10 +103,11 @@ def layout_fields(fields: tuple[Field, ...], *, has_excluded_bit: bool = False) 
     for field in fields:
         width = bit_width(field.type)
         crosses = end // WORD_BITS != (end + max(width, 1) - 1) // WORD_BITS
-        if width <= WORD_BITS and crosses:
-            end = (end // WORD_BITS + 1) * WORD_BITS
+        is_boxed = has_boxed_part(value_type(field.type))
+        if is_boxed or (width <= WORD_BITS and crosses):
+            end += -end % WORD_BITS
         slots.append(FieldSlot(field, end, width))
-        end += width
+        end += width + (-width % WORD_BITS if is_boxed else 0)
     return Layout(tuple(slots), max(1, -(-(end + has_excluded_bit) // WORD_BITS)), has_excluded_bit)
 
 

@@ -12,6 +12,7 @@ from modelcheck.explicit.codegen.binding_loops import (
     alloca_choice_vector,
     for_each_binding,
     for_each_choice_vector,
+    from_argument,
     may_choose,
 )
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
@@ -19,12 +20,11 @@ from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMO
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
 from modelcheck.explicit.codegen.state_access import (
-    load_state,
+    StateFields,
     set_excluded_if,
     states_equal,
     store_state,
 )
-from modelcheck.explicit.codegen.values.encoding import unrank
 from modelcheck.ir.module import Action
 from modelcheck.passes.guard_hoisting import hoist_guards
 
@@ -47,11 +47,19 @@ to all successors is done once. Longer ones gain little and take longer to optim
 
 
 @dataclass(frozen=True, eq=False)
+class _ActionFunction:
+    """`i32 @action(state, out, choices, argument..., [frame])` and the boxed fields it uses."""
+
+    function: LLVMObject
+    decoded_fields: list[str]
+
+
+@dataclass(frozen=True, eq=False)
 class ActionEmitter:
     """Emits the function of each action on first use."""
 
     unit: CompilationUnit
-    _functions: dict[str, LLVMObject] = field(default_factory=dict[str, LLVMObject])
+    _functions: dict[str, _ActionFunction] = field(default_factory=dict[str, _ActionFunction])
 
     def emit_successor_function(self) -> None:
         """Emit the successor function `expand`; see `entry_points` for its contract.
@@ -59,7 +67,6 @@ class ActionEmitter:
         Requires: `STEP_CONSTRAINT_FUNCTION` has been emitted if the layout has an excluded bit.
         """
         unit = self.unit
-        functions = [self.get_or_emit_function(each) for each in unit.spec.actions]
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS, _I16.as_pointer(), I64))
         function = llvm.Function(unit.module, signature, "expand", noalias=True)
         state, out, action_ids, capacity = function.arguments
@@ -70,7 +77,7 @@ class ActionEmitter:
         choices = alloca_choice_vector(emitter)
         builder.store(emitter.constant(0), count)
         full = emitter.new_block("full")
-        fields = load_state(emitter, unit.layout, state)
+        fields = StateFields(emitter, unit.layout, state)
         for action_id, action in enumerate(unit.spec.actions):
 
             def emit_step(arguments: list[Value], action_id: int = action_id) -> None:
@@ -79,9 +86,10 @@ class ActionEmitter:
                 builder.cbranch(builder.icmp_signed("<", index, capacity), has_capacity, full)
                 builder.position_at_end(has_capacity)
                 target = builder.gep(out, [builder.mul(index, emitter.constant(unit.layout.words))])
-                taken = emit_action_call(
-                    emitter, functions[action_id], [state, target, choices, *arguments]
+                status = self.emit_call(
+                    emitter, unit.spec.actions[action_id], fields, [target, choices, *arguments]
                 )
+                taken = is_taken(emitter, status)
                 if unit.layout.has_excluded_bit:
                     with emitter.if_then(taken):
                         _emit_step_constraint_check(emitter, unit, state, target)
@@ -94,11 +102,19 @@ class ActionEmitter:
         builder.ret(emitter.constant(BUFFER_FULL))
         finalise_function(emitter, start)
 
-    def get_or_emit_function(self, action: Action) -> LLVMObject:
-        """Return `i32 @action(state, out, choices, argument...)`; see `emit_action_call`."""
+    def emit_call(
+        self, emitter: FunctionEmitter, action: Action, source: StateFields, operands: list[Value]
+    ) -> Value:
+        """Emit a call of an action's function on the state `source`, and return its status.
+
+        `operands` are the addresses of the successor and of the choice vector, then the arguments.
+        """
         if action.name not in self._functions:
             self._functions[action.name] = _emit_action_function(self.unit, action)
-        return self._functions[action.name]
+        callee = self._functions[action.name]
+        source.fill_frame(callee.decoded_fields)
+        frame = [] if source.frame is None else [source.frame]
+        return emitter.builder.call(callee.function, [source.state, *operands, *frame])
 
 
 def _emit_step_constraint_check(
@@ -113,12 +129,9 @@ def _emit_step_constraint_check(
     set_excluded_if(emitter, unit.layout, builder.and_(is_rejected, changes_state), after)
 
 
-def emit_action_call(
-    emitter: FunctionEmitter, function: LLVMObject, arguments: list[Value]
-) -> Value:
-    """Emit a call of an action's function, and return whether it produced a successor."""
+def is_taken(emitter: FunctionEmitter, status: Value) -> Value:
+    """Emit whether an action produced a successor; bail out if the action did."""
     builder = emitter.builder
-    status = builder.call(function, arguments)
     bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
     emitter.bail_out_unless(builder.not_(bailed_out))
     return builder.icmp_unsigned("==", status, llvm.Constant(_I32, TAKEN))
@@ -130,40 +143,47 @@ def for_each_action_instance(
     action: Action,
     choices: Value,
     emit_step: Callable[[list[Value]], None],
-    leading_ranks: tuple[Value, ...] = (),
+    leading_arguments: tuple[Value, ...] = (),
 ) -> None:
-    """Emit loops over an action's arguments and choices, after those in `leading_ranks`."""
+    """Emit loops over an action's arguments and choices, after those in `leading_arguments`."""
 
     def for_all_choices(arguments: list[Value]) -> None:
         for_each_choice_vector(context.emitter, choices, lambda: emit_step(arguments))
 
     body = for_all_choices if may_choose(action.function.body) else emit_step
     for_each_binding(
-        context, scope, action.function.parameters[len(leading_ranks) :], body, leading_ranks
+        context,
+        scope,
+        action.function.parameters[len(leading_arguments) :],
+        body,
+        leading_arguments,
     )
 
 
-def _emit_action_function(unit: CompilationUnit, action: Action) -> LLVMObject:
+def _emit_action_function(unit: CompilationUnit, action: Action) -> _ActionFunction:
     body = action.function
     # an unpruned run evaluates everything anyway
     if may_choose(body.body) and not unit.is_thorough:
         body = hoist_guards(body)
     parameters = body.parameters
+    names = [f"number.{each.name}" for each in parameters]
+    if any(slot.is_boxed for slot in unit.layout.slots):
+        names.append("frame")
     function = llvm.Function(
         unit.module,
-        llvm.FunctionType(_I32, (_WORDS, _WORDS, _WORDS, *(I64 for _ in parameters))),
+        llvm.FunctionType(_I32, (_WORDS, _WORDS, _WORDS, *(I64 for _ in names))),
         f"{unit.prefix}action.{action.name}",
-        names=("state", "out", "choices", *(f"number.{each.name}" for each in parameters)),
+        names=("state", "out", "choices", *names),
         is_internal=True,
         noalias=True,
     )
-    state, out, choices, *ranks = function.arguments
+    state, out, choices, *words = function.arguments
     context, start = unit.begin_function(function, BAILED_OUT, _DISABLED, choices)
     emitter = context.emitter
-    fields = load_state(emitter, unit.layout, state)
+    fields = StateFields(emitter, unit.layout, state, *words[len(parameters) :])
     arguments = {
-        parameter.name: unrank(emitter, argument_rank, parameter.type)
-        for parameter, argument_rank in zip(parameters, ranks, strict=True)
+        parameter.name: from_argument(emitter, word, parameter.type)
+        for parameter, word in zip(parameters, words, strict=False)
     }
     done = emitter.new_block("done")
     scope = Scope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
@@ -172,6 +192,6 @@ def _emit_action_function(unit: CompilationUnit, action: Action) -> LLVMObject:
     store_state(emitter, unit.layout, fields, out)
     emitter.builder.ret(llvm.Constant(_I32, TAKEN))
     finalise_function(emitter, start)
-    if function.size < _INLINE_THRESHOLD:
+    if function.size < _INLINE_THRESHOLD and emitter.arena is None:
         function.attributes.append("alwaysinline")
-    return function
+    return _ActionFunction(function, fields.decoded)

@@ -14,17 +14,17 @@ from modelcheck.explicit.abi.choice_vector import (
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, Block, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.loops import for_each, for_each_element
-from modelcheck.explicit.codegen.lowering.temporary_widths import has_large_domain, inferred_type
-from modelcheck.explicit.codegen.values.conversions import convert, try_convert
+from modelcheck.explicit.codegen.lowering.loops import for_each_element
+from modelcheck.explicit.codegen.values.cells import load_cell, spill
+from modelcheck.explicit.codegen.values.constants import for_each_value
+from modelcheck.explicit.codegen.values.conversions import try_convert
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.sorted_array import SortedArray
 from modelcheck.explicit.codegen.values.ssa_values import TypedValue, checked_cardinality
 from modelcheck.ir.expr import Call, Convert, Expr, OneOf
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.stmt import Parameter, Stmt
 from modelcheck.ir.traversal import walk
-from modelcheck.ir.type_relations.accessors import element_type
-from modelcheck.ir.types import IterableType, ListType, SetType
+from modelcheck.ir.types import IterableType, ListType, SetType, Type
 
 
 def for_each_binding(
@@ -32,19 +32,22 @@ def for_each_binding(
     scope: Scope,
     parameters: tuple[Parameter, ...],
     body: Callable[[list[Value]], None],
-    leading_ranks: tuple[Value, ...] = (),
+    leading_arguments: tuple[Value, ...] = (),
 ) -> None:
-    """Emit nested loops over the parameters' values; `body` receives their ranks."""
+    """Emit nested loops over the parameters' values; `body` receives them as argument words."""
     if not parameters:
-        body(list(leading_ranks))
+        body(list(leading_arguments))
         return
     emitter = context.emitter
     first, *rest = parameters
 
-    def bind(value: TypedValue, value_rank: Value) -> None:
+    def bind(value: TypedValue, word: Value) -> None:
         inner = scope.with_bindings({first.name: value})
-        for_each_binding(context, inner, tuple(rest), body, (*leading_ranks, value_rank))
+        for_each_binding(context, inner, tuple(rest), body, (*leading_arguments, word))
 
+    if first.domain is None and is_boxed(SetType(first.type)):
+        for_each_value(emitter, first.type, lambda each: bind(each, to_argument(emitter, each)))
+        return
     if first.domain is None:
         size = emitter.constant(checked_cardinality(first.type))
         emitter.for_range(size, lambda n: bind(unrank(emitter, n, first.type), n))
@@ -53,35 +56,20 @@ def for_each_binding(
     def bind_element(value: TypedValue) -> None:
         fits, converted = try_convert(emitter, value, first.type)
         with emitter.if_then(fits):
-            bind(converted, rank(emitter, converted))
+            bind(converted, to_argument(emitter, converted))
 
-    match first.domain.type:
-        case ListType(element, int(most)) if has_large_domain(element):
-            _for_each_distinct_element(context, first.domain, most, scope, bind_element)
-        case _:
-            for_each_element(
-                emitter, context.emit_value(_as_set(first.domain), scope), bind_element
-            )
+    for_each_element(emitter, context.emit_value(_as_set(first.domain), scope), bind_element)
 
 
-def _for_each_distinct_element(
-    context: LoweringContext,
-    domain: Expr,
-    capacity: int,
-    scope: Scope,
-    body: Callable[[TypedValue], None],
-) -> None:
-    """Emit a loop over the distinct elements of a list, in canonical order."""
-    emitter = context.emitter
-    element = element_type(inferred_type(domain, scope))
-    ranks = SortedArray(emitter, capacity)
-    for_each(
-        context,
-        domain,
-        scope,
-        lambda item: ranks.insert(rank(emitter, convert(emitter, item, element))),
-    )
-    ranks.for_each(lambda element_rank: body(unrank(emitter, element_rank, element)))
+def to_argument(emitter: FunctionEmitter, value: TypedValue) -> Value:
+    """Emit the word that passes a value: its rank if its type is small, else a cell's address."""
+    return spill(emitter, value) if is_boxed(SetType(value.type)) else rank(emitter, value)
+
+
+def from_argument(emitter: FunctionEmitter, word: Value, type_: Type) -> TypedValue:
+    """Emit the value that an argument word passes: the inverse of `to_argument`."""
+    decode = load_cell if is_boxed(SetType(type_)) else unrank
+    return decode(emitter, word, type_)
 
 
 def alloca_choice_vector(emitter: FunctionEmitter) -> Value:

@@ -12,10 +12,11 @@ from math import ceil
 from typing import Final
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.abi.packing import pack
+from modelcheck.explicit.abi.packing import CapacityOverflow, pack
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.bit_fields import shift_left
-from modelcheck.explicit.codegen.values.encoding import unpack
+from modelcheck.explicit.codegen.values.cells import spill_words
+from modelcheck.explicit.codegen.values.packed_access import BitAddress
+from modelcheck.explicit.codegen.values.sparse_encoding import SparseCodec
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     checked_width,
@@ -23,10 +24,14 @@ from modelcheck.explicit.codegen.values.ssa_values import (
 )
 from modelcheck.ir import values
 from modelcheck.ir.module import Claim
+from modelcheck.ir.sparse import storage_type
 from modelcheck.ir.types import IntType, Type
 
 _WORD_BITS: Final = I64.width
 _MASK: Final = (1 << _WORD_BITS) - 1
+
+_MAX_ENTRIES: Final = 20
+"""The capacity of a boxed argument. A type with larger values has too many to enumerate."""
 
 
 @dataclass(frozen=True)
@@ -71,18 +76,18 @@ def emit_decode_argument(
     argument_words = islice(words, _word_count(type_))
     if isinstance(type_, IntType):
         return TypedValue(type_, tuple(argument_words))
-    width = max(1, checked_width(type_))
-    packed = emitter.resize(next(argument_words), width)
-    for index, word in enumerate(argument_words, 1):
-        shifted = shift_left(
-            emitter, emitter.resize(word, width), emitter.constant(index * _WORD_BITS)
-        )
-        packed = emitter.builder.or_(packed, shifted)
-    return unpack(emitter, packed, type_)
+    base = emitter.builder.inttoptr(spill_words(emitter, list(argument_words)), I64.as_pointer())
+    return SparseCodec(emitter).decode(_stored(type_), BitAddress(base, 0), emitter.constant(0))
+
+
+def _stored(type_: Type) -> Type:
+    return storage_type(type_, lambda _: _MAX_ENTRIES)
 
 
 def _word_count(type_: Type) -> int:
-    return 1 if isinstance(type_, IntType) else max(1, ceil(checked_width(type_) / _WORD_BITS))
+    if isinstance(type_, IntType):
+        return 1
+    return max(1, ceil(checked_width(_stored(type_)) / _WORD_BITS))
 
 
 def _encode_argument(value: values.Value, type_: Type) -> Iterator[int]:
@@ -92,6 +97,10 @@ def _encode_argument(value: values.Value, type_: Type) -> Iterator[int]:
             raise Unsupported(message)
         yield value & _MASK
         return
-    packed = pack(value, type_)
+    try:
+        packed = pack(value, _stored(type_))
+    except CapacityOverflow:
+        message = f"an argument of a temporal claim has more than {_MAX_ENTRIES} elements"
+        raise Unsupported(message) from None
     for index in range(_word_count(type_)):
         yield packed >> index * _WORD_BITS & _MASK

@@ -14,13 +14,15 @@ from modelcheck.explicit.abi.kernel_structs import RAISED, UNMATCHED
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.actions import (
     ActionEmitter,
-    emit_action_call,
     for_each_action_instance,
+    is_taken,
 )
 from modelcheck.explicit.codegen.binding_loops import (
     alloca_choice_vector,
     alloca_words,
     for_each_binding,
+    from_argument,
+    to_argument,
 )
 from modelcheck.explicit.codegen.claim_table import TableLocation, emit_decode_argument
 from modelcheck.explicit.codegen.compilation_unit import finalise_function
@@ -29,9 +31,13 @@ from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, V
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
 from modelcheck.explicit.codegen.refinement import NO, emit_refinement
-from modelcheck.explicit.codegen.state_access import is_excluded, load_state, states_equal
+from modelcheck.explicit.codegen.state_access import (
+    StateFields,
+    is_excluded,
+    states_equal,
+)
+from modelcheck.explicit.codegen.values.array_runtime import with_temporary_arrays
 from modelcheck.explicit.codegen.values.conversions import try_convert
-from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
@@ -76,8 +82,8 @@ class ClaimEmitter:
         mask = emitter.alloca(I64)
         builder.store(emitter.constant(0), mask)
         states = function.arguments
-        before = load_state(emitter, unit.layout, states[0]) if over_steps else None
-        scope = Scope(load_state(emitter, unit.layout, states[-1]), before)
+        before = StateFields(emitter, unit.layout, states[0]) if over_steps else None
+        scope = Scope(StateFields(emitter, unit.layout, states[-1]), before)
         context = replace(
             context, emit_action_predicate=partial(_emit_action_predicate, self.actions, states)
         )
@@ -138,7 +144,7 @@ class ClaimEmitter:
         emitter, (struct, *states) = context.emitter, function.arguments
         builder, mask = emitter.builder, emitter.alloca(I64)
         builder.store(emitter.constant(0), mask)
-        fields = [load_state(emitter, unit.layout, each) for each in states]
+        fields = [StateFields(emitter, unit.layout, each) for each in states]
         scope = Scope(fields[-1], fields[0] if over_steps else None)
         context = replace(
             context, emit_action_predicate=partial(_emit_action_predicate, self.actions, states)
@@ -182,10 +188,12 @@ def _emit_claim_bit(
     builder = emitter.builder
     done = emitter.new_block("judged")
 
-    def check_binding(ranks: list[Value]) -> None:
-        pairs = zip(ranks, claim.function.parameters, strict=True)
-        arguments = [unrank(emitter, index, each.type) for index, each in pairs]
-        holds = _emit_claim(context, claim, arguments, scope)
+    def check_binding(words: list[Value]) -> None:
+        pairs = zip(words, claim.function.parameters, strict=True)
+        arguments = [from_argument(emitter, word, each.type) for word, each in pairs]
+        holds = with_temporary_arrays(
+            emitter, lambda: _emit_claim(context, claim, arguments, scope)
+        )
         sets_bit = holds if claim.kind.is_reachability_goal else builder.not_(holds)
         with emitter.if_then(sets_bit):
             bit = emitter.constant(1 << index)
@@ -239,31 +247,29 @@ def _emit_action_predicate(
     tests_enabled = isinstance(predicate, Possible)
     # In a helper called on `old(self)`, enabledness refers to the pre-state.
     current = states[0] if scope.fields is scope.before else states[-1]
-    source, target = (current, current) if tests_enabled else (states[0], states[-1])
+    target = current if tests_enabled else states[-1]
     fields = scope.fields if tests_enabled else scope.before
-    if fields is None:
+    if not isinstance(fields, StateFields):
         raise Unsupported(predicate)
-    function = actions.get_or_emit_function(action)
     out = alloca_words(emitter, unit.layout.words)
     choices = alloca_choice_vector(emitter)
     result, done = emitter.alloca(I1), emitter.new_block("asked")
     builder.store(emitter.false(), result)
 
     def try_step(arguments: list[Value]) -> None:
-        with emitter.if_then(
-            emit_action_call(emitter, function, [source, out, choices, *arguments])
-        ):
+        status = actions.emit_call(emitter, action, fields, [out, choices, *arguments])
+        with emitter.if_then(is_taken(emitter, status)):
             same = states_equal(emitter, unit.layout, out, target)
             with emitter.if_then(builder.not_(same) if tests_enabled else same):
                 builder.store(emitter.true(), result)
                 if not unit.is_thorough:
                     emitter.jump(done)
 
-    def bind(inner: Scope, ranks: tuple[Value, ...]) -> None:
+    def bind(inner: Scope, words: tuple[Value, ...]) -> None:
         """Bind the explicit arguments, then loop over the remaining parameters."""
-        position = len(ranks)
+        position = len(words)
         if position == len(predicate.arguments):
-            for_each_action_instance(context, inner, action, choices, try_step, ranks)
+            for_each_action_instance(context, inner, action, choices, try_step, words)
             return
         parameter, argument = (
             action.function.parameters[position],
@@ -272,7 +278,7 @@ def _emit_action_predicate(
         fits, value = try_convert(emitter, argument, parameter.type)
         with emitter.if_then(fits):
             named = inner.with_bindings({parameter.name: value})
-            bind(named, (*ranks, rank(emitter, value)))
+            bind(named, (*words, to_argument(emitter, value)))
 
     bind(Scope(fields), ())
     emitter.continue_in(done)

@@ -11,10 +11,11 @@ from modelcheck.explicit.abi.choice_vector import (
     PROGRESS_OFFSET,
 )
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.actions import EXPAND_BAILED_OUT, ActionEmitter, emit_action_call
+from modelcheck.explicit.codegen.actions import EXPAND_BAILED_OUT, ActionEmitter, is_taken
 from modelcheck.explicit.codegen.binding_loops import advance_choices, alloca_words
 from modelcheck.explicit.codegen.compilation_unit import finalise_function
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.state_access import StateFields
 from modelcheck.ir.module import Action
 
 if TYPE_CHECKING:
@@ -25,14 +26,14 @@ _WORDS: Final = I64.as_pointer()
 
 def emit_init_enumerator(unit: CompilationUnit) -> None:
     """Emit the function `begin`; see `entry_points.compile_init` for its contract."""
-    init = ActionEmitter(unit).get_or_emit_function(Action(unit.spec.init, None, None))
+    init = Action(unit.spec.init, None, None)
     signature = llvm.FunctionType(I64, (_WORDS, _WORDS, I64, I64))
     function = llvm.Function(unit.module, signature, "begin", noalias=True)
     choices, out, capacity, tries = function.arguments
     context, start = unit.begin_function(function, EXPAND_BAILED_OUT, EXPAND_BAILED_OUT)
     emitter = context.emitter
     builder, words = emitter.builder, unit.layout.words
-    before = _dummy_state(emitter, words)
+    before = StateFields(emitter, unit.layout, _dummy_state(emitter, words))
     count, tried = emitter.alloca(I64), emitter.alloca(I64)
     for variable in (count, tried):
         builder.store(emitter.constant(0), variable)
@@ -60,7 +61,9 @@ def emit_init_enumerator(unit: CompilationUnit) -> None:
     builder.store(emitter.constant(0), field_address(CHOICE_COUNT))
     index = builder.load(count)
     target = builder.gep(out, [builder.mul(index, emitter.constant(words))])
-    taken = emit_action_call(emitter, init, [before, target, choices])
+    taken = is_taken(
+        emitter, ActionEmitter(unit).emit_call(emitter, init, before, [target, choices])
+    )
     builder.store(builder.add(index, builder.zext(taken, I64)), count)
     builder.store(builder.add(builder.load(tried), emitter.constant(1)), tried)
     has_capacity = builder.icmp_unsigned("<", builder.load(count), capacity)

@@ -26,7 +26,12 @@ from modelcheck.explicit.codegen.coverage import any_uncovered, record_probe
 from modelcheck.explicit.codegen.llvm.emitter import I64, LLVMObject, Value
 from modelcheck.explicit.codegen.lowering.context import Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
-from modelcheck.explicit.codegen.state_access import load_state, states_equal, store_state
+from modelcheck.explicit.codegen.state_access import (
+    StateFields,
+    states_equal,
+    store_state,
+)
+from modelcheck.ir.sparse import value_type
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -105,9 +110,9 @@ def _emit_mapping_function(
     emitter, body = context.emitter, refinement.function
     done = emitter.new_block("mapped")
     names = {each.name: f"{refinement.mapped}.{each.name}" for each in abstract.spec.fields}
-    types = {names[each.name]: each.type for each in abstract.spec.fields}
+    types = {names[each.name]: value_type(each.type) for each in abstract.spec.fields}
     concrete_fields, locals_ = (
-        load_state(emitter, unit.layout, state),
+        StateFields(emitter, unit.layout, state),
         allocate_locals(emitter, body, {}, types),
     )
     emit_body(context, body.body, Scope(concrete_fields, locals=locals_, return_block=done))
@@ -130,7 +135,7 @@ def _emit_matching_function(abstract: CompilationUnit, probes: Mapping[str, int]
     out, choices = alloca_words(emitter, abstract.layout.words), alloca_choice_vector(emitter)
     result = emitter.alloca(_I32)
     builder.store(llvm.Constant(_I32, NO), result)
-    scope = Scope(load_state(emitter, abstract.layout, before))
+    fields = StateFields(emitter, abstract.layout, before)
     for action in abstract.spec.actions:
         tried, probe = emitter.new_block("tried"), probes[action.name]
 
@@ -140,9 +145,7 @@ def _emit_matching_function(abstract: CompilationUnit, probes: Mapping[str, int]
             probe: int = probe,
             tried: Value = tried,
         ) -> None:
-            status = builder.call(
-                actions.get_or_emit_function(action), [before, out, choices, *arguments]
-            )
+            status = actions.emit_call(emitter, action, fields, [out, choices, *arguments])
             bailed_out = builder.icmp_unsigned("==", status, llvm.Constant(_I32, BAILED_OUT))
             is_no = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, NO))
             with emitter.if_then(builder.and_(bailed_out, is_no)):
@@ -157,7 +160,7 @@ def _emit_matching_function(abstract: CompilationUnit, probes: Mapping[str, int]
         is_matched = builder.icmp_unsigned("==", builder.load(result), llvm.Constant(_I32, YES))
         must_try = builder.or_(builder.not_(is_matched), any_uncovered(emitter, module, [probe]))
         with emitter.if_then(must_try):
-            for_each_action_instance(context, scope, action, choices, try_step)
+            for_each_action_instance(context, Scope(fields), action, choices, try_step)
         emitter.continue_in(tried)
     builder.ret(builder.load(result))
     finalise_function(emitter, start)

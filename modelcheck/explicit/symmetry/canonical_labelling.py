@@ -36,8 +36,8 @@ from modelcheck.explicit.codegen.llvm.emitter import (
     LLVMObject,
     Value,
 )
+from modelcheck.explicit.codegen.values.packed_access import BitAddress, PackedAccess
 from modelcheck.explicit.symmetry.colour_refinement import ColourRefinementEmitter
-from modelcheck.explicit.symmetry.packed_access import BitAddress, PackedAccess
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.explicit.symmetry.state_permutation import PermutationEmitter
 
@@ -102,7 +102,8 @@ class _LabellingEmitter:
     def _begin_function(self, function: LLVMObject) -> tuple[FunctionEmitter, Block]:
         entry = function.append_block("entry")
         start = function.append_block("start")
-        return FunctionEmitter(llvm.IRBuilder(start), entry, start, start), start
+        never = function.append_block("never")  # a permuted value fits where the value does
+        return FunctionEmitter(llvm.IRBuilder(start), entry, never, never), start
 
     # Permuting
 
@@ -113,8 +114,7 @@ class _LabellingEmitter:
         permuting = PermutationEmitter(emitter, self.bases, images)
         permuting.zero_buffer(out, self.words)
         for slot in self.layout.slots:
-            source, target = BitAddress(state, slot.offset), BitAddress(out, slot.offset)
-            permuting.permute(slot.field.type, source, target)
+            permuting.permute_field(slot, state, out)
         emitter.builder.ret_void()
         _finalise_function(emitter, start)
         return function

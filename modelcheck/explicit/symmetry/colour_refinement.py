@@ -14,13 +14,14 @@ from typing import Final
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.encoding import bits_of_rank
-from modelcheck.explicit.symmetry.group import sorts_in
-from modelcheck.explicit.symmetry.packed_access import (
+from modelcheck.explicit.codegen.values.packed_access import (
     BitAddress,
     PackedAccess,
     record_field_addresses,
 )
+from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -69,6 +70,16 @@ class ColourRefinementEmitter(PackedAccess):
         match type_:
             case SortType():
                 return self._load_colour(self.load_bits(address, bit_width(type_)), type_)
+            case SparseSetType() | SparseMapType() | SparseBagType():
+                total, entries = self._new_accumulator(), as_entry_list(type_)
+                self._for_each_list_element(
+                    address,
+                    entries,
+                    lambda _, entry: self._accumulate(
+                        total, self.hash_words(self.hash_value(entries.element, entry))
+                    ),
+                )
+                return self.builder.load(total)
             case RecordType():
                 parts = list(record_field_addresses(address, type_))
                 hashes = [self.hash_value(part, part_address) for part_address, part in parts]
@@ -186,6 +197,15 @@ class ColourRefinementEmitter(PackedAccess):
                 self._add_element_signature(
                     self.load_bits(address, bit_width(type_)), type_, context
                 )
+            case SparseSetType() | SparseMapType() | SparseBagType():
+                entries = as_entry_list(type_)
+
+                def add_entry(_: Value, entry: BitAddress) -> None:
+                    # Not the entry's index, which depends on the names of the elements.
+                    inside = self.hash_words(context, self.hash_value(entries.element, entry))
+                    self.add_signatures(entries.element, entry, inside)
+
+                self._for_each_list_element(address, entries, add_entry)
             case RecordType():
                 for index, (part_address, part) in enumerate(
                     record_field_addresses(address, type_)

@@ -17,6 +17,7 @@ from modelcheck.explicit.abi.value_ranking import field_strides, union_members_i
 from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -71,6 +72,8 @@ class _ColumnFinder:
         if not self._mentions_sort(type_):
             return
         match type_:
+            case SparseSetType() | SparseMapType() | SparseBagType():
+                raise _NotSeparable
             case RecordType(fields=fields):
                 for _, part in fields:
                     yield from self.column_segments(part, offset)

@@ -8,8 +8,8 @@ from typing import Final
 from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, Value, storage_int_type
+from modelcheck.explicit.codegen.values.packed_access import BitAddress, PackedAccess
 from modelcheck.explicit.symmetry.column_layout import StridedBits
-from modelcheck.explicit.symmetry.packed_access import BitAddress, PackedAccess
 
 _MAX_NETWORK_SIZE: Final = 24
 """The most columns that are sorted by a network, without a loop."""

@@ -10,15 +10,31 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_layout import FieldSlot
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.state_access import encode_field
+from modelcheck.explicit.codegen.values import array_runtime
+from modelcheck.explicit.codegen.values.array_runtime import (
+    ARENA_WORDS,
+    call_routine,
+    with_temporary_arrays,
+)
 from modelcheck.explicit.codegen.values.encoding import bits_of_rank, rank_of_bits
-from modelcheck.explicit.symmetry.group import sorts_in
-from modelcheck.explicit.symmetry.packed_access import (
+from modelcheck.explicit.codegen.values.packed_access import (
     BitAddress,
     PackedAccess,
     record_field_addresses,
 )
+from modelcheck.explicit.codegen.values.sparse_encoding import SparseCodec, decoded_words
+from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.sparse_types import (
+    SparseBagType,
+    SparseMapType,
+    SparseSetType,
+    as_entry_list,
+)
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -40,8 +56,52 @@ class PermutationEmitter(PackedAccess):
         self._bases = bases
         self._images = images
 
+    def permute_field(self, slot: FieldSlot, state: Value, out: Value) -> None:
+        """Emit a permuted copy of a field, whose bits in `out` must be 0.
+
+        Raises: `Unsupported` if the field is too large to be sorted.
+        """
+        emitter, type_ = self.emitter, slot.field.type
+        source, target = BitAddress(state, slot.offset), BitAddress(out, slot.offset)
+        if slot.is_boxed and self._has_no_permuted_sort(type_):
+            words = (self.builder.gep(each, [emitter.constant(slot.word)]) for each in (out, state))
+            addresses = (self.builder.ptrtoint(each, I64) for each in words)
+            call_routine(emitter, array_runtime.copy, *addresses, slot.words)
+            return
+        self.permute(type_, source, target)
+        if not self._has_permuted_sparse_key(type_):
+            return
+        if decoded_words(type_) >= ARENA_WORDS:
+            message = f"`{slot.field.name}` holds too many elements for symmetry reduction"
+            raise Unsupported(message, "check it with `--symmetry off`")
+
+        def sort_entries() -> None:
+            value = SparseCodec(emitter).decode(type_, target, emitter.constant(1))
+            encode_field(emitter, slot, value, out)
+
+        with_temporary_arrays(emitter, sort_entries)
+
+    def _has_permuted_sparse_key(self, type_: Type) -> bool:
+        """Return whether a permutation can leave the entries of a sparse collection unsorted."""
+        match type_:
+            case RecordType(fields=fields):
+                return any(self._has_permuted_sparse_key(part) for _, part in fields)
+            case UnionType(options=options):
+                return any(map(self._has_permuted_sparse_key, options))
+            case ListType(element=element):
+                return self._has_permuted_sparse_key(element)
+            case SparseSetType() | SparseMapType() | SparseBagType():
+                if not self._has_no_permuted_sort(element_type(type_)):
+                    return True
+                return self._has_permuted_sparse_key(as_entry_list(type_))
+            case _:
+                return False
+
     def permute(self, type_: Type, source: BitAddress, target: BitAddress) -> None:
-        """Emit a permuted copy of a value. The bits at `target` must be 0."""
+        """Emit a permuted copy of a value. The bits at `target` must be 0.
+
+        The entries of a sparse collection keep their positions.
+        """
         if self._has_no_permuted_sort(type_):
             for (source_part, width), (target_part, _) in zip(
                 self.word_chunks(source, bit_width(type_)),
@@ -54,6 +114,8 @@ class PermutationEmitter(PackedAccess):
             case SortType():
                 rank = self.load_bits(source, bit_width(type_))
                 self.store_bits(target, self._load_image(rank, type_), bit_width(type_))
+            case SparseSetType() | SparseMapType() | SparseBagType():
+                self._permute_list(as_entry_list(type_), source, target)
             case RecordType():
                 pairs = zip(
                     record_field_addresses(source, type_),

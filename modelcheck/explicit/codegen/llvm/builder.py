@@ -7,6 +7,7 @@ parse them.
 from __future__ import annotations
 
 import operator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.codegen.llvm.module import FunctionType
@@ -14,7 +15,7 @@ from modelcheck.explicit.codegen.llvm.types import VOID, Type, integer
 from modelcheck.explicit.codegen.llvm.values import Constant, Operand, Value
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Generator, Mapping, Sequence
 
     from modelcheck.explicit.codegen.llvm.module import BasicBlock, Function
 
@@ -57,6 +58,25 @@ class IRBuilder:
 
     def position_at_end(self, block: BasicBlock) -> None:
         self.block = block
+
+    @contextmanager
+    def inserting_at(self, block: BasicBlock, position: int) -> Generator[None]:
+        """Emit into an earlier block, before its instruction at `position`.
+
+        If the emitted code branches, the rest of the block moves to where that code ends.
+        """
+        current, rest, was_terminated = (
+            self.block,
+            block.instructions[position:],
+            block.is_terminated,
+        )
+        del block.instructions[position:]
+        self.block = block
+        yield
+        self.block.instructions += rest
+        self.block.is_terminated = was_terminated
+        if current is not block:
+            self.block = current
 
     def _terminate_block(self, instruction: str) -> None:
         self._append(instruction)
@@ -299,7 +319,14 @@ class IRBuilder:
     def inttoptr(self, value: Operand, type_: Type) -> Value:
         return self._append_value(type_, f"inttoptr {value.type.text} {value.text} to ptr")
 
+    def ptrtoint(self, address: Value | Function, type_: Type) -> Value:
+        return self._append_value(type_, f"ptrtoint ptr {address.text} to {type_.text}")
+
     # Calls and vectors
+
+    def call_indirect(self, address: Value, result: Type, arguments: Sequence[Operand]) -> Value:
+        operands = ", ".join(f"{each.type.text} {each.text}" for each in arguments)
+        return self._append_value(result, f"call {result.text} {address.text}({operands})")
 
     def call(self, function: Function, arguments: Sequence[Operand]) -> Value:
         signature = function.signature

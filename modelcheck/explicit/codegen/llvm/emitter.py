@@ -46,6 +46,12 @@ class FunctionEmitter:
     bailout: Block
     disabled: Block
     probe_hits: dict[int, Value] = field(default_factory=dict[int, Any])
+    arena: Value = None
+    """The address of the memory for boxed collections; see `values.array_runtime`."""
+    allocations: int = 0
+    """The number of emitted allocations in the arena that are not yet freed."""
+    field_stores: int = 0
+    """The number of emitted assignments to fields."""
 
     def constant(self, value: int, bits: int = 64) -> Value:
         return llvm.Constant(storage_int_type(bits), value)

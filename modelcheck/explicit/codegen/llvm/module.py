@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from modelcheck.explicit.codegen.llvm.types import Type
-from modelcheck.explicit.codegen.llvm.values import Value, constant_array
+from modelcheck.explicit.codegen.llvm.values import Operand, Value, constant_array
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +40,14 @@ class Module:
         value = constant_array(array_type, elements).text
         self._definitions.append(f"{address.text} = {linkage} {array_type.text} {value}")
         return address
+
+    def add_static_data(self, type_: Type, elements: Sequence[Operand]) -> Value:
+        """Define an array of constants, and return its address as a constant of the same type."""
+        name = f"@data.{len(self._definitions)}"
+        values = ", ".join(f"{type_.text} {each.text}" for each in elements)
+        array_type = f"[{len(elements)} x {type_.text}]"
+        self._definitions.append(f"{name} = internal global {array_type} [{values}]")
+        return Value(type_, f"ptrtoint (ptr {name} to {type_.text})")
 
     def get_or_declare(self, name: str, signature: FunctionType) -> Function:
         """Return the function `name`, declaring it as external if it is absent."""

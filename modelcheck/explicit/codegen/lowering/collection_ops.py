@@ -2,42 +2,53 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.lookups import find_key, normalise_index
 from modelcheck.explicit.codegen.lowering.temporary_widths import storage_type
-from modelcheck.explicit.codegen.values.bit_fields import has_bit
+from modelcheck.explicit.codegen.values.array_runtime import Keep
 from modelcheck.explicit.codegen.values.containers import (
-    bag_count,
     for_each_set_bit,
     list_slice,
-    map_insert,
     map_value_at,
-    with_count,
     with_element,
     with_item_at,
-    without_bit,
     without_element,
-    without_item,
 )
-from modelcheck.explicit.codegen.values.conversions import convert, try_convert
-from modelcheck.explicit.codegen.values.encoding import rank
+from modelcheck.explicit.codegen.values.conversions import convert
+from modelcheck.explicit.codegen.values.entries import (
+    COUNT,
+    CollectionBuilder,
+    count_of,
+    for_each_entry,
+    merge_entries,
+    with_entry,
+    without_entry,
+)
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
-    checked_cardinality,
     load_variable,
     store_variable,
-    zeroed_variable,
 )
 from modelcheck.ir.expr import BagBinary, BagOp, Expr, SetBinary, SetOp, Slice, Store
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
+_KEPT_BY: Final = {
+    SetOp.UNION: Keep.LEFT_ONLY | Keep.COMMON | Keep.RIGHT_ONLY,
+    SetOp.INTERSECTION: Keep.COMMON,
+    SetOp.DIFFERENCE: Keep.LEFT_ONLY,
+    SetOp.SYMMETRIC: Keep.LEFT_ONLY | Keep.RIGHT_ONLY,
+}
+
 
 def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) -> TypedValue:
-    """Emit the union, intersection or (symmetric) difference of two bitsets."""
+    """Emit the union, intersection or (symmetric) difference of two sets."""
     emitter = context.emitter
     builder = emitter.builder
     left, right = context.emit_value(expr.left, scope), context.emit_value(expr.right, scope)
@@ -45,7 +56,13 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
     wanted = storage_type(expr, scope)
     if isinstance(wanted, SetType) and expr.op is SetOp.UNION:
         type_ = wanted
-    first, second = (convert(emitter, left, type_).only, convert(emitter, right, type_).only)
+    is_filter = expr.op in {SetOp.INTERSECTION, SetOp.DIFFERENCE}
+    if is_filter and is_boxed(type_) and type_ != left.type:
+        return _filter_set(emitter, left, right, keeps_common=expr.op is SetOp.INTERSECTION)
+    left, right = convert(emitter, left, type_), convert(emitter, right, type_)
+    if is_boxed(type_):
+        return merge_entries(emitter, left, right, _KEPT_BY[expr.op])
+    first, second = left.only, right.only
     match expr.op:
         case SetOp.UNION:
             bits = builder.or_(first, second)
@@ -58,6 +75,21 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
     return TypedValue(type_, (bits,))
 
 
+def _filter_set(
+    emitter: FunctionEmitter, left: TypedValue, right: TypedValue, *, keeps_common: bool
+) -> TypedValue:
+    """Emit the members of `left` that are, or are not, in `right`; the types may differ."""
+    result = CollectionBuilder(emitter, left.type, is_sorted=True)
+
+    def visit(member: TypedValue) -> None:
+        is_common, _ = find_key(emitter, right, member)
+        with emitter.if_then(is_common if keeps_common else emitter.builder.not_(is_common)):
+            result.add(member)
+
+    for_each_entry(emitter, left, visit)
+    return result.value()
+
+
 def emit_bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) -> TypedValue:
     """Emit an element-wise operation on the counts of two bags."""
     emitter = context.emitter
@@ -67,10 +99,10 @@ def emit_bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) 
         raise Unsupported(type_)
     left = convert(emitter, context.emit_value(expr.left, scope), type_)
     right = convert(emitter, context.emit_value(expr.right, scope), type_)
-    result = zeroed_variable(emitter, type_)
+    result = CollectionBuilder(emitter, type_)
 
-    def combine_counts(ordinal: Value) -> None:
-        a, b = bag_count(emitter, left, ordinal), bag_count(emitter, right, ordinal)
+    def combine_counts(element: TypedValue) -> None:
+        a, b = (count_of(emitter, each, element, emitter.true()) for each in (left, right))
         less = builder.icmp_unsigned("<", a, b)
         match expr.op:
             case BagOp.SUM | BagOp.UPDATE:
@@ -82,12 +114,11 @@ def emit_bag_operation(context: LoweringContext, expr: BagBinary, scope: Scope) 
                 count = builder.select(less, b, a)
             case BagOp.MINIMUM:
                 count = builder.select(less, a, b)
-        store_variable(
-            emitter, with_count(emitter, load_variable(emitter, result), ordinal, count), result
-        )
+        result.add(element, TypedValue(COUNT, (count,)))
 
-    emitter.for_range(emitter.constant(checked_cardinality(type_.element)), combine_counts)
-    return load_variable(emitter, result)
+    for operand in (left,) if expr.op in {BagOp.DIFFERENCE, BagOp.MINIMUM} else (left, right):
+        for_each_entry(emitter, operand, combine_counts, with_items=False)
+    return result.value()
 
 
 def merge_maps(
@@ -96,9 +127,11 @@ def merge_maps(
     """Emit `left | right` as a map of `type_`; the right operand wins."""
     if not isinstance(type_, MapType):
         raise Unsupported(type_)
+    left, other = convert(emitter, left, type_), convert(emitter, right, type_)
+    if is_boxed(type_):
+        return merge_entries(emitter, left, other, _KEPT_BY[SetOp.UNION])
     result = alloca_value(emitter, type_)
-    store_variable(emitter, convert(emitter, left, type_), result)
-    other = convert(emitter, right, type_)
+    store_variable(emitter, left, result)
     for_each_set_bit(
         emitter,
         other.parts[0],
@@ -157,13 +190,12 @@ def emit_set_item(
     match type_:
         case MapType():
             item = convert(emitter, value, type_.value)
-            return map_insert(emitter, collection, convert(emitter, key, type_.key), item)
+            return with_entry(emitter, collection, convert(emitter, key, type_.key), item)
         case ListType():
             index = normalise_index(emitter, collection, key.only)
             return with_element(emitter, collection, index, convert(emitter, value, type_.element))
         case BagType():
-            ordinal = rank(emitter, convert(emitter, key, type_.element))
-            return with_count(emitter, collection, ordinal, value.only)
+            return with_entry(emitter, collection, convert(emitter, key, type_.element), value)
         case _:
             raise Unsupported(type_)
 
@@ -171,16 +203,10 @@ def emit_set_item(
 def emit_remove(emitter: FunctionEmitter, collection: TypedValue, key: TypedValue) -> TypedValue:
     """Emit a copy without a member, key or index; bail out if that is absent."""
     match collection.type:
-        case SetType(element=element):
-            fits, converted = try_convert(emitter, key, element)
-            ordinal = rank(emitter, converted)
-            is_present = emitter.builder.and_(fits, has_bit(emitter, collection.only, ordinal))
+        case SetType() | MapType():
+            is_present, position = find_key(emitter, collection, key)
             emitter.bail_out_unless(is_present)
-            return without_bit(emitter, collection, ordinal)
-        case MapType():
-            is_present, ordinal = find_key(emitter, collection, key)
-            emitter.bail_out_unless(is_present)
-            return without_item(emitter, collection, ordinal)
+            return without_entry(emitter, collection, position)
         case ListType():
             return without_element(
                 emitter, collection, normalise_index(emitter, collection, key.only)

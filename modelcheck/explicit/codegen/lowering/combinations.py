@@ -13,7 +13,9 @@ from typing import Final, TypeAlias
 
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.cells import load_entry
 from modelcheck.explicit.codegen.values.containers import with_bit
+from modelcheck.explicit.codegen.values.entries import with_entry
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     load_variable,
@@ -36,6 +38,7 @@ class SubsetUnranker:
         """Start with no elements; `type_` is the type of the subsets."""
         self._emitter, self._builder = emitter, emitter.builder
         self._type = type_
+        self._array: TypedValue | None = None
         zero = llvm.Constant(llvm.integer(32), 0)
         array = self._emitter.alloca(llvm.array(I64, MAX_ELEMENTS))
         self._ranks = self._builder.gep(array, [zero, zero])
@@ -56,6 +59,16 @@ class SubsetUnranker:
         )
         self._builder.store(element_rank, self._builder.gep(self._ranks, [count]))
         self._builder.store(self._builder.add(count, self._emitter.constant(1)), self._count)
+
+    def add_array(self, elements: TypedValue) -> None:
+        """Take all the elements from a boxed collection, whose indexes then serve as ranks."""
+        self._array = elements
+        self._emitter.for_range(elements.parts[0], self.add)
+
+    def _with_member(self, subset: TypedValue, member: Value) -> TypedValue:
+        if self._array is None:
+            return with_bit(self._emitter, subset, member)
+        return with_entry(self._emitter, subset, load_entry(self._emitter, self._array, member))
 
     def restrict_size(self, min_size: Value, max_size: Value | None) -> None:
         """Keep only the subsets with `min_size` to `max_size` members."""
@@ -114,7 +127,7 @@ class SubsetUnranker:
                 member = builder.load(builder.gep(self._ranks, [position]))
                 store_variable(
                     self._emitter,
-                    with_bit(self._emitter, load_variable(self._emitter, chosen), member),
+                    self._with_member(load_variable(self._emitter, chosen), member),
                     chosen,
                 )
 

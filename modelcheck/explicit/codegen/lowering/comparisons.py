@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.codegen.lowering.lookups import find_key
+from modelcheck.explicit.codegen.values.array_runtime import EQUAL
+from modelcheck.explicit.codegen.values.canonical_order import compare_entries
 from modelcheck.explicit.codegen.values.containers import element_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.encoding import pack
+from modelcheck.explicit.codegen.values.entries import entry_count, for_each_entry
 from modelcheck.explicit.codegen.values.ssa_values import TypedValue
 from modelcheck.ir.expr import Relation
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BoolType,
@@ -76,9 +81,19 @@ def emit_equal(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) ->
         case _ if type(left.type) is type(right.type):
             joined = interval_join(left.type, right.type)
             a, b = convert(emitter, left, joined), convert(emitter, right, joined)
+            if is_boxed(joined):
+                return _equal_arrays(emitter, a, b)
             return builder.icmp_unsigned("==", pack(emitter, a), pack(emitter, b))
         case _:
             return emitter.false()
+
+
+def _equal_arrays(emitter: FunctionEmitter, left: TypedValue, right: TypedValue) -> Value:
+    builder = emitter.builder
+    same_length = builder.icmp_unsigned("==", left.parts[0], right.parts[0])
+    length = builder.select(same_length, left.parts[0], emitter.constant(0))
+    order = compare_entries(emitter, left, right, length)
+    return builder.and_(same_length, builder.icmp_unsigned("==", order, emitter.constant(EQUAL)))
 
 
 def _equal_union(emitter: FunctionEmitter, union: TypedValue, other: TypedValue) -> Value:
@@ -98,9 +113,21 @@ def _emit_set_inclusion(
 ) -> Value:
     builder = emitter.builder
     joined = interval_join(left.type, right.type)
-    a, b = convert(emitter, left, joined).only, convert(emitter, right, joined).only
     if relation in {Relation.GT, Relation.GE}:
-        a, b = b, a
+        left, right = right, left
+    if is_boxed(joined):
+        sizes = entry_count(emitter, left), entry_count(emitter, right)
+        result = emitter.alloca(I1)
+        by_size = "<=" if relation in {Relation.LE, Relation.GE} else "<"
+        builder.store(builder.icmp_unsigned(by_size, *sizes), result)
+
+        def visit(member: TypedValue) -> None:
+            is_present, _ = find_key(emitter, right, member)
+            builder.store(builder.and_(builder.load(result), is_present), result)
+
+        for_each_entry(emitter, left, visit)
+        return builder.load(result)
+    a, b = convert(emitter, left, joined).only, convert(emitter, right, joined).only
     inside = builder.icmp_unsigned("==", builder.and_(a, b), a)
     if relation in {Relation.LE, Relation.GE}:
         return inside

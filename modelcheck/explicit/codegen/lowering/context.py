@@ -8,9 +8,10 @@ from typing import TypeAlias
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import Block, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.array_runtime import with_temporary_arrays
 from modelcheck.explicit.codegen.values.ssa_values import TypedValue
 from modelcheck.ir.expr import Expr, Happened, Possible
-from modelcheck.ir.types import Type
+from modelcheck.ir.types import BoolType, IntType, Type
 
 
 @dataclass(frozen=True)
@@ -68,6 +69,8 @@ class LoweringContext:
     def emit_value(self, expr: Expr, scope: Scope) -> TypedValue:
         """Emit an expression. Raises `Unsupported` if it cannot be compiled."""
         try:
+            if isinstance(expr.type, BoolType | IntType):
+                return with_temporary_arrays(self.emitter, lambda: self.evaluate(self, expr, scope))
             return self.evaluate(self, expr, scope)
         except Unsupported as unsupported:
             unsupported.set_span(expr.span)

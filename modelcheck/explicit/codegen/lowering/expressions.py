@@ -5,9 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import assert_never
 
-from modelcheck.explicit.abi import packing
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
+from modelcheck.explicit.codegen.llvm.emitter import I1
 from modelcheck.explicit.codegen.lowering.arithmetic import emit_arithmetic, emit_negation
 from modelcheck.explicit.codegen.lowering.collection_ops import (
     emit_bag_operation,
@@ -19,9 +18,8 @@ from modelcheck.explicit.codegen.lowering.collection_ops import (
 )
 from modelcheck.explicit.codegen.lowering.comparisons import emit_comparison
 from modelcheck.explicit.codegen.lowering.comprehensions import (
-    build_list,
+    build_collection,
     build_map,
-    build_set,
     concat_lists,
     convert_collection,
     emit_sorted,
@@ -55,15 +53,14 @@ from modelcheck.explicit.codegen.lowering.statements import inline_helper
 from modelcheck.explicit.codegen.lowering.temporary_widths import (
     inferred_type,
     storage_type,
-    with_default_capacity,
 )
-from modelcheck.explicit.codegen.values.containers import element_at, map_value_at
+from modelcheck.explicit.codegen.values.constants import emit_constant
+from modelcheck.explicit.codegen.values.containers import element_at
 from modelcheck.explicit.codegen.values.conversions import convert
-from modelcheck.explicit.codegen.values.encoding import unpack
+from modelcheck.explicit.codegen.values.entries import item_at
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
-    checked_width,
     load_variable,
     store_variable,
     zero_value,
@@ -142,7 +139,7 @@ def emit_expr(context: LoweringContext, expr: Expr, scope: Scope) -> TypedValue:
     result = _emit_by_node_type(context, expr, scope)
     if isinstance(result.type, NeverType) and not isinstance(expr.type, NeverType):
         # An element of a statically empty collection: unreachable at run time.
-        return zero_value(with_default_capacity(expr.type))
+        return zero_value(expr.type)
     return result
 
 
@@ -150,7 +147,7 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
     emitter = context.emitter
     match expr:
         case Literal() | Constant():
-            return _emit_constant(emitter, expr)
+            return emit_constant(emitter, expr.value, type_of_value(expr.value, expr.type))
         case FieldRead(name, old):
             fields = scope.before if old else scope.fields
             if fields is None:
@@ -234,22 +231,22 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
             return emit_unique_element(context, expr, scope)
         # Collections
         case SetLiteral(items):
-            return build_set(
+            return build_collection(
                 context, expr, scope, lambda add: for_each_literal_item(context, items, scope, add)
             )
         case ListLiteral(items):
-            return build_list(
+            return build_collection(
                 context, expr, scope, lambda add: for_each_literal_item(context, items, scope, add)
             )
         case SetComprehension(element, generators):
-            return build_set(
+            return build_collection(
                 context,
                 expr,
                 scope,
                 lambda add: for_each_generated_value(context, generators, element, scope, add),
             )
         case ListComprehension(element, generators, ListType()):
-            return build_list(
+            return build_collection(
                 context,
                 expr,
                 scope,
@@ -257,8 +254,10 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
             )
         case MapLiteral() | MapComprehension():
             return build_map(context, expr, scope)
-        case Subsets():
-            return build_list(context, expr, scope, lambda add: for_each(context, expr, scope, add))
+        case Subsets() | Range() | Domain():
+            return build_collection(
+                context, expr, scope, lambda add: for_each(context, expr, scope, add)
+            )
         case Convert():
             return convert_collection(context, expr, scope)
         case Sorted():
@@ -279,7 +278,7 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
         case Removed(operand, key):
             value = context.emit_value(operand, scope)
             return emit_remove(emitter, value, context.emit_value(key, scope))
-        case Domain() | Keys() | MapValues() | Items() | Range() | Reversed() | ListComprehension():
+        case Keys() | MapValues() | Items() | Reversed() | ListComprehension():
             raise Unsupported(expr)  # not a value: only `loops.for_each` iterates over it
         case MakeTuple(items):  # destructured by the enclosing loop
             return TypedValue(expr.type, tuple(context.emit_value(each, scope) for each in items))
@@ -291,12 +290,6 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: Scope) -> Ty
             return TypedValue(BOOL, (context.emit_action_predicate(context, expr, scope),))
         case _:
             assert_never(expr)
-
-
-def _emit_constant(emitter: FunctionEmitter, expr: Literal | Constant) -> TypedValue:
-    narrow = type_of_value(expr.value, expr.type)
-    bits = emitter.constant(packing.pack(expr.value, narrow), max(1, checked_width(narrow)))
-    return unpack(emitter, bits, narrow)
 
 
 def _emit_record(context: LoweringContext, expr: MakeRecord, scope: Scope) -> TypedValue:
@@ -346,11 +339,11 @@ def _emit_get_or_default(context: LoweringContext, expr: GetOr, scope: Scope) ->
     type_ = storage_type(expr, scope)
     default = convert(emitter, context.emit_value(expr.default, scope), type_)
     result = alloca_value(emitter, type_)
-    is_present, key_rank = find_key(emitter, table, key)
+    is_present, position = find_key(emitter, table, key)
     emitter.if_else(
         is_present,
         lambda: store_variable(
-            emitter, convert(emitter, map_value_at(emitter, table, key_rank), type_), result
+            emitter, convert(emitter, item_at(emitter, table, position), type_), result
         ),
         lambda: store_variable(emitter, default, result),
     )

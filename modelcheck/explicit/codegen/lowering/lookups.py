@@ -6,18 +6,17 @@ from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.temporary_widths import join_types
-from modelcheck.explicit.codegen.values.bit_fields import has_bit
-from modelcheck.explicit.codegen.values.containers import map_value_at
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
-from modelcheck.explicit.codegen.values.encoding import rank
+from modelcheck.explicit.codegen.values.entries import find_entry, item_at
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     load_variable,
     store_variable,
     zeroed_variable,
 )
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.type_relations.bounds import same_erased_type
-from modelcheck.ir.types import MapType, RecordType, Type, UnionType
+from modelcheck.ir.types import RecordType, Type, UnionType
 
 
 def emit_attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> TypedValue:
@@ -68,19 +67,16 @@ def emit_isinstance(
 
 
 def find_key(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> tuple[Value, Value]:
-    """Emit the pair (whether the map has `key`, the key's rank)."""
-    if not isinstance(table.type, MapType):
-        raise Unsupported(table.type)
-    fits, converted = try_convert(emitter, key, table.type.key)
-    key_rank = rank(emitter, converted)
-    return emitter.builder.and_(fits, has_bit(emitter, table.parts[0], key_rank)), key_rank
+    """Emit the pair (whether a set, map or bag has `key`, the position of its entry)."""
+    fits, converted = try_convert(emitter, key, element_type(table.type))
+    return find_entry(emitter, table, converted, fits)
 
 
 def emit_map_lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
     """Emit `table[key]`; bail out if the key is missing."""
-    is_present, key_rank = find_key(emitter, table, key)
+    is_present, position = find_key(emitter, table, key)
     emitter.bail_out_unless(is_present)
-    return map_value_at(emitter, table, key_rank)
+    return item_at(emitter, table, position)
 
 
 def normalise_index(emitter: FunctionEmitter, items: TypedValue, index: Value) -> Value:

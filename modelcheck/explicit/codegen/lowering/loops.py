@@ -12,22 +12,15 @@ from modelcheck.explicit.codegen.lowering.arithmetic import cannot_overflow, che
 from modelcheck.explicit.codegen.lowering.combinations import SubsetUnranker
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type
-from modelcheck.explicit.codegen.values.bit_fields import has_bit
+from modelcheck.explicit.codegen.values.constants import for_each_value
 from modelcheck.explicit.codegen.values.containers import (
     element_at,
     for_each_set_bit,
-    map_value_at,
-    membership_mask,
-    with_bit,
 )
 from modelcheck.explicit.codegen.values.conversions import convert
-from modelcheck.explicit.codegen.values.encoding import rank, unrank
+from modelcheck.explicit.codegen.values.entries import CollectionBuilder, find_entry, for_each_entry
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
-    checked_cardinality,
-    load_variable,
-    store_variable,
-    zeroed_variable,
 )
 from modelcheck.ir.expr import (
     Domain,
@@ -42,13 +35,12 @@ from modelcheck.ir.expr import (
     Subsets,
 )
 from modelcheck.ir.iteration_order import has_defined_order
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import (
     INT,
-    BagType,
     IterableType,
     ListType,
-    MapType,
     NeverType,
     RecordType,
     SetType,
@@ -64,29 +56,24 @@ def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopB
     emitter = context.emitter
     match iterable:
         case Domain(of=of):
-            size = emitter.constant(checked_cardinality(of))
-            emitter.for_range(size, lambda n: body(unrank(emitter, n, of)))
+            for_each_value(emitter, of, body)
         case Range(start=start, stop=stop, step=step):
             _for_each_in_range(context, iterable, (start, stop, step), scope, body)
         case Keys(operand=operand):
-            _for_each_map_item(
-                emitter, context.emit_value(operand, scope), lambda key, _: body(key)
-            )
+            for_each_element(emitter, context.emit_value(operand, scope), body)
         case MapValues(operand=operand):
-            _for_each_map_item(
-                emitter, context.emit_value(operand, scope), lambda _, item: body(item)
-            )
+            for_each_entry(emitter, context.emit_value(operand, scope), lambda _, item: body(item))
         case Items(operand=operand):
 
             def pair(key: TypedValue, item: TypedValue) -> None:
                 body(TypedValue(TupleType((key.type, item.type)), (key, item)))
 
-            _for_each_map_item(emitter, context.emit_value(operand, scope), pair)
+            for_each_entry(emitter, context.emit_value(operand, scope), pair)
         case ListComprehension(element=element, generators=generators, type=IterableType()):
             for_each_generated_value(context, generators, element, scope, body)
         case Reversed(operand=operand):
             items = context.emit_value(operand, scope)
-            if not isinstance(items.type, ListType):
+            if not isinstance(items.type, ListType | IterableType):
                 raise Unsupported(iterable)
             if isinstance(items.type.element, NeverType):
                 return
@@ -103,40 +90,7 @@ def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopB
 
 def for_each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody) -> None:
     """Emit a loop over the elements of a set, list or bag, or the keys of a map."""
-    match value.type:
-        case (
-            SetType(element=NeverType())
-            | BagType(element=NeverType())
-            | ListType(element=NeverType())
-        ):
-            return  # an empty literal: no iterations
-        case SetType(element=element) | BagType(element=element):
-            for_each_set_bit(
-                emitter,
-                membership_mask(emitter, value),
-                lambda n: body(unrank(emitter, n, element)),
-            )
-        case ListType():
-            emitter.for_range(value.parts[0], lambda n: body(element_at(emitter, value, n)))
-        case MapType():
-            _for_each_map_item(emitter, value, lambda key, _: body(key))
-        case _:
-            raise Unsupported(value.type)
-
-
-def _for_each_map_item(
-    emitter: FunctionEmitter, table: TypedValue, body: Callable[[TypedValue, TypedValue], None]
-) -> None:
-    if not isinstance(table.type, MapType):
-        raise Unsupported(table.type)
-    key_type = table.type.key
-    if isinstance(key_type, NeverType) or isinstance(table.type.value, NeverType):
-        return  # an empty literal
-    for_each_set_bit(
-        emitter,
-        table.parts[0],
-        lambda n: body(unrank(emitter, n, key_type), map_value_at(emitter, table, n)),
-    )
+    for_each_entry(emitter, value, body, with_items=False)
 
 
 def _for_each_in_range(
@@ -185,20 +139,26 @@ def build_subset_unranker(
     emitter = context.emitter
     element = element_type(inferred_type(expr.operand, scope))
     type_ = SetType(element, frozen=True)
-    seen = zeroed_variable(emitter, type_)
+    seen = CollectionBuilder(emitter, type_)
+    in_order = CollectionBuilder(emitter, ListType(element)) if is_boxed(type_) else None
     subsets = SubsetUnranker(emitter, type_)
 
     def add(item: TypedValue) -> None:
-        element_rank = rank(emitter, convert(emitter, item, element))
-        before = load_variable(emitter, seen)
+        member = convert(emitter, item, element)
         if not is_canonical:
-            with emitter.if_then(emitter.builder.not_(has_bit(emitter, before.only, element_rank))):
-                subsets.add(element_rank)
-        store_variable(emitter, with_bit(emitter, before, element_rank), seen)
+            is_present, position = find_entry(emitter, seen.value(), member, emitter.true())
+            with emitter.if_then(emitter.builder.not_(is_present)):
+                if in_order is None:
+                    subsets.add(position)
+                else:
+                    in_order.add(member)
+        seen.add(member)
 
     for_each(context, expr.operand, scope, add)
-    if is_canonical:
-        for_each_set_bit(emitter, load_variable(emitter, seen).only, subsets.add)
+    if in_order is not None:
+        subsets.add_array((seen if is_canonical else in_order).value())
+    elif is_canonical:
+        for_each_set_bit(emitter, seen.value().only, subsets.add)
     min_size = context.emit_value(expr.minimum, scope).only
     max_size = None if expr.maximum is None else context.emit_value(expr.maximum, scope).only
     subsets.restrict_size(min_size, max_size)

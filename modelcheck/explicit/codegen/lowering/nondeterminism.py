@@ -13,32 +13,24 @@ from modelcheck.explicit.abi.choice_vector import (
 )
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.lowering.comprehensions import collect
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.loops import build_subset_unranker, for_each
 from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type
-from modelcheck.explicit.codegen.values.bit_fields import popcount
-from modelcheck.explicit.codegen.values.containers import for_each_set_bit, set_insert
-from modelcheck.explicit.codegen.values.conversions import convert
-from modelcheck.explicit.codegen.values.encoding import rank, unrank
-from modelcheck.explicit.codegen.values.sorted_array import SortedArray
+from modelcheck.explicit.codegen.values.cells import load_entry
+from modelcheck.explicit.codegen.values.containers import for_each_set_bit
+from modelcheck.explicit.codegen.values.encoding import unrank
+from modelcheck.explicit.codegen.values.entries import entry_count
 from modelcheck.explicit.codegen.values.ssa_values import (
-    MAX_COLLECTION_BITS,
     TypedValue,
-    load_variable,
-    store_variable,
-    zeroed_variable,
 )
-from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Constant, Expr, ListLiteral, Literal, SetLiteral, Subsets
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.accessors import element_type
-from modelcheck.ir.types import IntType, SetType, Type
+from modelcheck.ir.types import IntType, SetType
 
 _MAX_TABLE_SPAN: Final = (1 << 32) - 1
 """The largest difference between constants that a lookup table can hold."""
-
-
-_MAX_OPTIONS: Final = 1 << 10
-"""The most options of a type too large for a bitset. With more, the step bails out."""
 
 
 def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedValue:
@@ -49,36 +41,18 @@ def emit_oneof(context: LoweringContext, options: Expr, scope: Scope) -> TypedVa
     numbers = _integer_literals(options)
     if numbers and numbers[-1] - numbers[0] <= _MAX_TABLE_SPAN:
         return _choose_constant(context, numbers)
-    element = element_type(inferred_type(options, scope))
-    if cardinality(element) > MAX_COLLECTION_BITS:
-        return _choose_from_sorted_array(context, options, element, scope)
-    type_ = SetType(element, frozen=True)
-    distinct = zeroed_variable(emitter, type_)
-
-    def add(item: TypedValue) -> None:
-        member = convert(emitter, item, element)
-        store_variable(
-            emitter, set_insert(emitter, load_variable(emitter, distinct), member), distinct
+    if isinstance(options.type, SetType):
+        distinct = context.emit_value(options, scope)
+    else:
+        element = element_type(inferred_type(options, scope))
+        distinct = collect(
+            emitter, SetType(element), lambda add: for_each(context, options, scope, add)
         )
-
-    for_each(context, options, scope, add)
-    mask = load_variable(emitter, distinct).only
-    chosen = _emit_next_choice(context, popcount(emitter, mask))
-    return unrank(emitter, _select_set_bit(emitter, mask, chosen), element)
-
-
-def _choose_from_sorted_array(
-    context: LoweringContext, options: Expr, element: Type, scope: Scope
-) -> TypedValue:
-    """Choose among values whose type is too large for a bitset."""
-    emitter, ranks = context.emitter, SortedArray(context.emitter, _MAX_OPTIONS)
-    for_each(
-        context,
-        options,
-        scope,
-        lambda item: ranks.insert(rank(emitter, convert(emitter, item, element))),
-    )
-    return unrank(emitter, ranks.element_at(_emit_next_choice(context, ranks.length())), element)
+    chosen = _emit_next_choice(context, entry_count(emitter, distinct))
+    if is_boxed(distinct.type):
+        return load_entry(emitter, distinct, chosen)
+    position = _select_set_bit(emitter, distinct.only, chosen)
+    return unrank(emitter, position, element_type(distinct.type))
 
 
 def _integer_literals(options: Expr) -> tuple[int, ...]:

@@ -11,6 +11,7 @@ from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, V
 from modelcheck.explicit.codegen.lowering.arithmetic import checked_arith
 from modelcheck.explicit.codegen.lowering.comparisons import emit_comparison, emit_equal
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
+from modelcheck.explicit.codegen.lowering.lookups import find_key
 from modelcheck.explicit.codegen.lowering.loops import (
     LoopBody,
     emit_generators,
@@ -20,10 +21,9 @@ from modelcheck.explicit.codegen.lowering.loops import (
     short_circuit_loop,
 )
 from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type, storage_type
-from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
-from modelcheck.explicit.codegen.values.containers import bag_count, element_at, membership_mask
+from modelcheck.explicit.codegen.values.containers import bag_count, element_at
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
-from modelcheck.explicit.codegen.values.encoding import rank
+from modelcheck.explicit.codegen.values.entries import count_of, entry_count, for_each_entry
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
@@ -49,13 +49,13 @@ from modelcheck.ir.expr import (
     UniqueElement,
 )
 from modelcheck.ir.iteration_order import has_defined_order
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.types import (
     BOOL,
     INT,
     BagType,
     IntType,
     IterableType,
-    ListType,
     MapType,
     SetType,
     Type,
@@ -109,13 +109,8 @@ def emit_membership(
         return reduce(emitter.builder.or_, matches, emitter.false())
     collection = context.emit_value(container, scope)
     match collection.type:
-        case SetType(element=type_) | MapType(key=type_):
-            fits, converted = try_convert(emitter, member, type_)
-            is_present = has_bit(emitter, collection.parts[0], rank(emitter, converted))
-            return emitter.builder.and_(fits, is_present)
-        case BagType():
-            count = count_occurrences(emitter, collection, member).only
-            return emitter.builder.icmp_unsigned("!=", count, emitter.constant(0))
+        case SetType() | MapType() | BagType():
+            return find_key(emitter, collection, member)[0]
         case _:
             return _emit_linear_search(
                 context, member, lambda visit: for_each_element(emitter, collection, visit)
@@ -148,15 +143,10 @@ def emit_len(context: LoweringContext, operand: Expr, scope: Scope) -> TypedValu
     if isinstance(operand, Domain):
         return TypedValue(type_, (emitter.constant(checked_cardinality(operand.of)),))
     if isinstance(operand, Keys | MapValues | Items):
-        return TypedValue(
-            type_, (popcount(emitter, context.emit_value(operand.operand, scope).parts[0]),)
-        )
+        return emit_len(context, operand.operand, scope)
     if isinstance(operand.type, IterableType):
         return TypedValue(type_, (_count_elements(context, operand, scope),))
-    collection = context.emit_value(operand, scope)
-    if isinstance(collection.type, ListType):
-        return TypedValue(type_, (collection.parts[0],))
-    return TypedValue(type_, (popcount(emitter, membership_mask(emitter, collection)),))
+    return TypedValue(type_, (entry_count(emitter, context.emit_value(operand, scope)),))
 
 
 def _count_elements(context: LoweringContext, operand: Expr, scope: Scope) -> Value:
@@ -268,11 +258,14 @@ def bag_size(emitter: FunctionEmitter, bag: TypedValue) -> TypedValue:
     total = emitter.alloca(I64)
     builder.store(emitter.constant(0), total)
 
-    def add(element_rank: Value) -> None:
-        current = builder.load(total)
-        builder.store(builder.add(current, bag_count(emitter, bag, element_rank)), total)
+    def add(count: Value) -> None:
+        builder.store(checked_arith(emitter, "sadd", builder.load(total), count, INT, INT), total)
 
-    emitter.for_range(emitter.constant(checked_cardinality(bag.type.element)), add)
+    if is_boxed(bag.type):
+        for_each_entry(emitter, bag, lambda _, count: add(count.only))
+    else:
+        size = emitter.constant(checked_cardinality(bag.type.element))
+        emitter.for_range(size, lambda n: add(bag_count(emitter, bag, n)))
     return TypedValue(IntType(0, None), (builder.load(total),))
 
 
@@ -284,8 +277,7 @@ def count_occurrences(
     type_ = IntType(0, None)
     if isinstance(collection.type, BagType):
         fits, converted = try_convert(emitter, member, collection.type.element)
-        count = bag_count(emitter, collection, rank(emitter, converted))
-        return TypedValue(type_, (builder.select(fits, count, emitter.constant(0)),))
+        return TypedValue(type_, (count_of(emitter, collection, converted, fits),))
     total = emitter.alloca(I64)
     builder.store(emitter.constant(0), total)
 

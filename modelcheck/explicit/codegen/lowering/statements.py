@@ -12,10 +12,9 @@ from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.collection_ops import emit_set_item
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
-from modelcheck.explicit.codegen.lowering.lookups import find_key, normalise_index
+from modelcheck.explicit.codegen.lowering.lookups import emit_map_lookup, normalise_index
 from modelcheck.explicit.codegen.lowering.loops import destructure, loop_without_early_exit
-from modelcheck.explicit.codegen.lowering.temporary_widths import with_default_capacity
-from modelcheck.explicit.codegen.values.containers import element_at, map_value_at
+from modelcheck.explicit.codegen.values.containers import element_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
@@ -102,6 +101,7 @@ def _emit_assignment(
     match place:
         case FieldPlace(name=name):
             variable = scope.fields[name]
+            emitter.field_stores += 1
             store_variable(emitter, convert(emitter, value, variable.type), variable)
         case LocalPlace(name=name):
             variable = scope.locals[name]
@@ -130,9 +130,7 @@ def _load_lvalue(context: LoweringContext, place: Place, scope: Scope) -> TypedV
             key_value = context.emit_value(key, scope)
             match container.type:
                 case MapType():
-                    is_present, key_rank = find_key(emitter, container, key_value)
-                    emitter.bail_out_unless(is_present)
-                    return map_value_at(emitter, container, key_rank)
+                    return emit_map_lookup(emitter, container, key_value)
                 case ListType():
                     return element_at(
                         emitter, container, normalise_index(emitter, container, key_value.only)
@@ -198,7 +196,7 @@ def inline_helper(context: LoweringContext, call: Call, scope: Scope) -> TypedVa
     if fields is None:
         raise Unsupported(call)
     types = {name: value.type for name, value in arguments.items()}
-    type_ = with_default_capacity(infer_result_bounds(function, types))
+    type_ = infer_result_bounds(function, types)
     done = emitter.new_block("returned")
     inner = Scope(
         fields=fields,
@@ -229,7 +227,7 @@ def allocate_locals(
     bounds = infer_local_bounds(function, {name: v.type for name, v in arguments.items()})
     variables: dict[str, TypedValue] = {}
     for name, bound in bounds.items():
-        type_ = types[name] if name in types else with_default_capacity(bound)
+        type_ = types.get(name, bound)
         variable = alloca_value(emitter, type_, name)
         store_variable(emitter, zero_value(type_), variable)
         if name in arguments:

@@ -1,12 +1,8 @@
-"""Choose fixed-width types for temporaries from the results of range analysis."""
+"""Choose the types of temporaries from the results of range analysis."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import Final
-
 from modelcheck.explicit.codegen.lowering.context import Scope
-from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations.accessors import string_types
 from modelcheck.ir.type_relations.joins import interval_join
@@ -26,18 +22,6 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.passes.range_analysis import infer_bounds
-
-_DEFAULT_MAX_LENGTH: Final = 16
-_DEFAULT_MAX_COUNT: Final = 255
-
-
-_MAX_SMALL_DOMAIN: Final = 256
-"""Enumerating a type with more values than this is slow."""
-
-
-def has_large_domain(type_: Type) -> bool:
-    """Return whether a sorted array suits sets of this type better than a bitset."""
-    return cardinality(type_) > _MAX_SMALL_DOMAIN
 
 
 def is_bounded(type_: Type) -> bool:
@@ -63,33 +47,9 @@ def is_bounded(type_: Type) -> bool:
             return isinstance(type_, NeverType)
 
 
-def with_default_capacity(type_: Type) -> Type:
-    """Return the type with a default capacity for each unbounded list and bag.
-
-    Any capacity is sound, because exceeding it bails out.
-    """
-    match type_:
-        case ListType(element=element, max_length=None):
-            return ListType(with_default_capacity(element), _DEFAULT_MAX_LENGTH)
-        case BagType(element=element, max_count=None):
-            return BagType(with_default_capacity(element), _DEFAULT_MAX_COUNT)
-        case SetType(element=element):
-            return replace(type_, element=with_default_capacity(element))
-        case MapType(key=key, value=value):
-            return replace(
-                type_, key=with_default_capacity(key), value=with_default_capacity(value)
-            )
-        case ListType(element=element):
-            return replace(type_, element=with_default_capacity(element))
-        case UnionType(options=options):
-            return UnionType(tuple(map(with_default_capacity, options)))
-        case _:
-            return type_
-
-
 def inferred_type(expr: Expr, scope: Scope) -> Type:
     """Return a type that contains every value of `expr`, according to range analysis."""
-    return with_default_capacity(infer_bounds(expr, scope.types()))
+    return infer_bounds(expr, scope.types())
 
 
 def storage_type(expr: Expr, scope: Scope) -> Type:

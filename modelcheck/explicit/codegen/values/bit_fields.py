@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import (
@@ -76,3 +76,19 @@ def insert_field(
     hole = shift_left(emitter, llvm.Constant(data.type, (1 << min(width, total)) - 1), offset)
     filled = shift_left(emitter, emitter.resize(bits_, total), offset)
     return builder.or_(builder.and_(data, builder.not_(hole)), filled)
+
+
+def split_into_words(emitter: FunctionEmitter, value: Value, count: int) -> list[Value]:
+    """Emit the first `count` words of an integer, from the lowest up."""
+    shifts = (emitter.constant(index * I64.width) for index in range(count))
+    return [emitter.resize(shift_right(emitter, value, each), I64.width) for each in shifts]
+
+
+def join_words(emitter: FunctionEmitter, words: Sequence[Value], width: int) -> Value:
+    """Emit the integer of `width` bits that has these words: the inverse of `split_into_words`."""
+    result = emitter.constant(0, width)
+    for index, word in enumerate(words):
+        wide = emitter.resize(word, result.type.width)
+        shifted = shift_left(emitter, wide, emitter.constant(index * I64.width))
+        result = emitter.builder.or_(result, shifted)
+    return result

@@ -1,4 +1,4 @@
-"""Emit primitive operations on bit-packed sets, maps, lists and bags."""
+"""Emit primitive operations on dense sets, maps and bags, and on lists."""
 
 from __future__ import annotations
 
@@ -7,11 +7,19 @@ from typing import TypeAlias
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values import array_runtime
+from modelcheck.explicit.codegen.values.array_runtime import call_allocating
 from modelcheck.explicit.codegen.values.bit_fields import (
     extract_field,
     insert_field,
     shift_right,
     single_bit_mask,
+)
+from modelcheck.explicit.codegen.values.cells import (
+    entry_address,
+    entry_stride,
+    load_entry,
+    store_cell,
 )
 from modelcheck.explicit.codegen.values.encoding import pack, rank, unpack
 from modelcheck.explicit.codegen.values.ssa_values import (
@@ -19,6 +27,7 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     checked_cardinality,
     checked_width,
 )
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
 LoopBody: TypeAlias = Callable[[Value], None]
@@ -46,6 +55,18 @@ def for_each_set_bit(emitter: FunctionEmitter, mask: Value, body: LoopBody) -> N
     body(emitter.resize(lowest, I64.width))
     builder.branch(head)
     builder.position_at_end(after)
+
+
+def spliced(
+    emitter: FunctionEmitter, collection: TypedValue, index: Value, removed: Value, inserted: Value
+) -> TypedValue:
+    """Return a copy of a boxed collection with some entries replaced by uninitialised ones."""
+    builder, stride = emitter.builder, emitter.constant(entry_stride(collection.type))
+    length, array = collection.parts
+    counts = (length, index, builder.add(index, removed), inserted)
+    words = (builder.mul(each, stride) for each in counts)
+    copy = call_allocating(emitter, array_runtime.splice, array, *words)
+    return TypedValue(collection.type, (builder.add(builder.sub(length, removed), inserted), copy))
 
 
 # Sets
@@ -115,6 +136,8 @@ def without_item(emitter: FunctionEmitter, value: TypedValue, key: Value) -> Typ
 
 def element_at(emitter: FunctionEmitter, value: TypedValue, index: Value) -> TypedValue:
     """Return the element at `index`, which must be in range."""
+    if is_boxed(value.type):
+        return load_entry(emitter, value, index)
     type_ = _expect_list_type(value.type)
     bits = extract_field(emitter, value.parts[1], index, checked_width(type_.element))
     return unpack(emitter, bits, type_.element)
@@ -124,6 +147,10 @@ def with_element(
     emitter: FunctionEmitter, value: TypedValue, index: Value, element: TypedValue
 ) -> TypedValue:
     """Return the list with the element at `index`, which must be in range, replaced."""
+    if is_boxed(value.type):
+        copy = spliced(emitter, value, index, emitter.constant(1), emitter.constant(1))
+        store_cell(emitter, element, entry_address(emitter, copy, index))
+        return copy
     length, data = value.parts
     width = checked_width(_expect_list_type(value.type).element)
     return TypedValue(
@@ -132,7 +159,7 @@ def with_element(
 
 
 def list_append(emitter: FunctionEmitter, value: TypedValue, element: TypedValue) -> TypedValue:
-    """Return the list with `element` appended; bail out if it is full."""
+    """Return the dense list with `element` appended; bail out if it is full."""
     type_ = _expect_list_type(value.type)
     length, data = value.parts
     capacity = emitter.constant(type_.max_length or 0)
@@ -146,6 +173,8 @@ def list_append(emitter: FunctionEmitter, value: TypedValue, element: TypedValue
 
 def without_element(emitter: FunctionEmitter, value: TypedValue, index: Value) -> TypedValue:
     """Return the list without the element at `index`, which must be in range."""
+    if is_boxed(value.type):
+        return spliced(emitter, value, index, emitter.constant(1), emitter.constant(0))
     builder = emitter.builder
     length, data = value.parts
     width = checked_width(_expect_list_type(value.type).element)
@@ -166,8 +195,10 @@ def list_slice(
 ) -> TypedValue:
     """Return `value[start:stop]`. Requires: `0 <= start <= stop <= len(value)`."""
     builder = emitter.builder
-    width = checked_width(_expect_list_type(value.type).element)
     length = builder.sub(stop, start)
+    if is_boxed(value.type):
+        return TypedValue(value.type, (length, entry_address(emitter, value, start)))
+    width = checked_width(_expect_list_type(value.type).element)
     data = value.parts[1]
     if width == 0:
         return TypedValue(value.type, (length, data))

@@ -6,33 +6,31 @@ from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.bit_fields import extract_field
-from modelcheck.explicit.codegen.values.containers import (
-    bag_count,
-    element_at,
-    for_each_set_bit,
-    list_append,
-    map_insert,
-    set_insert,
-    with_count,
+from modelcheck.explicit.codegen.values.entries import (
+    CollectionBuilder,
+    for_each_entry,
+    is_always_empty,
+    item_types,
 )
-from modelcheck.explicit.codegen.values.encoding import rank, unpack, unrank
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
-    checked_cardinality,
-    checked_width,
     fits_in_int64,
     load_variable,
     store_variable,
     zero_value,
-    zeroed_variable,
 )
+from modelcheck.ir.bit_width import bit_width
+from modelcheck.ir.sparse import is_boxed
+from modelcheck.ir.sparse_types import entry_type
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.type_relations.bounds import same_erased_type
+from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
     BagType,
     EnumType,
     IntType,
+    IterableType,
     ListType,
     MapType,
     NeverType,
@@ -58,10 +56,7 @@ def convert(emitter: FunctionEmitter, value: TypedValue, type_: Type) -> TypedVa
 def try_convert(
     emitter: FunctionEmitter, value: TypedValue, type_: Type
 ) -> tuple[Value, TypedValue]:
-    """Return whether a value fits another type, and the converted value, valid if it does.
-
-    A collection with an element that does not fit bails out.
-    """
+    """Return whether a value fits another type, and the converted value, valid if it does."""
     if value.type == type_:
         return emitter.true(), value
     match [value.type, type_]:
@@ -81,14 +76,13 @@ def try_convert(
             return emitter.false(), zero_value(type_)
         case _, NeverType():
             return emitter.false(), zero_value(type_)
-        case SetType(element=element), SetType(element=other) as into:
-            return emitter.true(), _convert_set(emitter, value, element, into, other)
-        case MapType() as have, MapType() as into:
-            return emitter.true(), _convert_map(emitter, value, have, into)
-        case ListType() as have, ListType() as into:
-            return emitter.true(), _convert_list(emitter, value, have, into)
-        case BagType() as have, BagType() as into:
-            return emitter.true(), _convert_bag(emitter, value, have, into)
+        case (
+            (SetType(), SetType())
+            | (MapType(), MapType())
+            | (BagType(), BagType())
+            | (ListType() | IterableType(), ListType() | IterableType())
+        ):
+            return _convert_collection(emitter, value, type_)
         case (NoneType() | EnumType() | SortType(), _) | (_, NoneType() | EnumType() | SortType()):
             return emitter.false(), zero_value(type_)
         case _:
@@ -180,92 +174,65 @@ def _convert_to_union(
     return fits, TypedValue(type_, (emitter.constant(chosen), *parts))
 
 
-def _convert_set(
-    emitter: FunctionEmitter, value: TypedValue, element: Type, type_: SetType, target_element: Type
-) -> TypedValue:
-    if element == target_element:
-        return TypedValue(type_, value.parts)
-    result = zeroed_variable(emitter, type_)
+def _convert_collection(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type
+) -> tuple[Value, TypedValue]:
+    builder, source = emitter.builder, value.type
+    if is_always_empty(source):
+        return emitter.true(), zero_value(type_)
+    has_room = emitter.true()
+    if not _has_room_for(source, type_) and isinstance(type_, ListType):
+        length = TypedValue(IntType(0, None), value.parts[:1])
+        has_room = _compare_with_bound(emitter, "<=", length, type_.max_length or 0)
+    if is_boxed(source) and is_boxed(type_):
+        if _is_cell_subtype(entry_type(source), entry_type(type_)):
+            return has_room, TypedValue(type_, value.parts)
+    elif not (is_boxed(source) or is_boxed(type_)) and entry_type(source) == entry_type(type_):
+        if not isinstance(type_, ListType):
+            return has_room, TypedValue(type_, value.parts)
+        width = (type_.max_length or 0) * bit_width(type_.element)
+        return has_room, TypedValue(type_, (value.parts[0], emitter.resize(value.parts[1], width)))
+    result, fits = CollectionBuilder(emitter, type_, is_sorted=True), emitter.alloca(I1)
+    builder.store(has_room, fits)
 
-    def add(element_rank: Value) -> None:
-        member = convert(emitter, unrank(emitter, element_rank, element), target_element)
-        store_variable(emitter, set_insert(emitter, load_variable(emitter, result), member), result)
+    def add(*entry: TypedValue) -> None:
+        all_fit, converted = builder.load(fits), list[TypedValue]()
+        for part, into in zip(entry, (element_type(type_), *item_types(type_)), strict=True):
+            fits_here, result_part = try_convert(emitter, part, into)
+            all_fit = builder.and_(all_fit, fits_here)
+            converted.append(result_part)
+        builder.store(all_fit, fits)
+        with emitter.if_then(all_fit):
+            result.add(*converted)
 
-    for_each_set_bit(emitter, value.only, add)
-    return load_variable(emitter, result)
-
-
-def _convert_map(
-    emitter: FunctionEmitter, value: TypedValue, source_type: MapType, type_: MapType
-) -> TypedValue:
-    if source_type.key == type_.key and source_type.value == type_.value:
-        return TypedValue(type_, value.parts)
-    result = zeroed_variable(emitter, type_)
-
-    def add(key_rank: Value) -> None:
-        key = convert(emitter, unrank(emitter, key_rank, source_type.key), type_.key)
-        inner = unpack(
-            emitter,
-            extract_field(emitter, value.parts[1], key_rank, checked_width(source_type.value)),
-            source_type.value,
-        )
-        converted = convert(emitter, inner, type_.value)
-        store_variable(
-            emitter, map_insert(emitter, load_variable(emitter, result), key, converted), result
-        )
-
-    for_each_set_bit(emitter, value.parts[0], add)
-    return load_variable(emitter, result)
+    for_each_entry(emitter, value, add)
+    return builder.load(fits), result.value()
 
 
-def _convert_list(
-    emitter: FunctionEmitter, value: TypedValue, source_type: ListType, type_: ListType
-) -> TypedValue:
-    length, data = value.parts
-    capacity = type_.max_length
-    if capacity is None or source_type.max_length is None:
-        raise Unsupported(type_)
-    if source_type.max_length > capacity:
-        fits = emitter.builder.icmp_unsigned("<=", length, emitter.constant(capacity))
-        emitter.bail_out_unless(fits)
-    if source_type.element == type_.element:
-        width = capacity * checked_width(type_.element)
-        return TypedValue(type_, (length, emitter.resize(data, width)))
-    result = zeroed_variable(emitter, type_)
-
-    def add(index: Value) -> None:
-        element = convert(emitter, element_at(emitter, value, index), type_.element)
-        store_variable(
-            emitter, list_append(emitter, load_variable(emitter, result), element), result
-        )
-
-    emitter.for_range(length, add)
-    return load_variable(emitter, result)
+def _has_room_for(source: Type, target: Type) -> bool:
+    """Return whether no value of `source` is too long for `target`."""
+    if not isinstance(target, ListType) or target.max_length is None:
+        return True
+    longest = source.max_length if isinstance(source, ListType) else None
+    return longest is not None and longest <= target.max_length
 
 
-def _convert_bag(
-    emitter: FunctionEmitter, value: TypedValue, source_type: BagType, type_: BagType
-) -> TypedValue:
-    if source_type == type_:
-        return value
-    if source_type.max_count is None or type_.max_count is None:
-        raise Unsupported(type_)
-    result = zeroed_variable(emitter, type_)
-
-    def add(element_rank: Value) -> None:
-        count = bag_count(emitter, value, element_rank)
-        with emitter.if_then(emitter.builder.icmp_unsigned("!=", count, emitter.constant(0))):
-            member = convert(
-                emitter, unrank(emitter, element_rank, source_type.element), type_.element
-            )
-            store_variable(
-                emitter,
-                with_count(emitter, load_variable(emitter, result), rank(emitter, member), count),
-                result,
-            )
-
-    emitter.for_range(emitter.constant(checked_cardinality(source_type.element)), add)
-    return load_variable(emitter, result)
+def _is_cell_subtype(source: Type, target: Type) -> bool:
+    """Return whether every cell of `source` is a cell of `target` for the same value."""
+    match [source, target]:
+        case IntType() as have, IntType():
+            return interval_join(have, target) == target
+        case RecordType() as have, RecordType() as into if have.name == into.name:
+            pairs = zip(have.fields, into.fields, strict=True)
+            return all(_is_cell_subtype(a, b) for (_, a), (_, b) in pairs)
+        case UnionType() as have, UnionType() as into if len(have.options) == len(into.options):
+            members = union_members_in_order(have), union_members_in_order(into)
+            return all(map(_is_cell_subtype, *members))
+        case _ if is_boxed(source) and is_boxed(target) and type(source) is type(target):
+            is_subtype = _is_cell_subtype(entry_type(source), entry_type(target))
+            return is_subtype and _has_room_for(source, target)
+        case _:
+            return source == target
 
 
 def _may_convert(member: Type, type_: Type) -> bool:

@@ -8,7 +8,6 @@ from modelcheck.explicit.abi.value_ranking import field_strides, union_members_i
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
 from modelcheck.explicit.codegen.values.ssa_values import (
-    MAX_COLLECTION_BITS,
     TypedValue,
     checked_cardinality,
     checked_width,
@@ -150,7 +149,7 @@ def _extract_bits(emitter: FunctionEmitter, packed: Value, offset: int, width: i
 
 
 def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
-    """Emit the value's index among all values of its type, as an `i64`."""
+    """Emit the value's index among all values of its type, which must be rankable."""
     builder = emitter.builder
     match value.type:
         case BoolType():
@@ -184,7 +183,7 @@ def rank(emitter: FunctionEmitter, value: TypedValue) -> Value:
 
 def rank_of_bits(emitter: FunctionEmitter, code: Value, type_: Type) -> Value:
     """Look up the rank of the set or map whose encoding is `code`."""
-    ranks = [0] * (1 << _checked_nested_width(type_))
+    ranks = [0] * (1 << bit_width(type_))
     for value_rank, each in enumerate(encodings_by_rank(type_)):
         ranks[each] = value_rank
     return emitter.table_lookup(f"numbers of {show_type(type_)}", ranks, code)
@@ -192,7 +191,6 @@ def rank_of_bits(emitter: FunctionEmitter, code: Value, type_: Type) -> Value:
 
 def bits_of_rank(emitter: FunctionEmitter, value_rank: Value, type_: Type) -> Value:
     """Look up the encoding of the set or map that has this rank."""
-    _checked_nested_width(type_)
     return emitter.table_lookup(f"bits of {show_type(type_)}", encodings_by_rank(type_), value_rank)
 
 
@@ -252,19 +250,6 @@ def _unrank_union(emitter: FunctionEmitter, value_rank: Value, type_: UnionType)
         tag = builder.select(is_active, emitter.constant(position), tag)
         offset += cardinality(member)
     return TypedValue(type_, (tag, *parts))
-
-
-def _checked_nested_width(type_: Type) -> int:
-    """Return the bit width of a set or map that is itself an element.
-
-    Raises: `Unsupported` if that is too wide for a lookup table.
-    """
-    width = checked_width(type_)
-    if width >= MAX_COLLECTION_BITS.bit_length():
-        limit = MAX_COLLECTION_BITS.bit_length() - 1
-        message = f"a `{show_type(type_)}` in a set takes {width} bits, and the limit is {limit}"
-        raise Unsupported(message, "replace the outer set by a list with `MaxLen`")
-    return width
 
 
 def _checked_lower_bound(type_: IntType) -> int:

@@ -1,4 +1,4 @@
-"""SSA representation of values: records as scalarised fields, collections as bit vectors."""
+"""SSA representation of values: records as their fields, collections as bits or arrays."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from modelcheck.explicit.codegen.llvm.emitter import (
     storage_int_type,
 )
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -37,7 +38,9 @@ from modelcheck.ir.types import (
 )
 
 MAX_COLLECTION_BITS: Final = 1 << 13
-"""The width of the largest collection that is held in registers and on the stack."""
+"""The width of the largest value that is packed into one integer."""
+
+_MAX_ENUMERATED_VALUES: Final = 1 << 20
 
 
 @dataclass(frozen=True)
@@ -46,7 +49,8 @@ class TypedValue:
 
     A scalar is one integer; a record has one part per field; a union has a tag and one part per
     member. A set is a bitset; a map is a bitset of keys and the packed values; a list is a length
-    and the packed elements; a bag is the packed counts.
+    and the packed elements; a bag is the packed counts. A boxed collection (see `ir.sparse`) is a
+    length and the address of its entries (see `cells`).
     """
 
     type: Type
@@ -63,46 +67,21 @@ def checked_width(type_: Type) -> int:
 
     Raises: `Unsupported` if it is too wide or unbounded.
     """
-    return _check_width_limit(type_, 0 if isinstance(type_, NeverType) else bit_width(type_))
-
-
-def _check_width_limit(type_: Type, width: int) -> int:
+    width = bit_width(type_)
     if width > MAX_COLLECTION_BITS:
-        raise _too_large_error(type_, width)
+        bits = "an unbounded number of" if width >= SATURATION_LIMIT else f"{width:,}"
+        why = f"a `{show_type(type_)}` takes {bits} bits, and the limit is {MAX_COLLECTION_BITS:,}"
+        raise Unsupported(why, "use tighter bounds")
     return width
 
 
 def checked_cardinality(type_: Type) -> int:
-    """Return the number of values of a type. Raises `Unsupported` like `checked_width`."""
-    count = 0 if isinstance(type_, NeverType) else cardinality(type_)
-    if count > MAX_COLLECTION_BITS:
-        raise _too_large_error(SetType(type_), count)
+    """Return the number of values of a type. Raises `Unsupported` if they are too many to list."""
+    count = cardinality(type_)
+    if count > _MAX_ENUMERATED_VALUES:
+        why = f"`{show_type(type_)}` has more than {_MAX_ENUMERATED_VALUES:,} values to try"
+        raise Unsupported(why, "use tighter bounds")
     return count
-
-
-def _too_large_error(type_: Type, width: int) -> Unsupported:
-    bits_ = "an unbounded number of" if width >= SATURATION_LIMIT else f"{width:,}"
-    why = f"a `{show_type(type_)}` takes {bits_} bits, and the limit is {MAX_COLLECTION_BITS:,}"
-    return Unsupported(why, _suggest_alternative(type_))
-
-
-def _suggest_alternative(type_: Type) -> str | None:
-    """Return a hint for a collection that is too large."""
-    match type_:
-        case SetType(element=IntType()) | BagType(element=IntType()):
-            return "use tighter integer bounds"
-        case SetType(element=element) | BagType(element=element):
-            annotation = f"Annotated[list[{show_type(element)}], MaxLen(8)]"
-            return f"if it holds few elements at a time, use a sorted `{annotation}`"
-        case MapType():
-            annotation = "Annotated[list[Entry], MaxLen(8)]"
-            return (
-                f"if it holds few keys at a time, use a sorted `{annotation}` of key-value records"
-            )
-        case ListType():
-            return "use a smaller `MaxLen`"
-        case _:
-            return None
 
 
 def fits_in_int64(number: int) -> bool:
@@ -127,30 +106,15 @@ def llvm_types(type_: Type) -> tuple[LLVMType, ...]:
             return tuple(llvm_types(item) for item in items)
         case UnionType():
             return (I64, *(llvm_types(member) for member in union_members_in_order(type_)))
-        case SetType(element=element):
-            return (storage_int_type(checked_cardinality(element)),)
+        case _ if is_boxed(type_):
+            return (I64, I64)
+        case SetType() | BagType():
+            return (storage_int_type(bit_width(type_)),)
         case MapType(key=key, value=value):
             count = cardinality(key)
-            if count > MAX_COLLECTION_BITS:
-                raise _too_large_error(type_, bit_width(type_))
-            return (
-                storage_int_type(count),
-                storage_int_type(_check_width_limit(type_, count * checked_width(value))),
-            )
-        case ListType(element=element, max_length=int() as capacity) if fits_in_int64(capacity):
-            return (
-                I64,
-                storage_int_type(_check_width_limit(type_, capacity * checked_width(element))),
-            )
-        case BagType(element=element, max_count=int() as capacity) if fits_in_int64(capacity):
-            return (
-                storage_int_type(
-                    _check_width_limit(type_, checked_cardinality(element) * capacity.bit_length())
-                ),
-            )
-        case ListType(max_length=int() as capacity) | BagType(max_count=int() as capacity):
-            message = f"{capacity:,} does not fit in the 64-bit integers of compiled code"
-            raise Unsupported(message)
+            return (storage_int_type(count), storage_int_type(count * bit_width(value)))
+        case ListType(element=element, max_length=int() as capacity):
+            return (I64, storage_int_type(capacity * bit_width(element)))
         case NoneType() | NeverType():
             return ()
         case _:

@@ -8,18 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import ClassVar, Final
 
 from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.explicit.codegen.values import array_runtime
+from modelcheck.explicit.codegen.values.array_runtime import call_routine
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.types import RecordType, Type, UnionType
 
 _UNROLL_LIMIT: Final = 4
 """The most words of a bitset that are scanned without a loop."""
+
+_MAX_UNROLLED_STORES: Final = 32
 
 _SHIFT: Final = 6
 """`offset >> 6` is the index of a bit's word."""
@@ -40,6 +44,9 @@ class BitAddress:
 class PackedAccess:
     """Emits reads and writes of packed values in memory."""
 
+    is_padded: ClassVar[bool] = True
+    """Whether the word after a value may be accessed, which saves a few instructions."""
+
     def __init__(self, emitter: FunctionEmitter) -> None:
         self.emitter = emitter
 
@@ -55,6 +62,10 @@ class PackedAccess:
 
     def zero_buffer(self, memory: Value, words: int) -> None:
         """Zero a buffer and its padding word."""
+        if words > _MAX_UNROLLED_STORES:
+            address = self.builder.ptrtoint(memory, I64)
+            call_routine(self.emitter, array_runtime.clear, address, words + 1)
+            return
         for word in range(words + 1):
             self.store_word(memory, word, self.emitter.constant(0))
 
@@ -92,7 +103,7 @@ class PackedAccess:
             word, shift = self._word_and_shift(address)
             value = builder.lshr(self.load_word(address.base, word), shift)
             if width > 1:
-                following = self.load_word(address.base, builder.add(word, number(1)))
+                following = self.load_word(address.base, self._next_word(word, shift, width))
                 back = builder.sub(number(WORD_BITS - 1), shift)
                 rest = builder.shl(builder.shl(following, number(1)), back)
                 value = builder.or_(value, rest)
@@ -116,7 +127,15 @@ class PackedAccess:
         if width > 1:
             back = builder.sub(number(WORD_BITS - 1), shift)
             rest = builder.lshr(builder.lshr(value, number(1)), back)
-            self._or_into_word(address.base, builder.add(word, number(1)), rest)
+            self._or_into_word(address.base, self._next_word(word, shift, width), rest)
+
+    def _next_word(self, word: Value, shift: Value, width: int) -> Value:
+        """Emit the index of the word for the bits that cross a word boundary, if there are any."""
+        step = self.emitter.constant(1)
+        if not self.is_padded:
+            limit = self.emitter.constant(WORD_BITS - width)
+            step = self.builder.zext(self.builder.icmp_unsigned(">", shift, limit), I64)
+        return self.builder.add(word, step)
 
     def _word_and_shift(self, address: BitAddress) -> tuple[Value, Value]:
         offset = self.builder.add(
