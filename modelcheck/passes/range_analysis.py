@@ -480,6 +480,9 @@ def _join_item_store(place: KeyPlace, value: Type, env: dict[str, Type]) -> None
                 return MapType(wider, join_at_path(item, steps[:-1]), frozen=type_.frozen)
             case ListType(element=element):
                 return ListType(join_at_path(element, steps[:-1]), type_.max_length)
+            case BagType(element=element, max_count=count):
+                wider = interval_join(element, infer_bounds(steps[-1].key, env))
+                return BagType(wider, max_bound(count, _as_int_type(value).high))
             case _:
                 return type_
 

@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, spec_to_compile, with_claims
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.abi.packing import SparseSetOverflow
+from modelcheck.explicit.abi.packing import CapacityOverflow
 from modelcheck.explicit.abi.state_layout import Layout
-from modelcheck.explicit.codegen.sparse_set import CAPACITIES, sparsify_sets
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
@@ -45,6 +44,7 @@ from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
+from modelcheck.ir.sparse import sparsify
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
 if TYPE_CHECKING:
@@ -54,11 +54,6 @@ SYMMETRY_UNSOUND_NOTE: Final = (
     "symmetry reduction is off: in some state a step or a claim raises, has an empty choice inside "
     "`any`, `all` or `in`, or exceeds the limits of compiled code, and which does so first may "
     "depend on the elements' names"
-)
-
-SPARSE_SETS_NOTE: Final = (
-    "symmetry reduction is off: a set has so many possible members that it is stored as a sorted "
-    "array"
 )
 
 _SLOW_INITIAL_STATES_NOTE: Final = "the Python engine enumerates the initial states, which is slow"
@@ -87,38 +82,18 @@ def explore(
     if native.is_symmetric:
         group = monitor.run_with_limits(lambda: symmetry_group(module))
     check = _NativeCheck(program, module, group, options, native, monitor)
-    try:
-        return check.run(liveness_memo)
-    except SymmetryUnsound:
-        result = replace(check, group=TRIVIAL_GROUP).run()
-        return replace(result, note=f"{module.name}: {SYMMETRY_UNSOUND_NOTE}")
-    except Unsupported:
-        result = explore_with_sparse_sets(program, options, native, monitor)
-        if result is None:
-            raise
-        if group.order > 1:
-            result = replace(result, note=result.note or f"{module.name}: {SPARSE_SETS_NOTE}")
-        return result
-
-
-def explore_with_sparse_sets(
-    program: Program, options: Options, native: NativeOptions, monitor: LimitMonitor
-) -> Result | None:
-    """Model-check with large sets stored as sorted arrays, which grow on each overflow.
-
-    Returns `None` if there is no such set, the spec still cannot be compiled, or the largest
-    capacity overflows.
-    """
-    for capacity in CAPACITIES:
-        with suppress(SparseSetOverflow):
-            try:
-                module = sparsify_sets(program.module, capacity)
-                if module is program.module:
-                    return None
-                return _NativeCheck(program, module, TRIVIAL_GROUP, options, native, monitor).run()
-            except Unsupported:
-                return None
-    return None
+    sizes: dict[str, int] = {}
+    note = None
+    while True:
+        try:
+            result = replace(check, module=sparsify(module, sizes)).run(liveness_memo)
+        except SymmetryUnsound:
+            check, liveness_memo = replace(check, group=TRIVIAL_GROUP), None
+            note = f"{module.name}: {SYMMETRY_UNSOUND_NOTE}"
+        except CapacityOverflow as overflow:
+            sizes |= {key: max(size, sizes.get(key, 0)) for key, size in overflow.sizes.items()}
+        else:
+            return replace(result, note=note or result.note)
 
 
 @dataclass(frozen=True)
@@ -272,16 +247,17 @@ class _NativeCheck:
         )
         refinements = tuple(
             replace(each, compares_fairness=False)
-            for each in self.program.module.refinements
+            for each in self.module.refinements
             if each.name in names
         )
-        claims = with_claims(self.program.module, names)
+        claims = with_claims(self.module, names)
         module = Typed(replace(claims, temporal=(), fair=(), refinements=refinements))
         limits = self.options.limits
         if result.stopped is Reason.STOPPED:
             limits = replace(limits, depth=result.statistics.depth)
         options = replace(self.options, limits=limits, keep_going=True, properties=names)
-        program = replace(self.program, module=module)
+        fields = self.program.module.fields
+        program = replace(self.program, module=replace(module, fields=fields))
         second = replace(self, program=program, module=module, options=options).run()
         updated = {
             each.name: each

@@ -136,7 +136,6 @@ class ReferenceFallback:
 
     def expand(self, state: int) -> Successors:
         """Return the successors of a state, in order."""
-        self._require_no_symmetry()
         steps: list[tuple[int, int]] = []
         raised: int | None = None
         before = self.to_interned(state)
@@ -145,6 +144,7 @@ class ReferenceFallback:
                 raised = len(steps) if raised is None else raised
             else:
                 steps.append((action, self.pack_successor(before, after)))
+        self._require_no_symmetry()  # only now: a wider layout may avoid the slow path
         return Successors(steps, raised)
 
     def check_state(self, state: int, seen: int) -> int:

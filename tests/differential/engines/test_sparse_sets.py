@@ -11,9 +11,9 @@ from support.engines import explore_native, load_program
 from support.oracles.engine_comparison import compare_engines_sparse
 from support.thoroughness import fuzz_spec_count
 
-from modelcheck.explicit.codegen.sparse_set import sparsify_sets
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.ir.sparse import sparsify
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
@@ -41,9 +41,9 @@ def test_temporal_claims_may_read_sparse_sets() -> None:
 def test_the_engines_agree_on_generated_specs_with_sparse_sets() -> None:
     tally = compare_all(seed=0, specs=SPECS, compare=compare_engines_sparse)
     assert tally["different"] == 0  # failing specs are printed
-    assert tally["equal"] >= SPECS // 5  # the rest nest sets or choose among all subsets
+    assert tally["equal"] >= SPECS // 2
 
 
 def test_a_spec_without_large_sets_is_unchanged() -> None:
     module = load_program(MESSAGES.parents[1] / "orders.py", "Lists").module
-    assert sparsify_sets(module, 8) is module
+    assert sparsify(module) is module

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Generator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -12,15 +13,13 @@ from unittest.mock import patch
 from fuzz.source.specs import GeneratedSpec
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.cpython.loaded_spec import Program
-from modelcheck.explicit.engines.native import explore_with_sparse_sets
 from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.jit.cache import Cache
 from modelcheck.explicit.jit.compiler import OptLevel
-from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE, JIT_THRESHOLD
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
-from support.engines import explore_native, load_program, native_options
+from support.engines import explore_native, load_program
 
 MAX_STATES: Final = 40
 """The state limit per spec; every third spec gets a smaller one."""
@@ -76,25 +75,21 @@ def compare_engines(
     return Counter(["equal"]) + tally_result(expected)
 
 
+@contextmanager
+def forced_sparse(max_dense_bits: int = 0) -> Generator[None]:
+    """Box every collection wider than `max_dense_bits`, and start with room for one entry."""
+    with (
+        patch("modelcheck.ir.sparse.MAX_DENSE_BITS", max_dense_bits),
+        patch("modelcheck.ir.sparse.MIN_CAPACITY", 1),
+        patch("support.engines.default_cache", lambda: Cache(None)),  # its keys ignore the limit
+    ):
+        yield
+
+
 def compare_engines_sparse(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:
-    """Run `compare_engines` with sets represented as sorted arrays.
-
-    The size threshold for that representation varies with `number`.
-    """
-    largest = (0, 2, 1, 4)[number % 4]
-    sparse = "modelcheck.explicit.codegen.sparse_set.MAX_COLLECTION_BITS"
-    with patch(f"{__name__}.{explore_native.__name__}", _explore_sparse), patch(sparse, largest):
+    """Run `compare_engines` with sparse collections; which ones varies with `number`."""
+    with forced_sparse((0, 2, 4, 9)[number % 4]):
         return compare_engines(spec, folder, number)
-
-
-def _explore_sparse(
-    program: Program, options: Options, workers: int, opt_levels: Sequence[OptLevel]
-) -> Result:
-    native = native_options(workers, is_symmetric=False, opt_level=opt_levels[0])
-    actual = explore_with_sparse_sets(program, options, native, LimitMonitor(options.limits, None))
-    if actual is None:
-        raise Unsupported(program.module)
-    return replace(actual, engine="python", note=None)
 
 
 def tally_result(result: Result) -> Counter[str]:

@@ -18,7 +18,12 @@ from modelcheck.explicit.codegen.values.containers import (
     for_each_set_bit,
 )
 from modelcheck.explicit.codegen.values.conversions import convert
-from modelcheck.explicit.codegen.values.entries import CollectionBuilder, find_entry, for_each_entry
+from modelcheck.explicit.codegen.values.entries import (
+    CollectionBuilder,
+    find_entry,
+    for_each_entry,
+    for_each_item,
+)
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
 )
@@ -62,7 +67,7 @@ def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopB
         case Keys(operand=operand):
             for_each_element(emitter, context.emit_value(operand, scope), body)
         case MapValues(operand=operand):
-            for_each_entry(emitter, context.emit_value(operand, scope), lambda _, item: body(item))
+            for_each_item(emitter, context.emit_value(operand, scope), body)
         case Items(operand=operand):
 
             def pair(key: TypedValue, item: TypedValue) -> None:

@@ -23,7 +23,11 @@ from modelcheck.explicit.codegen.lowering.loops import (
 from modelcheck.explicit.codegen.lowering.temporary_widths import inferred_type, storage_type
 from modelcheck.explicit.codegen.values.containers import bag_count, element_at
 from modelcheck.explicit.codegen.values.conversions import convert, try_convert
-from modelcheck.explicit.codegen.values.entries import count_of, entry_count, for_each_entry
+from modelcheck.explicit.codegen.values.entries import (
+    count_of,
+    entry_count,
+    for_each_item,
+)
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
     alloca_value,
@@ -262,7 +266,7 @@ def bag_size(emitter: FunctionEmitter, bag: TypedValue) -> TypedValue:
         builder.store(checked_arith(emitter, "sadd", builder.load(total), count, INT, INT), total)
 
     if is_boxed(bag.type):
-        for_each_entry(emitter, bag, lambda _, count: add(count.only))
+        for_each_item(emitter, bag, lambda count: add(count.only))
     else:
         size = emitter.constant(checked_cardinality(bag.type.element))
         emitter.for_range(size, lambda n: add(bag_count(emitter, bag, n)))

@@ -114,6 +114,17 @@ def for_each_entry(
         for_each_set_bit(emitter, membership_mask(emitter, collection), visit)
 
 
+def for_each_item(
+    emitter: FunctionEmitter, collection: TypedValue, body: Callable[[TypedValue], None]
+) -> None:
+    """Emit a loop over the values of a map or the counts of a bag."""
+
+    def visit(_: TypedValue, item: TypedValue) -> None:
+        body(item)
+
+    for_each_entry(emitter, collection, visit)
+
+
 def entry_count(emitter: FunctionEmitter, collection: TypedValue) -> Value:
     """Emit `len(collection)`."""
     if is_boxed(collection.type) or isinstance(collection.type, ListType):
@@ -246,15 +257,17 @@ class CollectionBuilder:
         self._emitter, self.type = emitter, type_
         self._is_boxed = is_boxed(type_)
         self._appends = is_sorted or isinstance(type_, ListType | IterableType)
-        if self._is_boxed:
-            self._vector = spill_words(emitter, [emitter.constant(0)] * 3)
-        else:
-            self._variable = zeroed_variable(emitter, type_)
+        self._variable = (
+            TypedValue(type_, (spill_words(emitter, [emitter.constant(0)] * 3),))
+            if self._is_boxed
+            else zeroed_variable(emitter, type_)
+        )
+        """A stack variable, or the vector that `array_runtime.insert` updates."""
 
     def value(self) -> TypedValue:
         """Emit the collection so far. The next `add` invalidates it."""
         if self._is_boxed:
-            return TypedValue(self.type, tuple(load_words(self._emitter, self._vector, 2)))
+            return TypedValue(self.type, tuple(load_words(self._emitter, self._variable.only, 2)))
         return load_variable(self._emitter, self._variable)
 
     def add(self, key: TypedValue, *item: TypedValue) -> None:
@@ -276,5 +289,10 @@ class CollectionBuilder:
             order = 0 if self._appends else key_comparator(emitter, type_)
             entry = spill(emitter, key, *item)
             call_allocating(
-                emitter, array_runtime.insert, self._vector, entry_stride(type_), order, entry
+                emitter,
+                array_runtime.insert,
+                self._variable.only,
+                entry_stride(type_),
+                order,
+                entry,
             )

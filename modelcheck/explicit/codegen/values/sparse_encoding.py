@@ -6,8 +6,10 @@ one decoding and one encoding function, so the code does not grow with the capac
 
 from __future__ import annotations
 
+from functools import partial
+
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.codegen.llvm.emitter import I1, I64, Value
+from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values import array_runtime
 from modelcheck.explicit.codegen.values.array_runtime import (
     arena_address,
@@ -70,7 +72,7 @@ class SparseCodec(PackedAccess):
                     "decode",
                     type_,
                     5,
-                    lambda inner, *arguments: SparseCodec(inner).decode_entries(type_, *arguments),
+                    partial(_decoding_function, type_),
                 )
                 length = self.load_bits(address, _capacity(type_).bit_length())
                 arguments = [arena_address(emitter), length, *self._flatten(address), must_sort]
@@ -136,7 +138,7 @@ class SparseCodec(PackedAccess):
                     "encode",
                     type_,
                     4,
-                    lambda inner, *arguments: SparseCodec(inner).encode_entries(type_, *arguments),
+                    partial(_encoding_function, type_),
                 )
                 arguments = [*value.parts, *self._flatten(address)]
                 nonzero(emitter, self.builder.call(function, arguments))
@@ -170,6 +172,14 @@ class SparseCodec(PackedAccess):
 
     def _unflatten(self, base: Value, offset: Value) -> BitAddress:
         return BitAddress(self.builder.inttoptr(base, I64.as_pointer()), 0, offset)
+
+
+def _decoding_function(type_: Type, emitter: FunctionEmitter, *arguments: Value) -> Value:
+    return SparseCodec(emitter).decode_entries(type_, *arguments)
+
+
+def _encoding_function(type_: Type, emitter: FunctionEmitter, *arguments: Value) -> Value:
+    return SparseCodec(emitter).encode_entries(type_, *arguments)
 
 
 def _as_list(type_: Type) -> ListType:
