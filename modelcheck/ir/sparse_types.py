@@ -9,8 +9,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from modelcheck.ir.type_relations.accessors import element_type
-from modelcheck.ir.types import BagType, IntType, ListType, MapType, SetType, Type, tuple_type
+from modelcheck.ir.types import (
+    NEVER,
+    BagType,
+    IntType,
+    IterableType,
+    ListType,
+    MapType,
+    SetType,
+    Type,
+    tuple_type,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +53,10 @@ def entry_type(collection: Type) -> Type:
             return tuple_type((key, value))
         case BagType(element=element, max_count=max_count):
             return tuple_type((element, IntType(0, max_count)))
+        case SetType(element=element) | ListType(element=element) | IterableType(element=element):
+            return element
         case _:
-            return element_type(collection)
+            return NEVER
 
 
 def as_entry_list(type_: SparseType) -> ListType:
