@@ -55,7 +55,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *EXPORT_DIAGNOSTICS,
 )
 
-RETIRED_CODES: tuple[str, ...] = ("MC107", "MC201", "MC202", "MC271", "MC276")
+RETIRED_CODES: tuple[str, ...] = ("MC107", "MC157", "MC201", "MC202", "MC271", "MC276", "MC283")
 """Codes that only earlier versions report.  They keep a page, and are never reused."""
 
 

@@ -26,7 +26,7 @@ from modelcheck.export.tla.syntax.terms import (
 from modelcheck.export.tla.union_representation import element_names
 from modelcheck.export.tla.value_encoding import sequence_literal, set_union
 from modelcheck.ir.types import EnumType, RecordType, SortType
-from modelcheck.ir.values import Atom, MapValue, Value
+from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.source.span import NO_SPAN
 
 if TYPE_CHECKING:
@@ -148,12 +148,25 @@ def symmetry_definition(context: ExportContext) -> Definition | None:
     return define_operator("Symmetry", set_union(groups), doc)
 
 
+def _mentions_sort(value: Value, sort: SortType) -> bool:
+    match value:
+        case Atom(type_name):
+            return type_name == sort.name
+        case Record(values=parts) | MapValue(parts):
+            return _mentions_sort(parts, sort)
+        case tuple() | frozenset():
+            return any(_mentions_sort(each, sort) for each in value)
+        case _:
+            return False
+
+
 def _symmetry_permutations(sort: SortType, context: ExportContext) -> Term:
     """Return the permutations of a sort that preserve every constant."""
     values = context.scope.values
     elements = values.reference(sort.name)
     all_permutations = apply_operator("Permutations", elements)
     p, x = Term(values.local_name("p")), Term(values.local_name("x"))
+    members = {Atom(sort.name, name, index) for index, name in enumerate(element_names(sort))}
     tests: list[Term] = []
     for each in context.module.constants:
         constant = values.reference(each.name)
@@ -162,8 +175,8 @@ def _symmetry_permutations(sort: SortType, context: ExportContext) -> Term:
                 tests.append(
                     infix_operation(apply_function(p, constant), "=", constant, Precedence.COMPARE)
                 )
-            case MapValue(items) if any(
-                isinstance(key, Atom) and key.type_name == sort.name for key, _ in items
+            case MapValue(items) if {key for key, _ in items} == members and not any(
+                _mentions_sort(value, sort) for _, value in items
             ):
                 if len({value for _, value in items}) > 1:
                     permuted, original = (
@@ -174,6 +187,10 @@ def _symmetry_permutations(sort: SortType, context: ExportContext) -> Term:
                     tests.append(
                         Term(concat(head, permuted.text, " = ", original.text), Precedence.OPEN)
                     )
+            case value if value != members and _mentions_sort(value, sort):
+                head = concat(r"\A ", x.text, r" \in ", elements.text, " : ")
+                fixed = concat(head, apply_function(p, x).text, " = ", x.text)
+                tests.append(Term(fixed, Precedence.OPEN))
             case _:
                 pass
     return (

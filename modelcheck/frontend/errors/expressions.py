@@ -101,16 +101,6 @@ class SelfAsValue(NotCompilable):
     text: str
 
 
-class NonFinalGlobal(NotCompilable):
-    """A method reads a global that is not `Final`."""
-
-    code: ClassVar[str] = "MC157"
-    message_template: ClassVar[str] = "`{name}` is a variable of the module, not a constant"
-    help_template: ClassVar[str] = "declare it as `{name}: Final = ...`, or make it a field"
-
-    name: str
-
-
 class UnsupportedConstant(NotCompilable):
     """A module constant has an unsupported type."""
 
@@ -119,7 +109,7 @@ class UnsupportedConstant(NotCompilable):
         "the constant `{name}` is a {type}, which is not a type of the language"
     )
     help_template: ClassVar[str] = (
-        "constants are integers, `bool`, enum members, elements, tuples of these, and `each(...)`"
+        "use integers, strings, enum members, elements, records, and collections of these"
     )
 
     name: str
@@ -156,7 +146,6 @@ EXPRESSION_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnknownName,
     UnknownField,
     SelfAsValue,
-    NonFinalGlobal,
     UnsupportedConstant,
     SliceStep,
     NotAValue,

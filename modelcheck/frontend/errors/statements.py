@@ -228,22 +228,6 @@ class UnreachableStatement(NotCompilable):
     why: str
 
 
-class ShadowedConstant(NotCompilable):
-    """A local shadows a module-level constant, sort or enum."""
-
-    code: ClassVar[str] = "MC283"
-    message_template: ClassVar[str] = (
-        "`{name}` is {what} of the module, and `{body}` has a local of that name"
-    )
-    help_template: ClassVar[str] = (
-        "give the local another name: where it is, the module's is out of sight"
-    )
-
-    name: str
-    what: str
-    body: str
-
-
 STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     WhileLoop,
     LoopOverUnordered,
@@ -266,5 +250,4 @@ STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnsupportedPattern,
     FailWithoutMessage,
     UnreachableStatement,
-    ShadowedConstant,
 )

@@ -40,7 +40,8 @@ def module_parameters(module: UserModule) -> tuple[ParameterValue, ...]:
     return tuple(
         ParameterValue(name, value, value, declared.kind, declared.span)
         for name, declared in declarations.parameters.items()
-        if (value := _parameter_value(module.namespace.get(name))) is not None
+        if not declared.is_implicit
+        and (value := _parameter_value(module.namespace.get(name))) is not None
     )
 
 

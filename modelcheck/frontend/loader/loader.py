@@ -200,7 +200,7 @@ def load_spec_file(
         name=runner.name,
         namespace=namespace,
         specs=specs,
-        parameters=_parameter_values(declarations, values, namespace),
+        parameters=_parameter_values(declarations, values, namespace, texts),
         imported=imported,
         hash=_hash_sources(source, imported),
         executed=executed,
@@ -306,6 +306,7 @@ def _parameter_values(
     declarations: Declarations,
     values: Mapping[str, LiteralValue],
     namespace: Mapping[str, object],
+    overrides: Mapping[str, str],
 ) -> tuple[ParameterValue, ...]:
     return tuple(
         ParameterValue(
@@ -316,6 +317,7 @@ def _parameter_values(
             declared.span,
         )
         for name, declared in declarations.parameters.items()
+        if not declared.is_implicit or name in overrides
     )
 
 

@@ -366,10 +366,10 @@ def _unknown_parameter_diagnostic(declarations: Declarations, name: str) -> Diag
     names = list(declarations.parameters)
     present = _format_names(names) or "none"
     if name in declarations.plain:
-        hint = f"declare it as `{name}: Final = ...` at the top of the file, with a literal"
+        hint = f"assign `{name}` once, at the top of the file, with a literal"
         return UnknownParameter(name, present, hint)
     hint = did_you_mean(name, names) or (
-        "parameters are the sizes of sorts and the literal constants declared `Final`"
+        "parameters are the sizes of sorts and the constants that are literals"
     )
     return UnknownParameter(name, present, hint)
 

@@ -2,17 +2,19 @@
 
 `F: Final[int] = 1`, `MODE: Final = Mode.FAST`, `K: Final = each(P, (2, 1))` and `class P(Symmetric,
 size=3)` declare the parameters `F`, `MODE`, `K` and `P`. A computed constant such as `QUORUM: Final
-= N // 2 + 1` depends on them and cannot be set.
+= N // 2 + 1` depends on them and cannot be set. `Final` may be left out if the name is bound once.
 """
 
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
+from modelcheck.frontend.syntax.traversal import child_nodes, names_in_functions
 from modelcheck.source.span import SourceFile, Span
 
 
@@ -44,7 +46,8 @@ ParameterKind: TypeAlias = Literal["sort", "constant", "each"]
 class ParameterDeclaration:
     """A parameter declaration. `node` is the literal that an override replaces.
 
-    For `each(...)`, `sort` is its sort and `line` the line of the call.
+    For `each(...)`, `sort` is its sort and `line` the line of the call. A constant without
+    `Final` that no function reads `is_implicit`: it counts as a parameter only if it is overridden.
     """
 
     name: str
@@ -54,6 +57,7 @@ class ParameterDeclaration:
     span: Span
     sort: str | None = None
     line: int = 0
+    is_implicit: bool = False
 
 
 @dataclass(frozen=True)
@@ -101,8 +105,15 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
     }
     parameters: dict[str, ParameterDeclaration] = {}
     computed: dict[str, ComputedDeclaration] = {}
+    plain = _plain_constants(tree)
     for node in tree.body:
         declaration = _parse_declaration(node, api, enums, source)
+        if node in plain:
+            name, value = plain[node]
+            declaration = _parse_constant(name, value, api, enums, source)
+            if isinstance(declaration, ParameterDeclaration):
+                is_read = name in names_in_functions(tree)
+                declaration = replace(declaration, is_implicit=not is_read)
         if isinstance(declaration, ParameterDeclaration):
             parameters[declaration.name] = declaration
         elif isinstance(declaration, ComputedDeclaration):
@@ -159,7 +170,7 @@ class _LiteralSubstituter(ast.NodeTransformer):
         if id(node) in self.values and isinstance(node, ast.expr):
             literal = _literal_to_ast(self.values[id(node)])
             return ast.fix_missing_locations(ast.copy_location(literal, node))
-        if isinstance(node, ast.AnnAssign | ast.ClassDef | ast.Call | ast.keyword):
+        if isinstance(node, ast.Assign | ast.AnnAssign | ast.ClassDef | ast.Call | ast.keyword):
             return self.generic_visit(node)
         return node  # nothing deeper declares a parameter
 
@@ -176,6 +187,28 @@ def _literal_to_ast(value: LiteralValue) -> ast.expr:
             return ast.Tuple([_literal_to_ast(each) for each in value], ast.Load())
         case _:
             return ast.Constant(value)
+
+
+def _plain_constants(tree: ast.Module) -> dict[ast.stmt, tuple[str, ast.expr]]:
+    """Map each declaration without `Final` to its name and value, if the name is bound once."""
+    declared: dict[ast.stmt, tuple[str, ast.expr]] = {}
+    for node in tree.body:
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                declared[node] = name, value
+            case ast.AnnAssign(ast.Name(id=name), annotation, ast.expr() as value):
+                if not _is_final_annotation(annotation):
+                    declared[node] = name, value
+            case _:
+                pass
+    bindings = Counter[str]()
+    pending: list[ast.AST] = [tree]
+    for node in pending:  # grows during iteration
+        if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+            bindings[node.id] += 1
+        elif not isinstance(node, ast.FunctionDef | ast.ClassDef | ast.comprehension):
+            pending += child_nodes(node)
+    return {node: each for node, each in declared.items() if bindings[each[0]] == 1}
 
 
 def _parse_declaration(

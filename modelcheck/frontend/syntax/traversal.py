@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from typing import Final, cast
 
 _LEAF_FIELDS: Final = frozenset(
@@ -20,6 +20,15 @@ def walk(tree: ast.AST) -> list[ast.AST]:
     for node in nodes:  # the list is the BFS queue
         nodes += child_nodes(node)
     return nodes
+
+
+@lru_cache(maxsize=16)
+def names_in_functions(tree: ast.Module) -> frozenset[str]:
+    """Return the names that occur in the bodies of a module's functions and methods."""
+    scopes = (tree, *module_classes(tree))
+    functions = (e for scope in scopes for e in scope.body if isinstance(e, ast.FunctionDef))
+    nodes = (node for each in functions for statement in each.body for node in walk(statement))
+    return frozenset(each.id for each in nodes if isinstance(each, ast.Name))
 
 
 def child_nodes(node: ast.AST) -> list[ast.AST]:

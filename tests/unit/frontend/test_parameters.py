@@ -207,10 +207,20 @@ def test_an_unknown_parameter_without_a_close_match_gets_a_definition_as_help(sp
     assert diagnostic.help.startswith("parameters are the sizes of sorts")
 
 
-def test_a_constant_that_is_not_final_is_not_a_parameter(spec: Path) -> None:
+def test_a_constant_without_final_is_a_parameter_once_it_is_set_or_a_method_reads_it(
+    spec: Path,
+) -> None:
+    assert "loose" not in parameter_values(load_spec_file(spec, {}))
+    assert load_spec_file(spec, {"loose": "3"}).namespace["loose"] == 3
+    spec.write_text(f"{SPEC}    def read(self): return loose\n")
+    assert parameter_values(load_spec_file(spec, {}))["loose"] == 4
+
+
+def test_a_name_that_is_bound_twice_is_not_a_parameter(spec: Path) -> None:
+    spec.write_text(f"{SPEC}loose += 1\n")
     (diagnostic,) = override_errors(spec, loose="3")
     assert isinstance(diagnostic, UnknownParameter)
-    assert "loose: Final" in diagnostic.help
+    assert "assign `loose` once" in diagnostic.help
 
 
 DECLARED = {
@@ -347,7 +357,7 @@ def test_a_length_is_checked_against_a_computed_size(spec: Path) -> None:
 def test_an_imported_constant_that_is_not_a_parameter_is_rejected_with_its_module(
     spec: Path,
 ) -> None:
-    spec.with_name("helper.py").write_text("LIMIT = 2\n")
+    spec.with_name("helper.py").write_text("LIMIT = 1\nLIMIT += 1\n")
     (diagnostic,) = override_errors(spec, LIMIT="3")
     assert isinstance(diagnostic, ImportedParameter)
     assert (

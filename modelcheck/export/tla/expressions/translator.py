@@ -152,7 +152,9 @@ def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per 
             if value == () and isinstance(expr.type, SetType):
                 return EMPTY_SET
             return scope.values.literal(value, expr.span)
-        case Constant(name):
+        case Constant(name, value):
+            if name not in scope.values.names:  # of a class or another file
+                return scope.values.literal(value, expr.span)
             return scope.values.reference(name)
         case FieldRead(name, old):
             prime = "'" if scope.primed and not old else ""

@@ -3,26 +3,16 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
 
-from modelcheck.frontend.errors.statements import MissingReturn, ShadowedConstant
+from modelcheck.frontend.errors.statements import MissingReturn
 from modelcheck.frontend.lowering.core import dispatch
-from modelcheck.frontend.lowering.core.assigned_names import first_bindings, function_locals
+from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.resolution.name_resolution import describe_global_constant
 from modelcheck.frontend.lowering.resolution.source_lookup import read_docstring
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import Type
 from modelcheck.lang import Component
-
-
-def _shadowed_globals(definition: ast.FunctionDef, scope: Scope) -> Iterator[ShadowedConstant]:
-    """Yield MC283 for the first binding of each local that shadows a module constant."""
-    for name, node in first_bindings(definition):
-        meaning = describe_global_constant(name, scope)
-        if meaning is not None:
-            yield ShadowedConstant(name, meaning, definition.name, span=scope.span(node))
 
 
 def _has_diagnostic(node: ast.stmt, scope: Scope) -> bool:
@@ -56,8 +46,6 @@ def lower_function(
     scope.return_type = result
     scope.local_names = function_locals(definition) - scope.parameters
     scope.statements = definition.body
-    for diagnostic in _shadowed_globals(definition, scope):
-        scope.report(diagnostic)
     for name, type_ in parameters:
         scope.declare(name, type_)
     body, falls_through = dispatch.lower_block(definition.body, scope)

@@ -5,11 +5,9 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
-from modelcheck.frontend.syntax.traversal import child_nodes, walk
-
-_Binding: TypeAlias = ast.Name | ast.MatchAs | ast.arg
+from modelcheck.frontend.syntax.traversal import child_nodes
 
 _CACHE_SIZE: Final = 512
 """Number of functions cached. A function is lowered again for each spec that inherits it."""
@@ -43,27 +41,6 @@ def assigned_names(node: ast.AST) -> list[str]:
 def function_locals(definition: ast.FunctionDef) -> frozenset[str]:
     """Return the names that a function's body assigns, excluding nested scopes."""
     return frozenset(block_locals(definition.body))
-
-
-@lru_cache(maxsize=_CACHE_SIZE)
-def first_bindings(definition: ast.FunctionDef) -> tuple[tuple[str, _Binding], ...]:
-    """Return each name bound anywhere in a function, with the first node that binds it.
-
-    Names of bare capture patterns (`case x:`) are omitted: they have their own diagnostic.
-    """
-    captured: set[str] = set()
-    bindings: dict[str, _Binding] = {}
-    for node in walk(definition):
-        match node:
-            case ast.match_case(pattern=ast.MatchAs(pattern=None, name=str(name))):
-                captured.add(name)
-            case (
-                ast.Name(id=name, ctx=ast.Store()) | ast.MatchAs(name=str(name)) | ast.arg(arg=name)
-            ) if name not in captured:
-                bindings.setdefault(name, node)
-            case _:
-                pass
-    return tuple(bindings.items())
 
 
 def block_locals(nodes: Iterable[ast.AST]) -> Iterator[str]:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from enum import Enum
 from typing import cast
 
-from modelcheck.frontend.lowering.core.context import LoweringContext
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
     is_record_class,
 )
+from modelcheck.frontend.syntax.traversal import names_in_functions, walk
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.joins import assignable_join
@@ -61,15 +63,18 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
             return _record_constant(type(record), record, context, span)
         case tuple():
             return _list_constant(cast("tuple[object, ...]", obj), context, span)
-        case frozenset():
-            items = _list_constant(tuple(cast("frozenset[object]", obj)), context, span)
+        case list() if type(obj) is list:
+            return _list_constant(tuple(cast("list[object]", obj)), context, span)
+        case frozenset() | set():
+            members = sorted(cast("frozenset[object]", obj), key=repr)  # a stable element type
+            items = _list_constant(tuple(members), context, span)
             if items is None or not isinstance(items[1], ListType):
                 return None
             return frozenset(cast("tuple[Value, ...]", items[0])), SetType(
-                items[1].element, frozen=True
+                items[1].element, frozen=isinstance(obj, frozenset)
             )
-        case Map():
-            return _map_constant(cast("Map[object, object]", obj), context, span)
+        case Map() | dict() if isinstance(obj, Map) or type(obj) is dict:
+            return _map_constant(cast("Mapping[object, object]", obj), context, span)
         case _:
             return None
 
@@ -88,7 +93,13 @@ def _record_constant(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     type_ = analyse_annotation(cls, context, span, bounded=False)
-    converted = [to_ir_constant(each, context, span) for each in values]
+    declared = [each for _, each in type_.fields] if isinstance(type_, RecordType) else []
+    converted = [
+        (to_nested_constant if is_expected_tuple(each, expected) else to_ir_constant)(
+            each, context, span
+        )
+        for each, expected in zip(values, declared, strict=False)
+    ]
     field_values = [item[0] for item in converted if item is not None]
     if not isinstance(type_, RecordType) or len(field_values) != len(converted):
         return None
@@ -126,7 +137,7 @@ def to_nested_constant(
 
 
 def _map_constant(
-    collection: Map[object, object], context: LoweringContext, span: Span
+    collection: Mapping[object, object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     keys = _list_constant(tuple(collection), context, span)
     values = _list_constant(tuple(collection.values()), context, span)
@@ -136,25 +147,35 @@ def _map_constant(
         cast("tuple[Value, ...]", keys[0]), cast("tuple[Value, ...]", values[0]), strict=True
     )
     key, value = cast("ListType", keys[1]).element, cast("ListType", values[1]).element
-    return MapValue(pairs), MapType(key, value, frozen=True)
+    return MapValue(pairs), MapType(key, value, frozen=isinstance(collection, Map))
 
 
 def declared_constants(context: LoweringContext) -> tuple[NamedConstant, ...]:
-    """Return the `Final` constants of the spec's file, in source order."""
-    parameters = {each.name: each for each in context.loaded.parameters if each.of != "sort"}
-    constants: list[NamedConstant] = []
-    for statement in context.loaded.tree.body:
+    """Return the file's constants that functions read or that are `Final`, in source order."""
+    loaded = context.loaded
+    parameters = {each.name for each in loaded.parameters if each.of != "sort"}
+    read = names_in_functions(loaded.tree)
+    constants: dict[str, NamedConstant] = {}
+    for statement in loaded.tree.body:
         match statement:
-            case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation):
-                if "Final" not in ast.unparse(annotation):
-                    continue
-                span = context.loaded.source.span(statement.target)
-                value = to_ir_constant(context.loaded.namespace.get(name), context, span)
-                if value is not None:
-                    constants.append(NamedConstant(name, value[0], name in parameters, span=span))
+            case ast.AnnAssign(target=target, annotation=annotation):
+                targets, is_final = [target], "Final" in ast.unparse(annotation)
+            case ast.Assign(targets=targets):
+                is_final = False
             case _:
-                pass
-    return tuple(constants)
+                continue
+        for node in (each for target in targets for each in walk(target)):
+            if not isinstance(node, ast.Name) or node.id not in loaded.namespace:
+                continue
+            name, span = node.id, loaded.source.span(node)
+            obj = loaded.namespace[name]
+            if name in read or (is_final and not isinstance(obj, (list, set, dict))):
+                with suppress(LoweringError):  # reported where a body reads it
+                    if (value := to_ir_constant(obj, context, span)) is not None:
+                        constants[name] = NamedConstant(
+                            name, value[0], name in parameters, span=span
+                        )
+    return tuple(constants.values())
 
 
 def convert_named_constants(

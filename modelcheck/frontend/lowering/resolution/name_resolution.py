@@ -11,7 +11,6 @@ from typing import Final, TypeGuard
 
 from modelcheck import lang
 from modelcheck.frontend.errors.expressions import (
-    NonFinalGlobal,
     NotAValue,
     UnknownName,
     UnsupportedConstant,
@@ -28,8 +27,8 @@ from modelcheck.frontend.lowering.resolution.constants import (
     to_nested_constant,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
-from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local
-from modelcheck.ir.types import EnumType, IterableType, SortType, Type
+from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
+from modelcheck.ir.types import INT, EnumType, IntType, IterableType, SortType, Type
 from modelcheck.lang import Ordered, Symmetric
 from modelcheck.source.span import Span
 from modelcheck.source.spelling import did_you_mean
@@ -55,7 +54,7 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
     if node.id in scope.init_arguments:
         return lower_component_argument(node, node.id, scope.instance, scope)
     if node.id in scope.local_names:
-        raise LoweringError(_use_before_assignment_error(node.id, scope, span))
+        raise LoweringError(undefined_local_error(node.id, scope, span))
     obj = lookup_global(node.id, scope)
     if obj is MISSING:
         sort = lookup_global(node.id.rstrip("0123456789"), scope)
@@ -95,14 +94,16 @@ def lower_global(
     span = scope.span(node)
     if is_sort_or_enum(obj):
         return lower_domain(obj, scope, span)
+    if isinstance(obj, range):
+        ends = [Literal(each, IntType(each, each), span=span) for each in (obj.start, obj.stop)]
+        step = Literal(obj.step, IntType(obj.step, obj.step), span=span)
+        return Range(ends[0], ends[1], step, IterableType(INT, ordered=True), span=span)
     keeps_tuple = is_expected_tuple(obj, expected)
     constant = (to_nested_constant if keeps_tuple else to_ir_constant)(obj, scope.context, span)
     if constant is None:
         if callable(obj) or isinstance(obj, ModuleType):
             raise LoweringError(_not_a_value_error(name, obj, span))
         raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
-    if isinstance(node, ast.Name) and not _is_final(node.id, scope):
-        raise LoweringError(NonFinalGlobal(name, span=span))
     return Constant(name, *constant, span=span)
 
 
@@ -119,13 +120,6 @@ def lower_domain(cls: type, scope: Scope, span: Span) -> Domain:
             return Domain(type_, IterableType(type_, ordered=True), span=span)
         case _:
             raise LoweringError(_not_a_value_error(cls.__name__, cls, span))
-
-
-def _use_before_assignment_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined | None:
-    """Return the diagnostic for a use before assignment, unless shadowing was reported."""
-    return (
-        None if describe_global_constant(name, scope) else undefined_local_error(name, scope, span)
-    )
 
 
 def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefined:
@@ -148,19 +142,6 @@ def suggest_self_member(name: str, scope: Scope) -> str | None:
         return f"{scope.self_name}.{name}"
     method = getattr(instance.cls, name, None)
     return f"{scope.self_name}.{name}(...)" if isinstance(method, FunctionType) else None
-
-
-def describe_global_constant(name: str, scope: Scope) -> str | None:
-    """Describe the module-level constant, sort or enum called `name`, or return `None`."""
-    if is_sort_or_enum(scope.unit.namespace.get(name)):
-        return "a sort or enum"
-    for statement in scope.unit.tree.body:
-        match statement:
-            case ast.AnnAssign(target=ast.Name(id=target), annotation=annotation) if target == name:
-                return "a constant" if "Final" in ast.unparse(annotation) else None
-            case _:
-                pass
-    return None
 
 
 def _not_a_value_error(name: str, obj: object, span: Span) -> NotAValue:
@@ -204,7 +185,7 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
         case ast.Name(id=name) if name in scope.poisoned:
             raise LoweringError(None)
         case ast.Name(id=name) if name in scope.local_names and name not in scope.locals:
-            raise LoweringError(_use_before_assignment_error(name, scope, scope.span(node)))
+            raise LoweringError(undefined_local_error(name, scope, scope.span(node)))
         case ast.Name(id=name) if name not in scope.locals and not scope.is_self(node):
             return lookup_global(name, scope)
         case ast.Attribute(value=value, attr=attr) if (
@@ -261,18 +242,3 @@ def _visible_names(scope: Scope) -> list[str]:
     return sorted(
         {*scope.locals, *(name for name in scope.unit.namespace if not name.startswith("_"))}
     )
-
-
-def _is_final(name: str, scope: Scope) -> bool:
-    """Return whether a global is declared `Final`, imported, or defined by `def` or `class`."""
-    for statement in scope.unit.tree.body:
-        match statement:
-            case ast.Assign(targets=targets) if any(
-                isinstance(each, ast.Name) and each.id == name for each in targets
-            ):
-                return False
-            case ast.AnnAssign(target=ast.Name(id=target), annotation=annotation) if target == name:
-                return "Final" in ast.unparse(annotation)
-            case _:
-                pass
-    return True

@@ -64,9 +64,9 @@ class Commit(Spec):
 
     @action
     def third(self) -> None:
-        self.decided = TABLE[1]  # error: MC158
-        self.decided = LIST[0] == 1  # error: MC158
+        self.decided = TABLE[1]
+        self.decided = LIST[0] == 1
         self.decided = NAMES[0] == NAMES[1]  # error: MC158
-        self.decided = 1 in SETS  # error: MC158
-        self.decided = 1 in RANGE  # error: MC158
+        self.decided = 1 in SETS
+        self.decided = 1 in RANGE
         self.decided = FINE[0] in ALSO
