@@ -45,6 +45,12 @@ class Trace:
         """The number of steps after the initial state."""
         return len(self.steps) - 1
 
+    @property
+    def exceeds_bound(self) -> bool:
+        """Whether the last step completes, but leaves a field outside its declared type."""
+        last = self.steps[-1]
+        return last.error is not None and last.state is not None
+
 
 def state_diff(
     names: Iterable[str], left: State, right: State

@@ -12,7 +12,7 @@ from modelcheck.cli.options import (
     spec_argument,
 )
 from modelcheck.cli.output import emit
-from modelcheck.commands.common.engines import llvm_text
+from modelcheck.commands.common.engines import first_compiled_module, llvm_text
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def _render_stage(spec: PreparedSpec, stage: str) -> str:
         case "layout":
             from modelcheck.explicit.abi.state_layout import format_layout, state_layout
 
-            return format_layout(state_layout(module))
+            return format_layout(state_layout(first_compiled_module(spec)))
         case "llvm":
             return llvm_text(spec)
         case "smt":

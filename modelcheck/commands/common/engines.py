@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 import time
 from dataclasses import replace
-from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
@@ -23,6 +22,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.engines.random_walk import SimulationOptions
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.options import Options
+    from modelcheck.ir.module import Typed
 
 MAX_WORKERS: Final = 8
 """Beyond this, contention outweighs the extra threads."""
@@ -69,15 +69,21 @@ def run_simulation(
     ):
         return simulate(program, options, observer)
     from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-    from modelcheck.explicit.engines.native_simulation import NativeStepper
+    from modelcheck.explicit.engines.native_simulation import simulate_natively
 
     native, start = native_options(EngineOptions()), time.monotonic()
     try:
-        make_stepper = partial(NativeStepper, names=names, native=native)
-        return simulate(program, options, observer, make_stepper)
+        return simulate_natively(program, options, native, observer)
     except Unsupported:
         remaining = options.limits.remaining_after(time.monotonic() - start)
         return simulate(program, replace(options, limits=remaining), observer)
+
+
+def first_compiled_module(spec: PreparedSpec) -> Typed:
+    """Return `spec` with the capacities that the native engine starts with."""
+    from modelcheck.explicit.capacities.widening import Capacities  # slow to load
+
+    return Capacities(spec.program).module
 
 
 def llvm_text(spec: PreparedSpec) -> str:
@@ -91,7 +97,7 @@ def llvm_text(spec: PreparedSpec) -> str:
         from modelcheck.explicit.codegen.entry_points import compile_actions, compile_claims
 
         try:
-            module = spec.loaded.module
+            module = first_compiled_module(spec)
             return "\n".join(map(str, (compile_actions(module), compile_claims(module))))
         except Unsupported as unsupported:
             reason = unsupported.message

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.commands.common.engines import native_unavailable_reason
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.abi.packing import pack_state, unpack_state
+from modelcheck.explicit.abi.packing import pack_state
 from modelcheck.explicit.abi.state_layout import layout_fields
+from modelcheck.explicit.capacities.bounded_module import has_fixed_layout
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
@@ -17,16 +18,20 @@ from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.engines.random_walk import ReferenceStepper
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.explicit.model import StepError
+from modelcheck.ir.values import canonical_key
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import Transition
     from modelcheck.explicit.engines.random_walk import Stepper
     from modelcheck.semantics.results.verdict import Limits
 
 State: TypeAlias = bytes
-"""A bit-packed state."""
+"""A bit-packed state, or its canonical text if the layout depends on the reachable values."""
 
 
 @dataclass(frozen=True)
@@ -84,7 +89,7 @@ def find_distinguishing_path(
 
 
 def _best_stepper(machine: TransitionSystem) -> Stepper:
-    if native_unavailable_reason() is None:
+    if native_unavailable_reason() is None and has_fixed_layout(machine.program.module):
         from modelcheck.explicit.engines.native_simulation import NativeStepper  # loads LLVM
 
         with suppress(Unsupported):
@@ -92,19 +97,27 @@ def _best_stepper(machine: TransitionSystem) -> Stepper:
     return ReferenceStepper(SpecModel(machine), None)
 
 
+def _state_encoder(machine: TransitionSystem) -> Callable[[PyObject], State]:
+    """Return the function that encodes a state from either engine."""
+    module = machine.program.module
+    layout = layout_fields(module.fields) if has_fixed_layout(module) else None
+
+    def encode(state: PyObject) -> State:
+        if isinstance(state, bytes):
+            return state
+        values = machine.instances.to_values(state)
+        if layout is None:
+            return repr(canonical_key(values)).encode()
+        return pack_state(values, layout).to_bytes(layout.words * 8, "little")
+
+    return encode
+
+
 def _explore_graph(
     machine: TransitionSystem, stepper: Stepper, original: StateGraph | None = None
 ) -> StateGraph:
     """Search breadth-first, stopping at the first edge that is not in `original`."""
-    layout = layout_fields(machine.program.module.fields)
-
-    def key(state: PyObject) -> State:
-        """Return the packed form of a state from either engine."""
-        if isinstance(state, bytes):
-            return state
-        packed = pack_state(machine.instances.to_values(state), layout)
-        return packed.to_bytes(layout.words * 8, "little")
-
+    key = _state_encoder(machine)
     level: dict[State, PyObject] = {key(each): each for _, each in stepper.initial_states()}
     steps, predecessors = dict[State, frozenset[State]](), dict[State, State | None]()
     predecessors.update(dict.fromkeys(level))
@@ -128,17 +141,18 @@ def _explore_graph(
 def trace_from_path(program: Program, path: list[State]) -> Trace:
     """Replay `path` in the Python engine to recover its actions."""
     machine = TransitionSystem(program)
-    layout = layout_fields(program.module.fields)
+    key = _state_encoder(machine)
     taken: list[Transition] = []
     last: InternedState | None = None
     with use_context(machine.context):
         for state in path:
-            target = machine.instances.intern_values(
-                unpack_state(int.from_bytes(state, "little"), layout)
-            )
             transitions = (
                 machine.initial_transitions() if last is None else machine.successors(last)
             )
-            taken.append(next(each for each in transitions if each[3] == target))
-            last = target
+            transition, last = next(
+                (each, after)
+                for each in transitions
+                if not isinstance(after := each[3], StepError) and key(after) == state
+            )
+            taken.append(transition)
         return Trace(tuple(map(machine.to_step, taken)))

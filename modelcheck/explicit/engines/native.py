@@ -12,39 +12,31 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, spec_to_compile, with_claims
-from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.abi.packing import CapacityOverflow
 from modelcheck.explicit.abi.state_layout import Layout
+from modelcheck.explicit.capacities.widening import Capacities
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
+from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
-from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
+from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.liveness.native.checker import (
     CompleteSearch,
     ReducedSearch,
     check_liveness_natively,
 )
-from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
 from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, merge_results
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck
-from modelcheck.explicit.search.initial_states import InitialStates, enumerate_initial_states
-from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult, search_config
-from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
-from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
+from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
-from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
-from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
-from modelcheck.ir.sparse import sparsify
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
 if TYPE_CHECKING:
@@ -75,60 +67,49 @@ def explore(
     """
     program = replace(program, module=spec_to_compile(program.module, options.properties))
     module, monitor, group = program.module, LimitMonitor(options.limits, observer), TRIVIAL_GROUP
-    for field in module.fields:
-        if not is_bounded(field.type):
-            message = f"`{field.name}` has no bounds"
-            raise Unsupported(message)
     if native.is_symmetric:
         group = monitor.run_with_limits(lambda: symmetry_group(module))
-    check = _NativeCheck(program, module, group, options, native, monitor)
-    sizes: dict[str, int] = {}
-    note = None
-    while True:
-        try:
-            result = replace(check, module=sparsify(module, sizes)).run(liveness_memo)
-        except SymmetryUnsound:
-            check, liveness_memo = replace(check, group=TRIVIAL_GROUP), None
-            note = f"{module.name}: {SYMMETRY_UNSOUND_NOTE}"
-        except CapacityOverflow as overflow:
-            sizes |= {key: max(size, sizes.get(key, 0)) for key, size in overflow.sizes.items()}
-        else:
-            return replace(result, note=note or result.note)
-
-
-@dataclass(frozen=True)
-class _SafetySearch:
-    """A finished BFS, with what the later phases need of it."""
-
-    result: SearchResult
-    code: CompiledSpec
-    fallback: ReferenceFallback
-    initial_states: InitialStates
-    initial_batches: list[bytes]
-    initial_refinement: InitialRefinementCheck | None
+    check = _NativeCheck(program, group, options, native, monitor)
+    capacities = check.first_capacities()
+    try:
+        return check.run(capacities, liveness_memo)
+    except SymmetryUnsound:
+        result = replace(check, group=TRIVIAL_GROUP).run(capacities)
+        if _is_bound_exceeded(result):  # the spec must change anyway
+            return result
+        return replace(result, note=f"{module.name}: {SYMMETRY_UNSOUND_NOTE}")
 
 
 @dataclass(frozen=True)
 class _NativeCheck:
-    """One pass of the native engine; `module` is the form of `program` that is compiled."""
+    """One pass of the native engine."""
 
     program: Program
-    module: Typed
     group: SymmetryGroup
     options: Options
     native: NativeOptions
     monitor: LimitMonitor
 
-    def run(self, memo: LivenessMemo | None = None) -> Result:
+    @property
+    def module(self) -> Typed:
+        return self.program.module
+
+    def first_capacities(self) -> Capacities:
+        depth = self.options.limits.depth
+        return self.monitor.run_with_limits(lambda: Capacities(self.program, depth))
+
+    def run(self, capacities: Capacities, memo: LivenessMemo | None = None) -> Result:
         """Compile, search, build the traces, and check liveness."""
         liveness = None if memo is None else memo.get(self._memo_key())
-        code, liveness_code = self._compile(with_liveness=liveness is None)
         system = self.monitor.run_with_limits(lambda: TransitionSystem(self.program))
+        search = NativeSearch(
+            system, self.group, self.options, self.native, self.monitor, liveness is None
+        )
         with use_context(system.context):
-            safety = self._search(code, system)
-            result = self._build_traces(safety)
-            if liveness_code is not None:
-                liveness = self._check_liveness(safety, liveness_code, result.stopped)
+            safety = search.run(capacities)
+            code, result = safety.code, self._build_traces(safety)
+            if safety.liveness_code is not None:
+                liveness = self._check_liveness(safety, safety.liveness_code, result.stopped)
                 if memo is not None and result.stopped is None and _is_reproducible(liveness):
                     states = liveness.states or result.statistics.distinct
                     memo[self._memo_key()] = replace(liveness, states=states)
@@ -147,53 +128,7 @@ class _NativeCheck:
     def _memo_key(self) -> tuple[str, Options]:
         return module_digest(self.module), self.options
 
-    def _compile(self, *, with_liveness: bool) -> tuple[CompiledSpec, LivenessCode | None]:
-        """Compile the spec, and start compiling its liveness code, if any, in the background."""
-        native = self.native
-        max_bytes = max_budget_bytes(self.options.limits.memory_bytes)
-        precompiler = LivenessPrecompiler(self.module, self.options, native.cache)
-        interleaved = (precompiler.generate,) if with_liveness else ()
-        code = self.monitor.run_with_limits(
-            lambda: compile_spec(
-                self.module, self.group, native.cache, max_bytes, native.opt_level, *interleaved
-            )
-        )
-        precompiler.start_compiling()
-        return code, precompiler.code
-
-    def _search(self, code: CompiledSpec, system: TransitionSystem) -> _SafetySearch:
-        """Run the BFS that checks safety claims, covers and deadlock."""
-        module, names, monitor = self.module, self.options.properties, self.monitor
-        fallback = monitor.run_with_limits(
-            lambda: ReferenceFallback(
-                system,
-                code.layout,
-                code.bits,
-                names,
-                is_symmetric=self.group.order > 1,
-                canonical=code.canonicalise,
-                compiled=module,
-            )
-        )
-        refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
-        initial = monitor.run_with_limits(
-            lambda: enumerate_initial_states(fallback, self.native.cache)
-        )
-        batches: list[bytes] = []
-        masking = sum(1 << action for action in masking_actions(module))
-        result = parallel_bfs(
-            code.kernel,
-            code.bits.masks(names),
-            _record_initial_states(initial, code.layout, refinement, batches),
-            fallback,
-            search_config(module, self.options, self.native, code, masking),
-            monitor,
-            code.compile_optimised,
-            lambda: refinement is not None and refinement.has_violation,
-        )
-        return _SafetySearch(result, code, fallback, initial, batches, refinement)
-
-    def _build_traces(self, safety: _SafetySearch) -> Result:
+    def _build_traces(self, safety: SafetySearch) -> Result:
         """Return the safety verdicts, with a replayed trace for each violation and cover."""
         options, names = self.options, self.options.properties
         traces = TraceBuilder(
@@ -218,13 +153,15 @@ class _NativeCheck:
         return builder.build_result(self.monitor)
 
     def _check_liveness(
-        self, safety: _SafetySearch, code: LivenessCode, stopped: Reason | None
+        self, safety: SafetySearch, code: LivenessCode, stopped: Reason | None
     ) -> LivenessResult:
         order = self.group.order
         searched = (
             CompleteSearch(safety.result, safety.fallback)
             if order == 1
-            else ReducedSearch(safety.code, safety.result.generated * order)
+            else ReducedSearch(
+                safety.fallback.compiled, safety.code, safety.result.generated * order
+            )
         )
         return check_liveness_natively(
             safety.fallback.system,
@@ -256,9 +193,8 @@ class _NativeCheck:
         if result.stopped is Reason.STOPPED:
             limits = replace(limits, depth=result.statistics.depth)
         options = replace(self.options, limits=limits, keep_going=True, properties=names)
-        fields = self.program.module.fields
-        program = replace(self.program, module=replace(module, fields=fields))
-        second = replace(self, program=program, module=module, options=options).run()
+        check = replace(self, program=replace(self.program, module=module), options=options)
+        second = check.run(check.first_capacities())
         updated = {
             each.name: each
             for each in second.properties
@@ -270,6 +206,11 @@ class _NativeCheck:
         return replace(result, properties=properties, untested=untested)
 
 
+def _is_bound_exceeded(result: Result) -> bool:
+    verdicts = (each.verdict for each in result.properties)
+    return any(isinstance(each, Violated) and each.trace.exceeds_bound for each in verdicts)
+
+
 def _is_reproducible(liveness: LivenessResult) -> bool:
     """Return whether no timeout, lack of memory or interrupt affected the result."""
     return liveness.cutoff not in NONDETERMINISTIC_STOPS and not any(
@@ -278,7 +219,7 @@ def _is_reproducible(liveness: LivenessResult) -> bool:
     )
 
 
-def _is_shared_bit_set(safety: _SafetySearch) -> bool:
+def _is_shared_bit_set(safety: SafetySearch) -> bool:
     """Return whether one of the claims that share a bit is violated."""
     bits, result = safety.code.bits, safety.result
     return bool(
@@ -292,21 +233,3 @@ def _field_values(result: SearchResult, layout: Layout) -> Iterator[list[int]]:
     slots = [(slot.offset, (1 << slot.width) - 1) for slot in layout.slots]
     for state in result.states():
         yield [state >> offset & mask for offset, mask in slots]
-
-
-def _record_initial_states(
-    initial: InitialStates,
-    layout: Layout,
-    refinement: InitialRefinementCheck | None,
-    batches: list[bytes],
-) -> Iterator[bytes]:
-    """Yield the batches of initial states, checking refinement and appending them to `batches`."""
-    index, size = 0, layout.words * 8
-    for batch in initial.batches():
-        if refinement is not None:
-            for offset in range(0, len(batch), size):
-                refinement.check_state(index, batch[offset : offset + size])
-                index += 1
-        if batch:
-            batches.append(batch)
-        yield batch

@@ -10,6 +10,7 @@ from typing import Final, TypeAlias
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
 from modelcheck.explicit.abi.kernel_structs import RAISED
+from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.choice_enumeration import InternedState
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -322,9 +323,14 @@ class TraceBuilder:
         if isinstance(after, StepError):
             return False
         fallback = self._fallback
-        packed = (
-            fallback.to_packed(after) if before is None else fallback.pack_successor(before, after)
-        )
+        try:
+            packed = (
+                fallback.to_packed(after)
+                if before is None
+                else fallback.pack_successor(before, after)
+            )
+        except LayoutOverflow:  # every stored state fits
+            return False
         return self._code.canonicalise(packed) == stored
 
     def _last_step_candidates(

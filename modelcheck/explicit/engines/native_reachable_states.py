@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
 from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout
+from modelcheck.explicit.capacities.widening import Capacities
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.jit.tiered_compilation import compile_spec
-from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.explicit.engines.native_search import NativeSearch
+from modelcheck.explicit.limits import LimitMonitor, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.options import Options
-from modelcheck.explicit.search.bfs import parallel_bfs
-from modelcheck.explicit.search.initial_states import enumerate_initial_states
-from modelcheck.explicit.search.interface import search_config
-from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
-from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.semantics.packed_states import PackedStates
@@ -46,25 +44,16 @@ def native_reachable_states(
 def _search_states(
     program: Program, limits: Limits, native: NativeOptions, group: SymmetryGroup
 ) -> PackedStates:
-    module, monitor = program.module, LimitMonitor(limits, None)
-    max_bytes = max_budget_bytes(limits.memory_bytes)
-    code = compile_spec(module, group, native.cache, max_bytes, native.opt_level)
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
     system = TransitionSystem(program)
+    search = NativeSearch(system, group, options, native, LimitMonitor(limits, None))
     with use_context(system.context):
-        fallback = ReferenceFallback(
-            system, code.layout, code.bits, _NO_CLAIMS, is_symmetric=group.order > 1
-        )
-        result = parallel_bfs(
-            code.kernel,
-            code.bits.masks(_NO_CLAIMS),
-            enumerate_initial_states(fallback, native.cache).batches(),
-            fallback,
-            search_config(module, options, native, code, 0),
-            monitor,
-            code.compile_optimised,
-        )
-    return _to_packed_states(result, code.layout)
+        try:
+            safety = search.run(Capacities(program, limits.depth))
+        except (TimeLimitExceeded, MemoryLimitExceeded):
+            message = "a limit was reached while compiling"
+            raise Unsupported(message) from None
+    return _to_packed_states(safety.result, safety.code.layout)
 
 
 def _to_packed_states(result: SearchResult, layout: Layout) -> PackedStates:

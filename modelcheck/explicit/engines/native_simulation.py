@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import ctypes
+import time
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.kernel_structs import RAISED
-from modelcheck.explicit.abi.packing import pack_state, unpack_state
+from modelcheck.explicit.abi.packing import unpack_state
+from modelcheck.explicit.capacities.widening import Capacities, LayoutOverflow
 from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.cpython.spec_model import SpecModel
-from modelcheck.explicit.engines.random_walk import ReferenceStepper, Successor
+from modelcheck.explicit.engines.random_walk import ReferenceStepper, SimulationOptions, Successor
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.search.initial_states import enumerate_initial_states, iter_packed_states
-from modelcheck.explicit.search.python_fallback import ReferenceFallback
+from modelcheck.explicit.search.widening_fallback import WideningFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
@@ -24,9 +28,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
+    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.ir.module import Typed
+    from modelcheck.semantics.results.verdict import Result
 
 _MAX_SUCCESSORS: Final = 1 << 12
 """A state with more successors is expanded by the Python engine."""
@@ -38,24 +46,60 @@ _PackedState: TypeAlias = bytes
 """A packed state."""
 
 
+def simulate_natively(
+    program: Program,
+    options: SimulationOptions,
+    native: NativeOptions,
+    observer: ProgressObserver | None = None,
+) -> Result:
+    """Simulate with compiled code; an overflow repeats the same walks in a wider layout.
+
+    Raises: `Unsupported` if the spec cannot be compiled.
+    """
+    start = time.monotonic()
+    capacities: Capacities | None = None
+    overflow: LayoutOverflow | None = None
+
+    def make_stepper(system: TransitionSystem) -> NativeStepper:  # runs within the limits
+        nonlocal capacities
+        capacities = capacities or Capacities(program, options.max_length)
+        if overflow is not None:
+            capacities.widen(overflow)
+        return NativeStepper(system, options.properties, native, capacities.module)
+
+    while True:
+        limits = options.limits.remaining_after(time.monotonic() - start)
+        try:
+            return simulate(program, replace(options, limits=limits), observer, make_stepper)
+        except LayoutOverflow as error:
+            overflow = error
+
+
 class NativeStepper:
     """The `Stepper` that calls compiled code, and the Python engine where that bails out."""
 
     engine = "native"
 
     def __init__(
-        self, system: TransitionSystem, names: frozenset[str] | None, native: NativeOptions
+        self,
+        system: TransitionSystem,
+        names: frozenset[str] | None,
+        native: NativeOptions,
+        compiled: Typed | None = None,
     ) -> None:
         """Compile the spec and select the claims in `names`, or all.
 
+        `compiled` is the spec with capacities, if it needs any; every method may then raise
+        `LayoutOverflow`.
         Raises: `Unsupported` if the spec cannot be compiled.
         """
-        module = system.program.module
+        module = compiled or system.program.module
         max_bytes = max_budget_bytes(None)
         self._code = code = compile_spec(
             module, TRIVIAL_GROUP, native.cache, max_bytes, native.opt_level
         )
         self._cache = native.cache
+        self._fallback = WideningFallback(system, code.layout, code.bits, None, compiled=module)
         self._system, self._python_stepper = system, ReferenceStepper(SpecModel(system), names)
         words = code.layout.words
         self._size = words * 8
@@ -95,14 +139,12 @@ class NativeStepper:
         ]
 
     def _pack_state(self, state: PyObject) -> _PackedState:
-        values = self._system.instances.to_values(state)
-        return pack_state(values, self._code.layout).to_bytes(self._size, "little")
+        return self._fallback.to_packed(state).to_bytes(self._size, "little")
 
     def initial_states(self) -> Sequence[Successor]:
         """Return the initial states."""
-        fallback = ReferenceFallback(self._system, self._code.layout, self._code.bits, None)
         try:
-            initial = enumerate_initial_states(fallback, self._cache)
+            initial = enumerate_initial_states(self._fallback, self._cache)
             return [(INIT_ACTION, state) for state in iter_packed_states(initial, self._size)]
         except Unsupported:  # An initial state raises; the Python engine reports it.
             return self._pack_successors(self._python_stepper.initial_states())
@@ -112,6 +154,7 @@ class NativeStepper:
         self._before.raw = state
         count = self._expand(self._before, self._out, self._actions, _MAX_SUCCESSORS)
         if count < 0:
+            self._fallback.require_room_for_steps(int.from_bytes(state, "little"))
             return self._pack_successors(self._python_stepper.successors(self._to_interned(state)))
         size, raw = self._size, ctypes.string_at(self._out, count * self._size)
         successors = [
@@ -131,6 +174,8 @@ class NativeStepper:
             self._before.raw = before
             step_bits = self._check_step(self._before, self._after)
         if (state_bits | step_bits) & self._slow_path_mask:
+            for state in filter(None, (before, after)):
+                self._fallback.require_room_for_claims(int.from_bytes(state, "little"))
             interned = None if before is None else self._to_interned(before)
             return self._python_stepper.check_step(interned, self._to_interned(after))
         hits = self._hits_by_mask.get((step_bits, state_bits))

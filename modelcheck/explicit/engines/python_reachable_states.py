@@ -10,6 +10,12 @@ from collections.abc import Iterable
 from modelcheck.explicit.abi.packing import pack_state
 from modelcheck.explicit.abi.scalar_fields import scalar_fields
 from modelcheck.explicit.abi.state_layout import WORD_BITS, layout_fields
+from modelcheck.explicit.capacities.bounded_module import (
+    MAX_MAGNITUDE,
+    needs_capacity,
+    with_capacities,
+)
+from modelcheck.explicit.capacities.extents import extents_of
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
@@ -19,8 +25,11 @@ from modelcheck.semantics.results.verdict import Limits
 
 
 def reference_reachable_states(program: Program, limits: Limits) -> PackedStates:
-    """Return the states that are reachable within the limits, in BFS order."""
-    system, layout = TransitionSystem(program), layout_fields(program.module.fields)
+    """Return the states that are reachable within the limits, in BFS order.
+
+    States with an integer beyond `MAX_MAGNITUDE` are left out.
+    """
+    system, module = TransitionSystem(program), program.module
     seen: dict[InternedState, None] = {}
     queue: deque[InternedState] = deque()
     deadline = time.monotonic() + (math.inf if limits.seconds is None else limits.seconds)
@@ -36,7 +45,22 @@ def reference_reachable_states(program: Program, limits: Limits) -> PackedStates
         enqueue(system.initial_transitions())
         while queue and len(seen) < max_states and time.monotonic() < deadline:
             enqueue(system.successors(queue.popleft()))
-        states = [pack_state(system.instances.to_values(each), layout) for each in seen]
+        states = [system.instances.to_values(each) for each in seen]
+    values = (pair for state in states for pair in zip(module.fields, state, strict=True))
+    extents = extents_of(dict.fromkeys(each for each in values if needs_capacity(each[0])))
+    layout = layout_fields(with_capacities(module, extents).fields)
+    if extents.exceeds(MAX_MAGNITUDE):
+        states = [
+            state
+            for state in states
+            if not extents_of(zip(module.fields, state, strict=True)).exceeds(MAX_MAGNITUDE)
+        ]
     size = layout.words * WORD_BITS // 8
-    packed = b"".join(each.to_bytes(size, "little") for each in states)
-    return PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=not queue)
+    packed = b"".join(pack_state(each, layout).to_bytes(size, "little") for each in states)
+    return PackedStates(
+        len(states),
+        size,
+        packed,
+        scalar_fields(layout),
+        is_complete=not queue and len(states) == len(seen),
+    )

@@ -34,6 +34,8 @@ class Kernel:
     engine: LLVMObject  # the llvmlite engine that owns the code
     canonical: Callable[[int], None] | None
     """Canonicalises the state at an address in place; `None` without symmetry reduction."""
+    recanonicalise: Callable[[int, int, int], int] | None = None
+    """Canonicalises a range of stored states; `None` without symmetry reduction."""
 
 
 class OptLevel(Enum):
@@ -120,6 +122,7 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         rehash_type(engine.get_function_address("refill")),
         engine,
         canonical_type(canonical) if canonical else None,
+        rehash_type(engine.get_function_address("recanonicalise")) if canonical else None,
     )
 
 

@@ -4,6 +4,7 @@
     i64 @follow(i64* search, i64* worker)     insert the successors in the worker's buffer
     i64 @admit(i64* search, i64* worker)      insert one, with claim bits from the Python engine
     i64 @refill(i64* search, i64 from, i64 until)    rehash stored states
+    i64 @recanonicalise(i64* search, i64 from, i64 until)    canonicalise stored states in place
 
 The first three return a `Status`.  Workers call `explore` concurrently, each with its own context.
 They take chunks of states and commit the successors in chunk order, so state ids do not depend on
@@ -34,6 +35,7 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     Variable,
     declare_function,
     define_function,
+    has_function,
 )
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.config import KernelConfig
@@ -72,6 +74,9 @@ def define_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
     define_expand_batch(module, words, id_format)
     define_filter_visited(module, words, id_format)
     define_commit(module, words, id_format)
+    if has_function(module, "canonical"):
+        emit_body = partial(_define_recanonicalise, words)
+        define_function(module, "recanonicalise", (64, 0, 0), emit_body, is_public=True)
     define_function(module, "follow", (64, 64), _define_insert, is_public=True)
     define_function(
         module,
@@ -87,6 +92,15 @@ def define_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
         partial(_define_explore, words),
         is_public=True,
     )
+
+
+def _define_recanonicalise(
+    words: int, code: FunctionBuilder, search: Array, start: U64, until: U64
+) -> None:
+    store = search.load_array(SearchField.STORE)
+    with code.for_range(start, until) as state_id:
+        code.call("canonical", store.offset(state_id * words))
+    code.ret(0)
 
 
 def _define_insert(code: FunctionBuilder, search: Array, worker: Array) -> None:

@@ -7,7 +7,8 @@ depend on the number of workers.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar, assert_never
@@ -22,6 +23,7 @@ from modelcheck.explicit.abi.kernel_structs import (
     Status,
     WorkerField,
 )
+from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.jit.compiler import Kernel
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
@@ -30,7 +32,8 @@ from modelcheck.explicit.limits import (
     is_memory_low,
     stop_reason,
 )
-from modelcheck.explicit.search.interface import Fallback, SearchConfig, SearchResult
+from modelcheck.explicit.search.interface import Checkpoint, Fallback, SearchConfig, SearchResult
+from modelcheck.explicit.search.resumption import Resumption
 from modelcheck.explicit.search.thread_pool import ThreadPool, thread_pool
 from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.memory import MemoryBudget
@@ -71,12 +74,14 @@ def parallel_bfs(
     monitor: LimitMonitor | None = None,
     optimised_kernel: Callable[[], Kernel] | None = None,
     has_initial_violation: Callable[[], bool] = lambda: False,
+    resumption: Resumption | None = None,
 ) -> SearchResult:
     """Search the states reachable from the `initial` batches of packed states.
 
     A long search switches to the kernel from `optimised_kernel`, if given.  `has_initial_violation`
     reports violations in initial states that the kernel cannot see.  Without a `monitor` the clock
-    starts here.  If the system has too few threads, fewer workers run.
+    starts here.  If the system has too few threads, fewer workers run.  With a `resumption`, the
+    search goes on from an earlier one, whose store it empties; `initial` is only consumed.
     Raises: `MemoryError` if there is not enough memory to start.
     Cost: time linear in the generated states, memory linear in the distinct states.
     """
@@ -92,6 +97,7 @@ def parallel_bfs(
             active_monitor,
             pool,
             has_initial_violation,
+            resumption,
         )
         return bfs.build_result(bfs.run(initial))
 
@@ -107,6 +113,7 @@ class _ParallelBFS:
         monitor: LimitMonitor,
         pool: ThreadPool,
         has_initial_violation: Callable[[], bool],
+        resumption: Resumption | None,
     ) -> None:
         self._kernel, self._optimised_kernel = kernel, optimised_kernel
         self._kernels = [kernel]
@@ -120,12 +127,15 @@ class _ParallelBFS:
         words, id_format = kernel.words, kernel.id_format
         self._buffers = self._allocate_buffers(config.buffer_capacity)
         self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1)
+        budget = MemoryBudget.available(config.limits.memory_bytes)
+        if resumption is not None:  # its memory is about to be released
+            budget = MemoryBudget(budget.bytes + resumption.search.bytes)
         self.arrays = ArrayStateStore(
             words,
             id_format,
             config.actions,
             config.buckets,
-            MemoryBudget.available(config.limits.memory_bytes),
+            budget,
         )
         self._context = self.arrays.context
         states = config.limits.states
@@ -144,6 +154,10 @@ class _ParallelBFS:
         self._first_step_error: int | None = None
         self._first_final_error: int | None = None
         self._bytes_at_last_check = 0
+        self._resumption = resumption
+        self._level_end = self._distinct_before_level = 0
+        self._overflow: LayoutOverflow | None = None
+        self._checkpoint: Checkpoint | None = None
 
     def run(self, initial: Iterable[bytes]) -> Reason | None:
         """Search level by level; return why the search is incomplete, or `None`."""
@@ -151,13 +165,17 @@ class _ParallelBFS:
             return self._monitor.run_with_limits(lambda: self._search_levels(initial))
         except _StopSearch as stop:
             return stop.reason
+        except LayoutOverflow as overflow:
+            self._overflow = overflow.with_traceback(None)  # no cycle may keep the store alive
+            return Reason.STATES
         except STOP_EXCEPTIONS as error:
             return stop_reason(error)
 
     def _search_levels(self, initial: Iterable[bytes]) -> Reason | None:
         for batch in initial:
-            self._insert_initial_states(batch)
-        distinct = 0
+            if self._resumption is None:
+                self._insert_initial_states(batch)
+        distinct = 0 if self._resumption is None else self._resume(self._resumption)
         max_depth = self._config.limits.depth
         while self.arrays.distinct_count > distinct:
             distinct = self.arrays.distinct_count
@@ -170,6 +188,42 @@ class _ParallelBFS:
             self._expand_level(self.arrays.stored_count, distinct)
         self.arrays.begin_level(self._expanded)
         return Reason.CONSTRAINT if self._context[SearchField.EXCLUDED_COUNT] else None
+
+    def _resume(self, resumption: Resumption) -> int:
+        """Finish the level of an earlier search; return the distinct states before that level."""
+        search, checkpoint = resumption.search, resumption.checkpoint
+        self._kernels[:0] = search.kernels  # they hold the coverage so far
+        self._cpu_seconds, self._depth = checkpoint.cpu_seconds, checkpoint.depth
+        self._max_depth, self._expanded = search.depth, search.expanded
+        self._first_step_error = search.first_step_error
+        self._first_final_error = search.first_final_error
+
+        def poll() -> None:
+            reason = self._monitor.poll(partial(self._progress, arrays=search.arrays))
+            if reason is not None:
+                raise _StopSearch(reason)
+
+        workers = self._config.workers
+        resumption.move_states(self.arrays, self._kernel, self._call_on_pool, workers, poll)
+        self._expand_level(checkpoint.level_end, checkpoint.distinct)
+        return checkpoint.distinct
+
+    @contextmanager
+    def _resumable_at(self, state_id: int, counted: Iterable[int] = ()) -> Generator[None]:
+        """Record a checkpoint before a state if the block overflows.
+
+        `counted` has the actions of that state's steps that are already inserted.
+        """
+        try:
+            yield
+        except LayoutOverflow:
+            for action in counted:
+                self.arrays.uncount_step(action)
+            self._expanded = state_id
+            self._checkpoint = Checkpoint(
+                self._level_end, self._distinct_before_level, self._depth, self._cpu_seconds
+            )
+            raise
 
     @property
     def _has_violation(self) -> bool:
@@ -190,6 +244,7 @@ class _ParallelBFS:
 
     def _expand_level(self, until: int, distinct: int) -> None:
         base, skip = self._expanded, 0
+        self._level_end, self._distinct_before_level = until, distinct
         while base < until:
             status = self._run_time_slice(base, skip, until)
             try:
@@ -220,13 +275,17 @@ class _ParallelBFS:
                 self._expand_on_slow_path(state_id)
                 return state_id + 1, 0
             case Status.FINAL_BAILOUT:
-                self._check_deadlock(state_id)
+                with self._resumable_at(state_id):
+                    self._check_deadlock(state_id)
                 return state_id + 1, 0
             case Status.CLAIM_BAILOUT:
                 buffers = self._buffers[self._context[SearchField.WORKER]]
                 position = self._context[SearchField.POSITION]
-                self._insert_on_slow_path(buffers, position)
-                return buffers.parents[position], buffers.sibling_index(position) + 1
+                parent, index = buffers.parents[position], buffers.sibling_index(position)
+                counted = (buffers.actions[each] for each in range(position - index, position))
+                with self._resumable_at(parent, counted):
+                    self._insert_on_slow_path(buffers, position)
+                return parent, index + 1
             case Status.STATE_LIMIT_REACHED:
                 raise self._stop_at_state_limit(self._buffers[self._context[SearchField.WORKER]])
             case _:
@@ -310,7 +369,8 @@ class _ParallelBFS:
         return [WorkerBuffers(n, words, id_format, capacity) for n in range(self._config.workers)]
 
     def _expand_on_slow_path(self, state_id: int) -> None:
-        expansion = self._fallback.expand(self.arrays.state(state_id))
+        with self._resumable_at(state_id):
+            expansion = self._fallback.expand(self.arrays.state(state_id))
         steps, raised = expansion.steps, expansion.error_position
         self._context[SearchField.ALWAYS_ENABLED] &= sum(
             {1 << action for action, _ in steps if action < MAX_TRACKED_ACTIONS}
@@ -420,10 +480,10 @@ class _ParallelBFS:
         if reason is not None:
             raise _StopSearch(reason)
 
-    def _progress(self, seconds: float) -> Progress:
-        arrays = self.arrays
+    def _progress(self, seconds: float, arrays: ArrayStateStore | None = None) -> Progress:
+        arrays = arrays or self.arrays
         frontier = arrays.stored_count - self._expanded
-        generated = self._context[SearchField.GENERATED_COUNT]
+        generated = arrays.context[SearchField.GENERATED_COUNT]
         return Progress(arrays.distinct_count, generated, frontier, self._depth, seconds)
 
     def build_result(self, stopped: Reason | None) -> SearchResult:
@@ -443,4 +503,6 @@ class _ParallelBFS:
             bytes=arrays.used_bytes,
             arrays=arrays,
             kernels=tuple(self._kernels),
+            overflow=self._overflow,
+            checkpoint=self._checkpoint,
         )

@@ -19,6 +19,7 @@ from modelcheck.explicit.abi.choice_vector import (
     SELECTED_OFFSET,
 )
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.capacities.widening import require_intermediate_capacity
 from modelcheck.explicit.model import StepError
 from modelcheck.source.diagnostic import InternalError
 
@@ -57,7 +58,8 @@ class InitialStates(Protocol):
     def batches(self) -> Iterator[bytes]:
         """Yield batches of concatenated packed states; a batch may be empty.
 
-        Raises: `Unsupported` if there is no initial state, or one is an evaluation error.
+        Raises: `Unsupported` if there is no initial state, or one is an evaluation error;
+        `LayoutOverflow` if one does not fit.
         """
         ...
 
@@ -128,6 +130,7 @@ class _CompiledInitialStates:
     """The `InitialStates` that compiled code enumerates, until it bails out to CPython."""
 
     def __init__(self, fallback: ReferenceFallback, begin: _InitFunction) -> None:
+        self._compiled = fallback.compiled
         self._system, self._begin, self._words = fallback.system, begin, fallback.layout.words
         self._interpreted = _InterpretedInitialStates(fallback, fallback.system.initial_transitions)
         self.fallback_reason: Unsupported | None = None
@@ -137,6 +140,7 @@ class _CompiledInitialStates:
         while not cursor.is_exhausted:
             batch = cursor.next_batch(_BATCH_SIZE)
             if batch is None:
+                require_intermediate_capacity(self._system.program.module, self._compiled, None)
                 self.fallback_reason = Unsupported(_BAILOUT_REASON)
                 yield from self._interpreted.batches(yielded)
                 return

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
+from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.jit.compiler import Kernel
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
@@ -33,7 +34,8 @@ class Successors:
 class Fallback(Protocol):
     """The slow path, for the packed states on which compiled code bails out.
 
-    The `RAISED` bit of a result means that some claim raised.
+    The `RAISED` bit of a result means that some claim raised.  Any method may raise
+    `LayoutOverflow`.
     """
 
     def expand(self, state: int) -> Successors:
@@ -103,6 +105,20 @@ def search_config(
     )
 
 
+@dataclass(frozen=True, slots=True)
+class Checkpoint:
+    """The level that a search was expanding, with the state `SearchResult.expanded` next.
+
+    The level ends at the id `level_end`.  When it began, there were `distinct` states; its
+    successors have this `depth`.  The kernels have run for `cpu_seconds`.
+    """
+
+    level_end: int
+    distinct: int
+    depth: int
+    cpu_seconds: float
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class SearchResult:
     """The outcome of a native BFS, in state ids and claim bits.
@@ -129,6 +145,10 @@ class SearchResult:
     bytes: int
     arrays: ArrayStateStore
     kernels: tuple[Kernel, ...]
+    overflow: LayoutOverflow | None = None
+    """The values that ended the search, as a limit on states would, because they did not fit."""
+    checkpoint: Checkpoint | None = None
+    """Where the search can go on after that overflow, if it can."""
 
     @property
     def store(self) -> StateStore:

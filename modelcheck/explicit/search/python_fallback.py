@@ -14,6 +14,7 @@ from modelcheck.explicit.cpython.choice_enumeration import InternedState
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.claims import BoundClaim
 from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
+from modelcheck.explicit.cpython.refinement import RefinementChecker
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.interface import Successors
@@ -72,7 +73,7 @@ class ReferenceFallback:
         """The shifted bits of each (field, interned value), which many states share."""
         self._ranks: dict[tuple[int, Value], int] = {}
         """The ranks of set members and map keys, by the identity of their type."""
-        self.claims = ClaimEvaluator(system, names)
+        self.claims: ClaimEvaluator = ClaimEvaluator(system, names)
         module = system.program.module
         self.coverage: ClauseCoverage[State] = ClauseCoverage(
             module, instrument_claims(module), names, _identity
@@ -87,7 +88,7 @@ class ReferenceFallback:
         """The claim bits of a state that an excluded step leads to."""
         self._steps = self._bind_selected_claims(bits.steps, bits.overflow_steps, names)
         numbers = {each.name: number for number, each in enumerate(bits.steps)}
-        self._refined = [
+        self._refined: list[tuple[int, RefinementChecker]] = [
             (numbers.get(each.name, SHARED_BIT), each) for each in self.claims.refinements
         ]
 
@@ -136,6 +137,7 @@ class ReferenceFallback:
 
     def expand(self, state: int) -> Successors:
         """Return the successors of a state, in order."""
+        self._require_no_symmetry()
         steps: list[tuple[int, int]] = []
         raised: int | None = None
         before = self.to_interned(state)
@@ -144,7 +146,6 @@ class ReferenceFallback:
                 raised = len(steps) if raised is None else raised
             else:
                 steps.append((action, self.pack_successor(before, after)))
-        self._require_no_symmetry()  # only now: a wider layout may avoid the slow path
         return Successors(steps, raised)
 
     def check_state(self, state: int, seen: int) -> int:

@@ -33,6 +33,15 @@ _SCAN_CHUNK_BYTES = 1 << 20
 _MIN_BUDGET_BYTES = 1 << 16
 """A budget this small is not halved again."""
 
+_SEARCH_TOTALS = (
+    SearchField.ALWAYS_ENABLED,
+    SearchField.STATE_BITS_HIT,
+    SearchField.STEP_BITS_HIT,
+    SearchField.GENERATED_COUNT,
+    SearchField.EXCLUDED_COUNT,
+    SearchField.STORED_COUNT,  # last, so that an interrupted copy holds no state
+)
+
 
 class ArrayStateStore(StateStore):
     """Stores states in memory, in discovery order.  `context` is indexed by `SearchField`."""
@@ -197,6 +206,55 @@ class ArrayStateStore(StateStore):
         if self.distinct_count == self.stored_count:
             return ctypes.string_at(self._states.address, self.stored_count * size)
         return b"".join(state.to_bytes(size, "little") for state in self.states())
+
+    # Moving to another layout
+
+    @property
+    def step_targets_address(self) -> int:
+        """The address of the array with a packed target for each step bit."""
+        return self._step_after.address
+
+    def copy_search_tree(self, other: ArrayStateStore) -> None:
+        """Copy everything of `other` but its packed states and its table.
+
+        Requires: this store is empty, and has room for the states of `other`.
+        """
+        count = other.stored_count
+        if self.id_format == other.id_format:
+            size = count * self.id_format.bytes
+            ctypes.memmove(self._parents.address, other._parents.address, size)
+        else:
+            self._convert_parents(other)
+        for mine, theirs, size in (
+            (self._deadlock_flags, other._deadlock_flags, count),
+            (self._first, other._first, MASK_BITS * WORD_BYTES),
+            (self._step_before, other._step_before, MASK_BITS * WORD_BYTES),
+            (self._taken, other._taken, (self._actions + 1) * WORD_BYTES),
+        ):
+            ctypes.memmove(mine.address, theirs.address, size)
+        self._level_starts = list(other._level_starts)
+        for field in _SEARCH_TOTALS:
+            self.context[field] = other.context[field]
+
+    def _convert_parents(self, other: ArrayStateStore) -> None:
+        new, old, count = self.id_format, other.id_format, other.stored_count
+        source = (UNSIGNED_TYPES[old.bits] * count).from_address(other._parents.address)
+        target = (UNSIGNED_TYPES[new.bits] * count).from_address(self._parents.address)
+        for state_id, entry in enumerate(source):
+            is_excluded, parent = divmod(entry, old.excluded_flag)
+            parent = new.no_parent if parent == old.no_parent else parent
+            target[state_id] = is_excluded * new.excluded_flag + parent
+
+    def uncount_step(self, action: int) -> None:
+        """Take back the count of a step that will be generated again."""
+        self._taken[action] -= 1
+        self.context[SearchField.GENERATED_COUNT] -= 1
+
+    def release(self) -> None:
+        """Unmap the states.  The store is empty afterwards, and accepts no more."""
+        for field in (*_SEARCH_TOTALS, SearchField.CAPACITY):
+            self.context[field] = 0
+        self._states = self._parents = self._deadlock_flags = self._table = Region(0)
 
     # Hits and counters that the kernel records
 

@@ -92,6 +92,7 @@ class Env:
     `init` starts with no fields; `before` is the pre-state, or `None` outside a step.  Without
     `choices`, a choice is an evaluation error.  `hit_probes` collects the numbers of the coverage
     probes that are hit.  `module` supplies the actions for `happened` and `possible`.
+    `assignments` collects every value that is assigned to a field, with the field's name.
     """
 
     fields: Mapping[str, Value]
@@ -100,9 +101,12 @@ class Env:
     choices: ChoiceSequence | None = None
     hit_probes: set[int] | None = None
     module: Module | None = None
+    assignments: list[tuple[str, Value]] | None = None
 
     def with_field(self, name: str, value: Value) -> Env:
         """Return the environment after `self.name = value`."""
+        if self.assignments is not None:
+            self.assignments.append((name, value))
         return self._with_variables({**self.fields, name: value}, self.locals)
 
     def with_local(self, name: str, value: Value) -> Env:
@@ -130,4 +134,12 @@ class Env:
         return self._with_variables(fields, dict(zip(names, arguments, strict=True)))
 
     def _with_variables(self, fields: Mapping[str, Value], locals_: Mapping[str, Value]) -> Env:
-        return Env(fields, locals_, self.before, self.choices, self.hit_probes, self.module)
+        return Env(
+            fields,
+            locals_,
+            self.before,
+            self.choices,
+            self.hit_probes,
+            self.module,
+            self.assignments,
+        )

@@ -58,7 +58,9 @@ def test_each_state_id_width_has_its_own_cache_entry(tmp_path: Path) -> None:
     assert len([each for each in tmp_path.iterdir() if not each.name.startswith(".")]) == 2 * 4
     expected = explore_in_python(program, Options())
     for budget in (small, large):
-        with patch("modelcheck.explicit.engines.native.max_budget_bytes", return_value=budget):
+        with patch(
+            "modelcheck.explicit.engines.native_search.max_budget_bytes", return_value=budget
+        ):
             result = explore(program, Options(), native)
         assert replace(result, engine="python") == expected
 

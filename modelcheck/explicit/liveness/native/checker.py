@@ -26,6 +26,7 @@ from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.interface import SearchResult, search_config
 from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.explicit.search.thread_pool import thread_pool
+from modelcheck.explicit.search.widening_fallback import WideningFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
@@ -66,6 +67,8 @@ class CompleteSearch:
 class ReducedSearch:
     """The code of a symmetry-reduced search, and an upper bound on the unreduced steps."""
 
+    module: Typed
+    """The form of the spec that was compiled."""
     code: CompiledSpec
     steps: int
 
@@ -162,14 +165,15 @@ def _search_all_states(
 
     For a large model, the spec is recompiled without its claims.
     """
-    module, code = machine.program.module, reduced.code
+    module, code = reduced.module, reduced.code
     if reduced.steps > _RECOMPILE_THRESHOLD:
         constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
         module = Typed(replace(module, claims=constraints, temporal=(), fair=(), refinements=()))
         max_bytes = max_budget_bytes(options.limits.memory_bytes)
         code = compile_spec(module, TRIVIAL_GROUP, native.cache, max_bytes, native.opt_level)
     no_claims = frozenset[str]()
-    reference = ReferenceFallback(machine, code.layout, code.bits, no_claims)
+    # Only a limit on states leads beyond the orbits that fit; an overflow is then that limit.
+    reference = WideningFallback(machine, code.layout, code.bits, no_claims, compiled=module)
     exhaustive = replace(options, keep_going=True, properties=no_claims)
     config = replace(search_config(module, exhaustive, native, code, 0), ignores_symmetry=True)
     masks = code.bits.masks(no_claims)

@@ -1,0 +1,195 @@
+"""Compile a spec and run the native BFS, widening the layout whenever a value does not fit.
+
+A small search starts again in the wider layout.  A large one keeps its states (see `resumption`).
+Both the overflow and that choice depend only on the order of discovery, not on the workers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.abi.packing import unpack_state
+from modelcheck.explicit.capacities.widening import Capacities, LayoutOverflow
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
+from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
+from modelcheck.explicit.search.bfs import parallel_bfs
+from modelcheck.explicit.search.initial_refinement import InitialRefinementCheck
+from modelcheck.explicit.search.initial_states import InitialStates, enumerate_initial_states
+from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult, search_config
+from modelcheck.explicit.search.resumption import Resumption
+from modelcheck.explicit.search.widening_fallback import WideningFallback
+from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.abi.state_layout import Layout
+    from modelcheck.explicit.cpython.transition_system import TransitionSystem
+    from modelcheck.explicit.jit.native_engine_options import NativeOptions
+    from modelcheck.explicit.liveness.native.compilation import LivenessCode
+    from modelcheck.explicit.options import Options
+    from modelcheck.explicit.symmetry.permutations import SymmetryGroup
+    from modelcheck.ir.module import Typed
+    from modelcheck.semantics.results.verdict import Reason
+    from modelcheck.semantics.trace import State
+
+RESTART_LIMIT: Final = 100_000
+"""Generating this many states again takes as long as compiling the code that converts them."""
+
+_LEVEL_COST: Final = 100
+"""The overhead of a level, in generated states."""
+
+_SAMPLE_SIZE: Final = 24
+"""The stored states from which a widening looks ahead."""
+
+
+@dataclass(frozen=True)
+class SafetySearch:
+    """A finished BFS, with what the later phases need of it."""
+
+    result: SearchResult
+    code: CompiledSpec
+    liveness_code: LivenessCode | None
+    fallback: WideningFallback
+    initial_states: InitialStates
+    initial_batches: list[bytes]
+    initial_refinement: InitialRefinementCheck | None
+
+
+@dataclass(frozen=True)
+class NativeSearch:
+    """The BFS that checks safety claims, covers and deadlock.
+
+    `with_liveness` also compiles the code of the temporal claims, in the background.
+    """
+
+    system: TransitionSystem
+    group: SymmetryGroup
+    options: Options
+    native: NativeOptions
+    monitor: LimitMonitor
+    with_liveness: bool = False
+
+    def run(self, capacities: Capacities) -> SafetySearch:
+        """Search until the end or a limit.
+
+        Requires: the system's context is active.
+        Raises: `Unsupported` if no layout can be compiled; `SymmetryUnsound`; one of
+        `STOP_EXCEPTIONS` if the first search does not start.
+        """
+        furthest = search = self._attempt(capacities.module, None)
+        while (overflow := search.result.overflow) is not None:
+            try:
+                self._widen(capacities, overflow, furthest)
+                search = self._attempt(capacities.module, furthest)
+            except STOP_EXCEPTIONS as error:
+                if furthest.result.store.distinct_count < furthest.result.distinct:
+                    raise  # its states have moved
+                return _stopped_by(furthest, stop_reason(error))
+            if search.result.distinct >= furthest.result.distinct:
+                furthest = search
+            elif search.result.stopped in NONDETERMINISTIC_STOPS:
+                return _stopped_by(furthest, search.result.stopped)
+        return search
+
+    def _widen(self, capacities: Capacities, overflow: LayoutOverflow, last: SafetySearch) -> None:
+        states = _sample_states(last.result, last.code.layout)
+        self.monitor.run_with_limits(lambda: capacities.widen(overflow, states))
+
+    def _attempt(self, module: Typed, previous: SafetySearch | None) -> SafetySearch:
+        """Search in the layout of `module`, from the states of `previous` if there are many."""
+        names, monitor = self.options.properties, self.monitor
+        resumption = None if previous is None else self._resumption(previous, module)
+        is_hot = (
+            previous is not None
+            and resumption is not None
+            and resumption.checkpoint.cpu_seconds > previous.code.tier_up_after_s
+        )
+        code, liveness_code = self._compile(module, OptLevel.FULL if is_hot else None)
+        fallback = monitor.run_with_limits(
+            lambda: WideningFallback(
+                self.system,
+                code.layout,
+                code.bits,
+                names,
+                is_symmetric=self.group.order > 1,
+                canonical=code.canonicalise,
+                compiled=module,
+            )
+        )
+        if previous is not None and resumption is not None:
+            fallback.take_over(previous.fallback)
+        refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
+        initial = monitor.run_with_limits(
+            lambda: enumerate_initial_states(fallback, self.native.cache)
+        )
+        batches: list[bytes] = []
+        masking = sum(1 << action for action in masking_actions(self.system.program.module))
+        result = parallel_bfs(
+            code.kernel,
+            code.bits.masks(names),
+            _record_initial_states(initial, code.layout, refinement, batches),
+            fallback,
+            search_config(module, self.options, self.native, code, masking),
+            monitor,
+            code.compile_optimised,
+            lambda: refinement is not None and refinement.has_violation,
+            resumption,
+        )
+        return SafetySearch(result, code, liveness_code, fallback, initial, batches, refinement)
+
+    def _resumption(self, previous: SafetySearch, module: Typed) -> Resumption | None:
+        search, declared = previous.result, self.system.program.module
+        if (
+            search.checkpoint is None
+            or search.generated + search.depth * _LEVEL_COST < RESTART_LIMIT
+        ):
+            return None
+        layout = previous.code.layout
+        return Resumption(search, search.checkpoint, layout, declared, module, self.native.cache)
+
+    def _compile(
+        self, module: Typed, opt_level: OptLevel | None
+    ) -> tuple[CompiledSpec, LivenessCode | None]:
+        """Compile the spec, and start compiling its liveness code, if any, in the background."""
+        cache, opt_level = self.native.cache, self.native.opt_level or opt_level
+        max_bytes = max_budget_bytes(self.options.limits.memory_bytes)
+        precompiler = LivenessPrecompiler(module, self.options, cache)
+        interleaved = (precompiler.generate,) if self.with_liveness else ()
+        code = self.monitor.run_with_limits(
+            lambda: compile_spec(module, self.group, cache, max_bytes, opt_level, *interleaved)
+        )
+        precompiler.start_compiling()
+        return code, precompiler.code
+
+
+def _stopped_by(search: SafetySearch, reason: Reason | None) -> SafetySearch:
+    return replace(search, result=replace(search.result, stopped=reason, overflow=None))
+
+
+def _sample_states(search: SearchResult, layout: Layout) -> list[State]:
+    """Return the state that overflowed and evenly spaced ones after it, which are the deepest."""
+    first, count = search.expanded, search.store.stored_count
+    ids = range(first, count, (count - first) // _SAMPLE_SIZE + 1)
+    return [unpack_state(search.state(each), layout) for each in ids]
+
+
+def _record_initial_states(
+    initial: InitialStates,
+    layout: Layout,
+    refinement: InitialRefinementCheck | None,
+    batches: list[bytes],
+) -> Iterator[bytes]:
+    """Yield the batches of initial states, checking refinement and appending them to `batches`."""
+    index, size = 0, layout.words * 8
+    for batch in initial.batches():
+        if refinement is not None:
+            for offset in range(0, len(batch), size):
+                refinement.check_state(index, batch[offset : offset + size])
+                index += 1
+        if batch:
+            batches.append(batch)
+        yield batch

@@ -1,0 +1,99 @@
+"""The native engine widens its layout for plain integers and lists, and the results are exact."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+from unittest.mock import patch
+
+import pytest
+from compare_engines import compare_all
+from support.engines import explore_native, load_program, native_options
+from support.oracles.erased_bounds import compare_erased_bounds, forced_widening, summarise
+from support.thoroughness import fuzz_spec_count
+
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
+from modelcheck.explicit.capacities.widening import Capacities
+from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
+from modelcheck.explicit.engines.native_simulation import simulate_natively
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
+from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.explicit.engines.simulation import simulate
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.limits import TimeLimitExceeded
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+
+UNBOUNDED: Final = Path(__file__).parents[1] / "specs/widening/unbounded.py"
+SPECS: Final = fuzz_spec_count(8)
+ALL: Final = Options(keep_going=True)
+QUICK: Final = (OptLevel.NONE,)
+
+
+@pytest.mark.parametrize(("name", "resumes"), [("Senders", True), ("Clocks", False)])
+def test_a_widened_search_has_the_result_of_the_python_engine(name: str, *, resumes: bool) -> None:
+    program = load_program(UNBOUNDED, name)
+    with forced_widening(resumes=resumes):
+        actual = explore_native(program, ALL, 2, QUICK)
+    assert actual == explore(program, ALL)
+
+
+@pytest.mark.parametrize(("name", "orbits"), [("Senders", None), ("Clocks", 56), ("Overshoot", 10)])
+def test_widening_keeps_symmetry_and_avoids_the_slow_path(name: str, orbits: int | None) -> None:
+    program, native = load_program(UNBOUNDED, name), native_options(opt_level=OptLevel.NONE)
+    with patch.object(ReferenceFallback, "expand", side_effect=AssertionError):
+        estimated = explore_natively(program, ALL, native)
+        with forced_widening(resumes=True):
+            resumed = explore_natively(program, ALL, native)
+    assert summarise(resumed) == summarise(estimated)
+    assert (resumed.symmetry.group_order, resumed.note) == (6, None)
+    assert orbits in {None, resumed.statistics.distinct}  # multisets of three counters
+
+
+def test_the_first_capacities_suffice_for_a_small_protocol() -> None:
+    with patch.object(Capacities, "widen", side_effect=AssertionError):
+        explore_natively(load_program(UNBOUNDED, "Clocks"), ALL, native_options())
+
+
+def test_a_search_goes_on_with_wider_state_ids() -> None:
+    program, options = load_program(UNBOUNDED, "Ticks"), Options(Limits(states=40))
+    choose_ids = "modelcheck.explicit.jit.tiered_compilation.state_id_format"
+    with (
+        forced_widening(resumes=True),
+        patch(choose_ids, lambda _, bits, __: IDS_32 if bits < 7 else IDS_64),
+    ):
+        assert explore_native(program, options, 1, QUICK) == explore(program, options)
+
+
+def test_a_limit_during_widening_keeps_the_states_so_far() -> None:
+    with patch.object(Capacities, "widen", side_effect=TimeLimitExceeded):
+        result = explore_natively(load_program(UNBOUNDED, "Ticks"), ALL, native_options())
+    assert result.stopped is Reason.TIME
+    assert result.statistics.distinct > 48
+
+
+def test_a_huge_integer_is_left_to_the_python_engine() -> None:
+    with pytest.raises(Unsupported) as raised:
+        explore_natively(load_program(UNBOUNDED, "Squares"), Options(), native_options())
+    assert raised.value.reason == "`value` holds an integer of more than 60 bits"
+    assert UNBOUNDED.read_text().splitlines()[raised.value.span.line - 1] == "    value: int"
+
+
+def test_simulation_and_reachable_states_widen_too() -> None:
+    program, walks = load_program(UNBOUNDED, "Overshoot"), SimulationOptions(10, 10, seed=1)
+    native = native_options(is_symmetric=False, opt_level=OptLevel.NONE)
+    with forced_widening(resumes=True):
+        simulated = simulate_natively(program, walks, native)
+        states = native_reachable_states(program, NO_LIMITS, native)
+    assert simulated == replace(simulate(program, walks), engine="native")
+    assert states.size == reference_reachable_states(program, NO_LIMITS).size == 27
+
+
+def test_generated_specs_keep_their_results_when_their_bounds_are_erased() -> None:
+    tally = compare_all(seed=0, specs=SPECS, compare=compare_erased_bounds)
+    assert tally["different"] == 0  # failing specs are printed
+    assert tally["equal"] >= SPECS // 2
