@@ -108,7 +108,7 @@ class SourceFile:
         """Pickle only the path and text, not the caches."""
         return SourceFile, (self.path, self.text)
 
-    def name_span(self, node: ast.FunctionDef | ast.ClassDef) -> Span:
+    def name_span(self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) -> Span:
         """Return the span of the name in a `def` or `class` statement."""
         line = self.line(node.lineno)
         words = _WORD.finditer(line, char_column(line, node.col_offset) - 1)

@@ -103,12 +103,11 @@ class FailedExecution(Diagnostic):
     """The module raises an exception on import."""
 
     code: ClassVar[str] = "MC110"
-    message_template: ClassVar[str] = "reading this file {what}"
-    help_template: ClassVar[str] = (
-        "a spec's file is run once, from top to bottom: let it only define constants and classes"
-    )
+    message_template: ClassVar[str] = "importing this file {what}"
+    help_template: ClassVar[str] = "{advice}"
 
     what: str
+    advice: str = "module-level code runs on import; limit it to defining constants and classes"
 
 
 class UnknownParameter(Diagnostic):

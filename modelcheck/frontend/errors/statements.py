@@ -74,16 +74,15 @@ class NestedDefinition(NotCompilable):
     name: str
 
 
-class GlobalStatement(Diagnostic):
-    """A `global` or `nonlocal` statement."""
+class GlobalStatement(NotCompilable):
+    """A method declares or changes a variable that is not part of the state."""
 
     code: ClassVar[str] = "MC128"
-    message_template: ClassVar[str] = (
-        "`{word}` is outside of the language: all state is in the fields of the spec"
-    )
-    help_template: ClassVar[str] = "declare a field and set it in @init"
+    message_template: ClassVar[str] = "`{name}` keeps state outside the spec's fields"
+    help_template: ClassVar[str] = "{instead}"
 
-    word: str
+    name: str
+    instead: str = "declare a field instead, and set it in `@init`"
 
 
 class ImportInBody(NotCompilable):

@@ -14,7 +14,7 @@ from modelcheck.frontend.errors.loading import (
     ReimportFailed,
 )
 from modelcheck.frontend.loader.import_hooks import ModuleTimeout, ReimportError
-from modelcheck.frontend.syntax.language_imports import check_api_names
+from modelcheck.frontend.syntax.language_imports import check_api_names, import_hint
 from modelcheck.frontend.syntax.parser import parse, syntax_diagnostic
 from modelcheck.lang.sorts import MAX_SIZE, SizeError
 from modelcheck.source.diagnostic import Diagnostic, SpecError
@@ -60,8 +60,11 @@ def diagnose_exception(
                     _truncate_to_line(_safe_str(error)), _import_error_hint(error), span=span
                 )
             ]
+        case NameError(name=str(name)):
+            hint = import_hint(name) or f"define or import `{name}` above this line"
+            return [FailedExecution(f"raises {_describe_exception(error)}", hint, span=span)]
         case SystemExit():
-            return [FailedExecution("ends the program", span=span)]
+            return [FailedExecution("exits the interpreter", span=span)]
         case _:
             return [FailedExecution(f"raises {_describe_exception(error)}", span=span)]
 

@@ -25,12 +25,16 @@ REPLACEMENTS: Final = {
 _HOME_MODULES: Final = {
     **dict.fromkeys(("Ge", "Gt", "Interval", "Le", "Lt", "MaxLen"), "annotated_types"),
     **dict.fromkeys(("Annotated", "Final", "NamedTuple", "TypeAlias"), "typing"),
-    "Counter": "collections",
-    "Enum": "enum",
-    "dataclass": "dataclasses",
+    **dict.fromkeys(("ClassVar", "Generic", "Literal", "Optional", "TypeVar", "Union"), "typing"),
+    **dict.fromkeys(("Callable", "Iterable", "Mapping", "Sequence"), "collections.abc"),
+    **dict.fromkeys(("Counter", "defaultdict", "deque", "namedtuple"), "collections"),
+    **dict.fromkeys(("Enum", "Flag", "IntEnum", "StrEnum", "auto"), "enum"),
+    **dict.fromkeys(("dataclass", "field", "replace"), "dataclasses"),
+    **dict.fromkeys(("chain", "combinations", "pairwise", "permutations", "product"), "itertools"),
 }
 """The home modules of names that specs commonly import along with the language API."""
 
+_COMMON_MODULES: Final = frozenset(_HOME_MODULES.values()) | {"copy", "functools", "heapq", "math"}
 _PACKAGES: Final = ("modelcheck", "modelcheck.lang")
 
 
@@ -111,6 +115,14 @@ def _api_references(
                     yield name, source.span(node)
             case _:
                 pass
+
+
+def import_hint(name: str) -> str | None:
+    """Return a hint to import `name`, if it is a part of the API or commonly used with it."""
+    module = lang.__name__ if name in lang.__all__ else _HOME_MODULES.get(name)
+    if module is None and name in _COMMON_MODULES:
+        return f"import it: `import {name}`"
+    return None if module is None else f"import it: `from {module} import {name}`"
 
 
 def _unknown_name_hint(api_name: str) -> str:

@@ -322,8 +322,8 @@ def test_all_unknown_names_are_reported_together(tmp_path: Path) -> None:
         ("from . import x\n", "MC109", "relative import", (1, 1, 16)),
         ("é = '日'; x = 1 // 0\n", "MC110", "raises ZeroDivisionError: ", (1, 14, 20)),
         ("def f():\n    raise KeyError\nf()\n", "MC110", "raises KeyError", (2, 5, 19)),
-        ("import sys\nsys.exit(3)\n", "MC110", "ends the program", (2, 1, 12)),
-        ("raise SystemExit\n", "MC110", "ends the program", (1, 1, 17)),
+        ("import sys\nsys.exit(3)\n", "MC110", "exits the interpreter", (2, 1, 12)),
+        ("raise SystemExit\n", "MC110", "exits the interpreter", (1, 1, 17)),
         ("raise BaseException('é\\nb')\n", "MC110", "BaseException: é", (1, 1, 28)),
         ("def f(): f()\nf()\n", "MC110", "raises RecursionError", (1, 10, 13)),
         ("import json\njson.loads('{')\n", "MC110", "JSONDecodeError", (2, 1, 16)),
@@ -351,7 +351,7 @@ def test_a_module_that_fails_is_reported_at_the_failing_line(
 
 def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:
     text = "class E(Exception):\n    def __str__(self): return 1 / 0\nraise E\n"
-    assert rejection(tmp_path, text).message == "reading this file raises E"
+    assert rejection(tmp_path, text).message == "importing this file raises E"
 
 
 def test_a_failure_in_a_local_module_is_shown_there(tmp_path: Path) -> None:

@@ -42,6 +42,8 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
     names = [method.name for method in undecorated]
     files = [(loaded.source, loaded.tree)]
     files += [(each.source, each.tree) for each in loaded.imported.values()]
+    if any("getattr(" in source.text for source, _ in files):
+        return []  # Any method may be called by name.
     called = {
         name
         for source, tree in files
@@ -70,10 +72,10 @@ def _suggested_decorators(method: Method) -> str:
 
 
 def _has_diagnostic(method: Method, context: LoweringContext) -> bool:
-    """Return whether the method already has a diagnostic, which takes priority."""
+    """Return whether the method already has an error, which takes priority."""
     first, last = method.definition.lineno, method.definition.end_lineno or 0
     path = method.span.path
-    spans = [each.span for each in context.diagnostics]
+    spans = [each.span for each in context.diagnostics if each.rejects]
     return any(span.path == path and first <= span.line <= last for span in spans)
 
 
@@ -91,7 +93,7 @@ def _mentions_any(statement: ast.stmt, source: SourceFile, names: list[str]) -> 
 
 @lru_cache(maxsize=_CACHE_SIZE)
 def _referenced_method_names(tree: ast.stmt) -> frozenset[str]:
-    """Return the names in `self.name` (any first parameter), `super().name` and `old(...).name`."""
+    """Return the names in `self.name` (any first parameter), `Class.name` and `call().name`."""
     names: set[str] = set()
     nodes = walk(tree)
     for function in nodes:
@@ -101,6 +103,8 @@ def _referenced_method_names(tree: ast.stmt) -> frozenset[str]:
         for node in nodes if function is tree else walk(function):
             match node:
                 case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == self_name:
+                    names.add(attribute)
+                case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name[0].isupper():
                     names.add(attribute)
                 case ast.Attribute(value=ast.Call(), attr=attribute):
                     names.add(attribute)

@@ -11,6 +11,7 @@ from types import CodeType, FunctionType
 from typing import Annotated, Any, Final, ForwardRef, Union, cast, get_args, get_origin
 
 from modelcheck.frontend.lowering.core.context import LoweringContext
+from modelcheck.frontend.syntax.language_imports import import_hint
 from modelcheck.lang.formulas import Formula
 from modelcheck.source.spelling import did_you_mean
 
@@ -92,7 +93,9 @@ def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> 
         return _expand_aliases(annotation, ())
     except NameError as error:
         names = sorted({*namespace, *_BUILTIN_TYPE_NAMES})
-        return InvalidAnnotation(str(error), did_you_mean(error.name or "", names, any_case=False))
+        name = error.name or ""
+        hint = import_hint(name) or did_you_mean(name, names, any_case=False)
+        return InvalidAnnotation(str(error), hint)
     except Exception as error:  # noqa: BLE001  # annotations are user code
         return InvalidAnnotation(str(error) or type(error).__name__)
 

@@ -9,7 +9,6 @@ from enum import Enum
 from types import FunctionType, ModuleType
 from typing import Final, TypeGuard
 
-from modelcheck import lang
 from modelcheck.frontend.errors.expressions import (
     NotAValue,
     UnknownName,
@@ -27,6 +26,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
     to_nested_constant,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.syntax.language_imports import import_hint
 from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
 from modelcheck.ir.types import INT, EnumType, IntType, IterableType, SortType, Type
 from modelcheck.lang import Ordered, Symmetric
@@ -212,11 +212,6 @@ def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
             UnknownName(text, spelling_hint(text, _visible_names(scope)), span=span)
         )
     return analyse_annotation(obj, scope.context, span, bounded=False)
-
-
-def import_hint(name: str) -> str | None:
-    """Return a hint to import `name` if it is part of the language API."""
-    return f"import it: `from {lang.__name__} import {name}`" if name in lang.__all__ else None
 
 
 def spelling_hint(name: str, candidates: list[str]) -> str:

@@ -1,0 +1,103 @@
+"""Flow-insensitive taint analysis of ghost fields; `checks/ghost_taint.py` is the precise one."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from modelcheck.frontend.errors.checks import GhostRead
+from modelcheck.frontend.lints.source_index import (
+    Function,
+    SpecSource,
+    access_path,
+    bound_names,
+    mutated_places,
+)
+from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.lang.marks import Role
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import Span
+
+
+def check_ghosts(spec: SpecSource) -> Iterator[Diagnostic]:
+    """Report ghosts that certainly affect a guard, a choice or another field (MC192)."""
+    ghosts = {
+        name
+        for name, each in spec.fields.items()
+        if isinstance(each.annotation, ast.Subscript)
+        and any(file.api.resolve(each.annotation.value) == "Ghost" for file, _ in spec.classes)
+    }
+    if not ghosts:
+        return
+    functions = spec.called_methods(x for x in spec.methods if x.role in {Role.INIT, Role.ACTION})
+    analysis = _Taint(ghosts, {*spec.fields} - ghosts)
+    while any([analysis.propagate(each) for each in functions]):  # noqa: C419  # no short circuit
+        pass
+    for function in functions:
+        yield from analysis.leaks(function)
+
+
+@dataclass
+class _Taint:
+    """The ghost read that each tainted local or method result depends on."""
+
+    ghosts: set[str]
+    others: set[str]
+    sources: dict[tuple[Function | None, str], tuple[str, Span]] = field(
+        default_factory=dict["tuple[Function | None, str]", "tuple[str, Span]"]
+    )
+
+    def propagate(self, function: Function) -> bool:
+        """Taint the result and the single-assignment locals; return whether any is new."""
+        count, bindings = len(self.sources), Counter(bound_names(walk(function.node)))
+        for node in function.nodes:
+            match node:
+                case ast.Return(value=ast.expr() as value):
+                    key = None, function.node.name
+                case (
+                    ast.Assign(targets=[ast.Name(id=name)], value=value)
+                    | ast.For(target=ast.Name(id=name), iter=value)
+                ) if bindings[name] == 1:
+                    key = function, name
+                case _:
+                    continue
+            if (source := self._source(value, function)) is not None:
+                self.sources.setdefault(key, source)
+        return len(self.sources) > count
+
+    def leaks(self, function: Function) -> Iterator[Diagnostic]:
+        for node in function.nodes:
+            match node:
+                case ast.If(test=operand) | ast.While(test=operand) | ast.For(iter=operand):
+                    inner = (x for each in (*node.body, *node.orelse) for x in walk(each))
+                    use = next(filter(None, (self._effect(x, function) for x in inner)), None)
+                case ast.Assign() | ast.AugAssign() | ast.Expr() | ast.Call():
+                    operand, use = node, self._effect(node, function)
+                case _:
+                    continue
+            if use is not None and (source := self._source(operand, function)) is not None:
+                yield GhostRead(source[0], use, span=source[1])
+
+    def _effect(self, node: ast.AST, function: Function) -> str | None:
+        """Describe the guard, choice or write of a non-ghost field that `node` is."""
+        if (name := function.intrinsic(node)) in {"require", "oneof"}:
+            return f"a {'guard' if name == 'require' else 'choice'} depends on it here"
+        targets = getattr(node, "targets", None) or [getattr(node, "target", node)]
+        for place in (each for target in targets for each in mutated_places(target)):
+            if (name := function.member(access_path(place)[1])) in self.others:
+                return f"`self.{name}` depends on it here"
+        return None
+
+    def _source(self, value: ast.AST, function: Function) -> tuple[str, Span] | None:
+        for node in walk(value):
+            member = function.member(node)
+            if isinstance(node, ast.Attribute) and member is not None:
+                if member in self.ghosts:
+                    return member, function.file.source.span(node)
+                if (None, member) in self.sources:
+                    return self.sources[None, member]
+            elif isinstance(node, ast.Name) and (function, node.id) in self.sources:
+                return self.sources[function, node.id]
+        return None
