@@ -57,6 +57,9 @@ class Reporter:
 
     def show_search_progress(self, progress: Progress) -> None:
         """Update the progress line of an explicit-state search."""
+        if progress.note is not None:
+            self._progress.clear()
+            self._print_note_once(progress.note)
         self._progress.show_statistics(
             distinct=progress.distinct,
             generated=progress.generated,

@@ -13,6 +13,7 @@ from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engines import explore, preload_engines
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
+from modelcheck.commands.common.growth_watch import GrowthWatch
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
@@ -59,7 +60,8 @@ def check(request: CheckRequest, observer: ProgressObserver | None = None) -> It
 def _explicit_search(
     request: CheckRequest, spec: PreparedSpec, options: Options, observer: ProgressObserver | None
 ) -> Result:
-    result = explore(spec, options, request.engine_options, observer)
+    watch = GrowthWatch(spec, options.limits, observer)
+    result = watch.add_growth(explore(spec, options, request.engine_options, watch.observe))
     return _add_points_of_no_return(spec, result) if request.has_diagrams else result
 
 

@@ -37,6 +37,8 @@ class Progress:
     frontier: int
     depth: int
     seconds: float
+    note: str | None = None
+    """A remark for the user that should not wait for the result."""
 
 
 ProgressObserver: TypeAlias = Callable[[Progress], None]

@@ -126,6 +126,13 @@ def _optional_report_keys(result: Result, declared: ExpectedViolations | None) -
         extras["within"] = list(result.within)
     if result.excluded_states:
         extras["outside"] = result.excluded_states
+    if result.growth is not None:
+        constraint = result.growth.constraint
+        extras["growth"] = {
+            "fields": list(result.growth.fields),
+            "constraint": "\n".join(constraint.method),
+            "import": constraint.import_line,
+        }
     if result.refinement_coverage:
         extras["refinement"] = _abstract_coverage_json(result.refinement_coverage[0])
     if len(result.refinement_coverage) > 1:

@@ -16,6 +16,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Arith, Compare, Domain, Expr, Membership
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import format_value
+from modelcheck.report.explanations.bounds import exceeded_bound_advice
 from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.refinement import explain_refinement_failure
 from modelcheck.report.explanations.source_text import source_text, truncate
@@ -80,6 +81,8 @@ def explain_violation(
             return _explain_deadlock(module, ExplanationFormatter(sources, width), trace)
         case ClaimKind.EVALUATION:
             message = claim_result.verdict.message or ""
+            if exceeded_bound_advice(module, trace) is not None:
+                message = f"bound exceeded: {message}"
             lines = textwrap.wrap(message, width, break_long_words=False, break_on_hyphens=False)
             return lines + _explain_claim_error(
                 module, ExplanationFormatter(sources, width), claim_result.verdict
@@ -104,6 +107,12 @@ def explain_violation_unwrapped(
             formatter = ExplanationFormatter(sources, _UNLIMITED_WIDTH, _MAX_UNWRAPPED_CLAUSE_WIDTH)
             return _explain_invariant(module, formatter, claim, binding, trace)
     lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
+    verdict = claim_result.verdict
+    if isinstance(verdict, Violated) and (advice := exceeded_bound_advice(module, verdict.trace)):
+        lines += [
+            advice.text,
+            *filter(None, advice.constraint.lines() if advice.constraint else ()),
+        ]
     return [Line(len(each) - len(each.lstrip()), each.strip()) for each in lines]
 
 

@@ -67,6 +67,11 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     _add_coverage_warnings(footer, outcome)
     for line in untested:
         footer.add_wrapped("untested", line, Style.OPEN)
+    if result.growth is not None:
+        footer.add_wrapped("growing", result.growth.summary, Style.OPEN)
+        footer.add_lines(
+            "help", ["to make it finite, add:", "", *result.growth.constraint.lines(), ""]
+        )
     add_statistics(footer, outcome)
     for name, depth in violated:
         footer.add_lines("look", debug_command_lines(outcome, name, depth))

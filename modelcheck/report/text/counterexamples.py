@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
 from modelcheck.report.docstring_summaries import claim_docstring
+from modelcheck.report.explanations.bounds import exceeded_bound_advice
 from modelcheck.report.explanations.fairness import (
     fairness_lines,
     lasso_length_text,
@@ -94,6 +95,9 @@ def _counterexample_sections(outcome: Outcome, options: RenderOptions) -> Iterat
         head.add_lines(
             "because", explain_violation(outcome.module, outcome.sources, each, head.text_width)
         )
+        if (advice := exceeded_bound_advice(outcome.module, each.verdict.trace)) is not None:
+            head.add_wrapped("help", advice.text)
+            head.add_lines("", ["", *advice.constraint.lines(), ""] if advice.constraint else [])
         if is_first:
             head.add_wrapped("model", model_text(outcome))
             is_first = False

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind
     from modelcheck.ir.temporal import FairKind
     from modelcheck.semantics.results.certificate import Certificate
+    from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.trace import Binding, State, Trace
@@ -336,6 +337,8 @@ class Result:
     """Proofs: the lemmas inferred to make the claims inductive."""
     liveness_cutoff: Reason | None = None
     """The limit that ended the liveness check, which follows the search for safety violations."""
+    growth: Growth | None = None
+    """A search that a limit ended: the fields that keep growing, if any were found."""
 
     @property
     def cutoff(self) -> Reason | None:

@@ -1,0 +1,61 @@
+"""Probe a spec for growing fields once its search is long, or a limit has ended it."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.bit_width import is_bounded
+from modelcheck.semantics.results.verdict import Limits, Reason, Result
+
+if TYPE_CHECKING:
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.explicit.limits import Progress, ProgressObserver
+    from modelcheck.semantics.results.growth import Growth
+
+PROBE_AFTER_S: Final = 2.0
+_MIN_PROBE_S, _MAX_PROBE_S = 0.3, 2.0
+"""The probe may take a quarter of the time limit, within this range."""
+
+_LIMITS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.STATES, Reason.DEPTH})
+
+
+class GrowthWatch:
+    """Wraps the progress observer of one search.  The probe runs at most once."""
+
+    def __init__(
+        self, spec: PreparedSpec, limits: Limits, observer: ProgressObserver | None
+    ) -> None:
+        self._spec, self._observer = spec, observer
+        quarter = _MAX_PROBE_S if limits.seconds is None else limits.seconds / 4
+        self._budget_s = max(_MIN_PROBE_S, min(_MAX_PROBE_S, quarter))
+        self._due_s = min(PROBE_AFTER_S, 2 * quarter)
+        self._is_pending = not all(is_bounded(each.type) for each in spec.loaded.module.fields)
+        self._growth: Growth | None = None
+
+    def observe(self, progress: Progress) -> None:
+        """Pass on a progress report, with a note if the probe has just found growth."""
+        if self._is_pending and progress.seconds >= self._due_s and (growth := self._probe()):
+            advice = "The search goes on; to make it finite, add:"
+            lines = (f"    {line}".rstrip() for line in growth.constraint.lines())
+            head = f"{self._spec.loaded.module.name}: {growth.summary}. {advice}"
+            progress = replace(progress, note="\n".join([head, "", *lines, ""]))
+        if self._observer is not None:
+            self._observer(progress)
+
+    def add_growth(self, result: Result) -> Result:
+        """Return `result` with the growing fields, if a limit or Ctrl-C ended the search."""
+        if self._is_pending and result.stopped in _LIMITS:
+            with suppress(KeyboardInterrupt):
+                self._probe()
+        is_cut_off = result.stopped in {*_LIMITS, Reason.INTERRUPTED}
+        return replace(result, growth=self._growth) if is_cut_off else result
+
+    def _probe(self) -> Growth | None:
+        from modelcheck.explicit.cpython.spec_model import spec_model  # slow to load
+        from modelcheck.explicit.engines.growth_probe import find_growth
+
+        self._is_pending, program = False, self._spec.program
+        self._growth = find_growth(spec_model(program), program.module, self._budget_s)
+        return self._growth

@@ -1,0 +1,238 @@
+"""Measure the integers and collections inside a state, and write a constraint that limits one.
+
+Measure("wire", (Part.MEMBER, Attribute("Packet", "seq")), Quantity.MAXIMUM)
+all(x.seq <= 3 for x in self.wire)
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from enum import Enum
+from typing import Final, NamedTuple, TypeAlias, assert_never
+
+from modelcheck.ir.module import Module
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.types import (
+    BagType,
+    IntType,
+    ListType,
+    MapType,
+    NoneType,
+    RecordType,
+    SetType,
+    Type,
+)
+from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_selector, is_tuple
+
+
+class Part(Enum):
+    """A step into a collection."""
+
+    MEMBER = "member"
+    """An element of a set, list or bag, or a key of a map."""
+    VALUE = "value"
+    """A value of a map, or a count of a bag."""
+
+
+class Attribute(NamedTuple):
+    """A step into a record."""
+
+    record: str
+    name: str
+
+
+Path: TypeAlias = tuple[Part | Attribute, ...]
+
+
+class Quantity(Enum):
+    """What is measured.  A minimum is negated, so that every quantity grows upwards."""
+
+    MAXIMUM = "maximum"
+    MINIMUM = "minimum"
+    SIZE = "size"
+
+
+class Measure(NamedTuple):
+    """A quantity of all the values at `path` in a field."""
+
+    field: str
+    path: Path
+    quantity: Quantity
+
+
+Classes: TypeAlias = dict[tuple[str, Path], set[str]]
+"""The classes of the values at each path of each field."""
+
+_COLLECTION: Final = "collection"
+_VARIABLES: Final = "xyzuvw"
+
+
+def measure_value(field: str, value: Value, classes: Classes) -> dict[Measure, int]:
+    """Return the greatest amount of each measure in a field's value, and add to `classes`."""
+    amounts: dict[tuple[Path, Quantity], int] = {}
+
+    def record(path: Path, quantity: Quantity, amount: int) -> None:
+        amounts[path, quantity] = max(amount, amounts.get((path, quantity), amount))
+
+    def visit(value: Value, path: Path) -> None:
+        name = _COLLECTION
+        members: Collection[Value] = ()
+        values: Collection[Value] = ()
+        match value:
+            case int() if not isinstance(value, bool):
+                name = "int"
+                record(path, Quantity.MAXIMUM, value)
+                record(path, Quantity.MINIMUM, -value)
+            case str():
+                name = "str"
+                record(path, Quantity.SIZE, len(value))
+            case Record(type_name=name, names=names, values=parts):
+                for each, part in zip(names, parts, strict=True):
+                    visit(part, (*path, Attribute(name, each)))
+            case tuple() | frozenset():
+                members = value
+            case MapValue(items=items) | BagValue(counts=items):
+                members, values = [key for key, _ in items], [item for _, item in items]
+            case _:
+                name = "None" if value is None else "other"
+        classes.setdefault((field, path), set()).add(name)
+        if name == _COLLECTION:
+            record(path, Quantity.SIZE, len(members))
+            for part, inner in ((Part.MEMBER, members), (Part.VALUE, values)):
+                for each in inner:
+                    visit(each, (*path, part))
+
+    visit(value, ())
+    return {Measure(field, *key): amount for key, amount in amounts.items()}
+
+
+def declared_limit(type_: Type, measure: Measure) -> int | None:
+    """Return the greatest amount that the type of the field allows, if it declares one."""
+    for each in _types_at(type_, measure.path):
+        match [each, measure.quantity]:
+            case (IntType(high=limit), Quantity.MAXIMUM) | (
+                ListType(max_length=limit),
+                Quantity.SIZE,
+            ):
+                return limit
+            case IntType(low=int() as low), Quantity.MINIMUM:
+                return -low
+            case _:
+                pass
+    return None
+
+
+def _types_at(type_: Type, path: Path) -> Iterator[Type]:
+    for each in union_members(type_):
+        if not path:
+            yield each
+            continue
+        match [each, path[0]]:
+            case RecordType(name=name) as record, Attribute() as step if name == step.record:
+                inner = record.field_type(step.name)
+            case (
+                (SetType(inner) | ListType(inner) | BagType(inner) | MapType(inner)),
+                Part.MEMBER,
+            ):
+                pass
+            case MapType(value=inner), Part.VALUE:
+                pass
+            case BagType(max_count=count), Part.VALUE:
+                inner = IntType(None, count)  # a negative count is not a matter of bounds
+            case _:
+                inner = None
+        if inner is not None:
+            yield from _types_at(inner, path[1:])
+
+
+@dataclass(frozen=True, slots=True)
+class ConstraintSuggestion:
+    """The import that a suggested `@constraint` needs, and the lines of the method."""
+
+    method: tuple[str, ...]
+    import_line: str = "from modelcheck.lang import constraint"
+
+    def lines(self) -> list[str]:
+        """Return both, with the method indented for a class body."""
+        return [self.import_line, "", *(f"    {line}" for line in self.method)]
+
+
+def suggest_constraint(
+    module: Module, limits: Mapping[Measure, int], classes: Classes
+) -> ConstraintSuggestion:
+    """Return a constraint that keeps each measure at or below its limit."""
+    types = {each.name: each.type for each in module.fields}
+    conditions = [
+        _condition(measure, limit, types[measure.field], classes)
+        for measure, limit in limits.items()
+    ]
+    if len(conditions) > 1:
+        conditions = [f"({each})" if _is_disjunction(each) else each for each in conditions]
+    taken = {*types, *module.evaluated_claims(), *(each.name for each in module.actions)}
+    names = ("within_limits", *(f"within_limits_{n}" for n in range(2, len(taken) + 2)))
+    name = next(each for each in names if each not in taken)
+    header = ("@constraint(within=True)", f"def {name}(self) -> bool:")
+    first, *others = conditions
+    body = [f"    return {first}"]
+    if others:
+        body = ["    return (", f"        {first}", *(f"        and {c}" for c in others), "    )"]
+    return ConstraintSuggestion((*header, *body))
+
+
+def _is_disjunction(condition: str) -> bool:
+    return " or " in condition and not condition.startswith("all(")
+
+
+def _condition(measure: Measure, limit: int, type_: Type, classes: Classes) -> str:
+    field, path, quantity = measure
+    subject, guards, loops = f"self.{field}", list[str](), list[str]()
+    for depth, step in enumerate((*path, None)):
+        declared = list(_types_at(type_, path[:depth]))
+        if guard := _guard(subject, step, quantity, declared, classes[field, path[:depth]]):
+            guards.append(guard)
+        if isinstance(step, Attribute):
+            subject += format_selector(step.name)
+        elif step is not None:
+            variable = _VARIABLES[len(loops)] if len(loops) < len(_VARIABLES) else f"x{len(loops)}"
+            source = subject if step is Part.MEMBER else f"{subject}.values()"
+            loops.append(f"{_guarded(guards, 'all(')}{{}} for {variable} in {source})")
+            subject, guards = variable, []
+    match quantity:
+        case Quantity.MAXIMUM:
+            condition = f"{subject} <= {limit}"
+        case Quantity.MINIMUM:
+            condition = f"{subject} >= {-limit}"
+        case Quantity.SIZE:
+            condition = f"len({subject}) <= {limit}"
+        case _:
+            assert_never(quantity)
+    condition = _guarded(guards, condition)
+    for loop in reversed(loops):
+        condition = loop.replace("{}", condition, 1)
+    return condition
+
+
+def _guarded(guards: Sequence[str], text: str) -> str:
+    return " or ".join([*guards, text])
+
+
+def _guard(
+    subject: str,
+    step: Part | Attribute | None,
+    quantity: Quantity,
+    declared: Sequence[Type],
+    seen: Collection[str],
+) -> str | None:
+    """Return the test that `subject` is another member of its union, if it has one."""
+    is_optional = "None" in seen or any(isinstance(each, NoneType) for each in declared)
+    alternatives = max(len(declared) - (NoneType() in declared), len(seen) - ("None" in seen))
+    if alternatives <= 1:
+        return f"{subject} is None" if is_optional else None
+    if isinstance(step, Attribute):
+        cls = "tuple" if is_tuple(step.record) else step.record
+    elif step is None and quantity is not Quantity.SIZE:
+        cls = "int"
+    else:
+        return f'not hasattr({subject}, "__len__")'
+    return f"not isinstance({subject}, {cls})"
