@@ -197,7 +197,7 @@ def _condition(measure: Measure, limit: int, type_: Type, classes: Classes) -> s
             variable = _VARIABLES[len(loops)] if len(loops) < len(_VARIABLES) else f"x{len(loops)}"
             source = subject if step is Part.MEMBER else f"{subject}.values()"
             loops.append(f"{_guarded(guards, 'all(')}{{}} for {variable} in {source})")
-            subject, guards = variable, []
+            subject, guards = variable, list[str]()
     match quantity:
         case Quantity.MAXIMUM:
             condition = f"{subject} <= {limit}"

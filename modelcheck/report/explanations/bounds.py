@@ -50,7 +50,9 @@ def exceeded_bound_advice(module: Module, trace: Trace) -> BoundAdvice | None:
                 or measure not in history[-1]
                 or history[0].get(measure, allowed) > allowed
             ):
-                return BoundAdvice(f"{verb} the bound, or remove it.")
+                return BoundAdvice(
+                    f"If that value is intended, {verb.lower()} the bound or remove it."
+                )
             text = f"{verb} the bound, or cut the search off with `@constraint(within=True)`:"
             return BoundAdvice(text, suggest_constraint(module, {measure: allowed}, classes))
     return None
