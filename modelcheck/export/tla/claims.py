@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from modelcheck.export.tla.definitions import Definition, define_operator
-from modelcheck.export.tla.expressions.comprehensions import set_filter
+from modelcheck.export.tla.expressions.comprehensions import as_set, set_filter
 from modelcheck.export.tla.expressions.temporal import quantify_parameters, temporal_property
 from modelcheck.export.tla.stuttering_check import holds_when_unchanged
 from modelcheck.export.tla.syntax.pretty_printer import concat
@@ -19,6 +19,7 @@ from modelcheck.export.tla.syntax.terms import (
     junction,
     prefix_operation,
 )
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
     And,
@@ -217,7 +218,10 @@ def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term
             scope(each)
             for each in _equality_guards(step, parameter.name, {each.name for each in preceding})
         ]
-        domain = scope.values.type_set(parameter.type, parameter.span)
+        if is_bounded(parameter.type) or reads_state(parameter.domain):
+            domain = scope.values.type_set(parameter.type, parameter.span)
+        else:
+            domain = as_set(parameter.domain, scope)
         if tests:
             domain = set_filter(name, domain, junction("/\\", tests))
         head = concat(rf"\A {name} \in ", domain.parenthesized_for(Precedence.MERGE), " :")

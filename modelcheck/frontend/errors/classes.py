@@ -8,16 +8,15 @@ from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilabl
 
 
 class UnboundedParameter(NotCompilable):
-    """A record parameter of an action has no container that bounds it."""
+    """A parameter has neither a finite type nor a guard that bounds it."""
 
     code: ClassVar[str] = "MC161"
     message_template: ClassVar[str] = "the values of `{name}`, of type {type}, are not bounded"
-    help_template: ClassVar[str] = (
-        "begin the action with `require({name} in self....)`: its members are the values"
-    )
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     type: str
+    instead: str
 
 
 class UnknownDecorator(NotCompilable):
@@ -132,7 +131,7 @@ class UnknownActor(Diagnostic):
     message_template: ClassVar[str] = "`by` names `{name}`, which is not a parameter of `{action}`"
     help_template: ClassVar[str] = (
         'name a parameter, a field of one (`by="m.node"`), '
-        'or in two words who else acts: `by="the leader"`'
+        'or an actor that is unlike any parameter: `by="the leader"`'
     )
 
     name: str

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from enum import Enum
 from typing import Final
 
@@ -21,6 +22,7 @@ from modelcheck.frontend.errors.parametric import (
 )
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.parametric.claim_domains import reject_symbolic_claim_domains
 from modelcheck.frontend.parametric.dependency_analysis import (
     Dependencies,
     analyse_dependencies,
@@ -87,7 +89,9 @@ def analyse_file_dependencies(
         raise ConfigError(*diagnostics)
     integers = {name: each for name, each in loaded.namespace.items() if type(each) is int}
     modules = {name: module.namespace for name, module in loaded.imported.items()}
-    return analyse_dependencies(loaded.source, names, integers, modules, sorts)
+    dependencies = analyse_dependencies(loaded.source, names, integers, modules, sorts)
+    domains = reject_symbolic_claim_domains(loaded, dependencies)
+    return replace(dependencies, diagnostics=(*dependencies.diagnostics, *domains))
 
 
 def _check_parameter_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterator[Diagnostic]:

@@ -125,7 +125,8 @@ class _DomainFinder:
             if bound.issuperset(self._parameters_in(each.test))
         ]
         if loops:
-            loops[-1].ifs, conditions = conditions, []
+            loops[-1].ifs = [*conditions]
+            conditions.clear()
             collection = _union(loops, collection)
         return GuardDomain(collection, tuple(conditions), guards, is_constant=False, is_exact=False)
 
@@ -219,4 +220,4 @@ def _once(conditions: Iterable[ast.expr]) -> ast.comprehension:
 def _union(loops: list[ast.comprehension], collection: ast.expr) -> ast.expr:
     """Return the members of `collection` over all iterations of `loops`."""
     members = ast.comprehension(ast.Name(_ELEMENT, ast.Store()), collection, [], 0)
-    return _located(ast.GeneratorExp(ast.Name(_ELEMENT, ast.Load()), [*loops, members]), collection)
+    return _located(ast.SetComp(ast.Name(_ELEMENT, ast.Load()), [*loops, members]), collection)

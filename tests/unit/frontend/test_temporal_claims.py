@@ -343,7 +343,7 @@ def gives(self, bundle: Bundle) -> bool:
     path.write_text(SPEC.replace("class World(Spec):", bundle) + lines, encoding="utf-8")
     with pytest.raises(SpecError) as caught:
         lower(load_spec_file(path, {}, shown="spec.py"), "World")
-    assert [each.code for each in caught.value.diagnostics] == ["MC223"]
+    assert [each.code for each in caught.value.diagnostics] == ["MC161"]
 
 
 def test_an_action_cannot_call_possible_through_a_helper(tmp_path: Path) -> None:

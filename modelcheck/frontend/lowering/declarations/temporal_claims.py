@@ -12,10 +12,10 @@ from modelcheck.frontend.lowering.calls.helper_calls import standalone_signature
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.scope import FunctionKind
 from modelcheck.frontend.lowering.declarations.decorated_methods import (
-    check_enumerable,
+    check_return_annotation,
     create_method_scope,
-    typed_parameters,
 )
+from modelcheck.frontend.lowering.declarations.parameters import lower_signature
 from modelcheck.frontend.lowering.declarations.temporal_formulas import lower_formula
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.source_lookup import (
@@ -25,10 +25,9 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
 from modelcheck.ir.claims import IMPLICIT_CLAIMS
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.temporal import FairnessConstraint, Temporal
-from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.types import BOOL, RecordType, Type
+from modelcheck.ir.types import BOOL
 from modelcheck.lang.formulas import Formula
-from modelcheck.lang.marks import Mark
+from modelcheck.lang.marks import Mark, Role
 
 _FAIRNESS_KINDS: Final = ("weak", "strong")
 
@@ -43,12 +42,13 @@ def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
         hint = "give the claim another name: `mc` tells claims by theirs"
         raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
     scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
-    parameters = typed_parameters(method, context, Formula)
+    check_return_annotation(method, context, Formula)
+    signature = lower_signature(method, Role.TEMPORAL, scope)
+    parameters = signature.parameters
     for name, type_ in parameters:
-        check_enumerable(name, type_, method, allows_records=False)
         scope.declare(name, type_)
     conditions: list[Function] = []
-    formula = lower_formula(method.definition, scope, conditions.append)
+    formula = lower_formula(signature.definition, scope, conditions.append)
     return Temporal(
         method.qualified_name,
         tuple(Parameter(name, type_) for name, type_ in parameters),
@@ -86,21 +86,7 @@ def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> Fair
         hint = 'write `@fair("weak")` or `@fair("strong")`'
         raise LoweringError(InvalidDecoratorArguments(problem, hint, span=span or method.span))
     scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
-    parameters = typed_parameters(method, context, bool)
-    for name, type_ in parameters:
-        _check_enumerable_recursively(name, type_, method)
-    function = functions.lower_function(method.definition, parameters, BOOL, scope)
+    check_return_annotation(method, context, bool)
+    signature = lower_signature(method, Role.FAIR, scope)
+    function = functions.lower_function(signature.definition, signature.parameters, BOOL, scope)
     return FairnessConstraint(kind, replace(function, name=method.qualified_name))
-
-
-def _check_enumerable_recursively(name: str, type_: Type, method: Method) -> None:
-    """Check that a parameter is enumerable; a record is if all its fields are.
-
-    Raises: `LoweringError` otherwise.
-    """
-    for member in union_members(type_):
-        if isinstance(member, RecordType):
-            for _, field_type in member.fields:
-                _check_enumerable_recursively(name, field_type, method)
-        else:
-            check_enumerable(name, member, method, allows_records=False)

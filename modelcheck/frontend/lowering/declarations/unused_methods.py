@@ -23,7 +23,7 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
     """Find undecorated methods of the spec class itself that are never called (MC280).
 
     A call anywhere in the file or in the user modules that it imports counts, including one from a
-    variant.
+    variant. Private methods, and those that no decorator would fit, are left alone.
     """
     # A missing @init or @action has its own diagnostic, so do not also report the method that
     # probably lacks that decorator.
@@ -33,6 +33,8 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
         for method in members.methods
         if method.owner is context.spec_class
         and method.mark is None
+        and not method.name.startswith("_")
+        and _suggested_decorators(method) is not None
         and (has_init_and_action or _suggested_decorators(method) != _ACTION_DECORATOR)
         and not _has_diagnostic(method, context)
     ]
@@ -57,18 +59,37 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
 
 
 def _uncalled_method_diagnostic(method: Method) -> UncalledMethod:
-    return UncalledMethod(method.name, _suggested_decorators(method), span=method.span)
+    return UncalledMethod(method.name, _suggested_decorators(method) or "", span=method.span)
 
 
-def _suggested_decorators(method: Method) -> str:
-    """Guess the missing decorator from the method's return annotation."""
-    match method.definition.returns:
-        case ast.Name(id="bool"):
-            return "`@invariant`, `@cover`, `@final`, ..."
-        case ast.Name(id="Formula"):
-            return "`@temporal`"
+def _suggested_decorators(method: Method) -> str | None:
+    """Guess the missing decorator from what the method returns."""
+    returns = method.definition.returns
+    results = [
+        each.value
+        for each in walk(method.definition)
+        if isinstance(each, ast.Return) and each.value is not None
+    ]
+    shapes = set(map(_result_shape, results)) if returns is None else {ast.unparse(returns)}
+    if "bool" in shapes:
+        return "`@invariant`, `@cover`, `@final`, ..."
+    if "Formula" in shapes:
+        return "`@temporal`"
+    return _ACTION_DECORATOR if shapes <= {"None"} else None
+
+
+def _result_shape(result: ast.expr) -> str:
+    match result:
+        case ast.Constant(value=None):
+            return "None"
+        case ast.Compare() | ast.BoolOp() | ast.UnaryOp(op=ast.Not()) | ast.Constant(value=bool()):
+            return "bool"
+        case ast.Call(func=ast.Name(id="all" | "any")):
+            return "bool"
+        case ast.Call(func=ast.Name(id="always" | "eventually" | "leads_to")):
+            return "Formula"
         case _:
-            return _ACTION_DECORATOR
+            return "value"
 
 
 def _has_diagnostic(method: Method, context: LoweringContext) -> bool:

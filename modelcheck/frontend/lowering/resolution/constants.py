@@ -22,6 +22,7 @@ from modelcheck.ir.types import (
     INT,
     NEVER,
     NONE,
+    STR,
     ListType,
     MapType,
     RecordType,
@@ -50,6 +51,8 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
             return obj, BOOL
         case int() if type(obj) is int:
             return obj, INT
+        case str() if type(obj) is str:
+            return obj, STR
         case Symmetric() | Ordered():
             sort = type(obj)
             atom = Atom(sort.__name__, repr(obj), obj.index)
@@ -169,7 +172,7 @@ def declared_constants(context: LoweringContext) -> tuple[NamedConstant, ...]:
                 continue
             name, span = node.id, loaded.source.span(node)
             obj = loaded.namespace[name]
-            if name in read or (is_final and not isinstance(obj, (list, set, dict))):
+            if name in read or (is_final and not isinstance(obj, (list, set, dict, str))):
                 with suppress(LoweringError):  # reported where a body reads it
                     if (value := to_ir_constant(obj, context, span)) is not None:
                         constants[name] = NamedConstant(

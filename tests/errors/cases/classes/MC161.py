@@ -23,6 +23,7 @@ class Vote(NamedTuple):
 
     who: Node
     yes: bool
+    round: int = 0
 
 
 class Commit(Spec):

@@ -36,7 +36,7 @@ class Lock(Spec):
         self.holder = c
 
     @action
-    def second(self, c) -> None:  # error: MC170
+    def second(self, c) -> None:  # error: MC161
         self.holder = c
 
     @action
@@ -60,7 +60,7 @@ class Lock(Spec):
         self.holder = c
 
     @action
-    def seventh(self):  # error: MC170
+    def seventh(self):
         self.holder = None
 
     @action

@@ -22,11 +22,11 @@ class Lock(Spec):
     def ask(self, c: Client) -> None:
         self.waiting.add(c)
 
-    @action(by="client")  # error: MC172
-    def take(self, c: Client) -> None:
-        self.holder = c
+    @action(by="clent")  # error: MC172
+    def take(self, client: Client) -> None:
+        self.holder = client
 
-    @action(fair="weak", by="c")  # error: MC172
+    @action(fair="weak", by="c.node")  # error: MC172
     def release(self) -> None:
         self.holder = None
 

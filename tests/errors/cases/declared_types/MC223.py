@@ -55,15 +55,15 @@ class Commit(Spec):
         self.decided = len(table) > 0
 
     @action
-    def third(self, nodes: frozenset[Vote] | None) -> None:  # error: MC223
+    def third(self, nodes: frozenset[Vote] | None) -> None:  # error: MC161
         self.decided = nodes is None
 
     @action
-    def many(self, nodes: frozenset[Annotated[int, Interval(ge=0, le=12)]]) -> None:  # error: MC223
+    def many(self, nodes: frozenset[Annotated[int, Interval(ge=0, le=12)]]) -> None:  # error: MC161
         self.decided = len(nodes) > 3
 
     @invariant
-    def fourth(self, vote: Vote) -> bool:  # error: MC223
+    def fourth(self, vote: Vote) -> bool:
         return vote.yes
 
     @cover

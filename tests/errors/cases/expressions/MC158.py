@@ -56,7 +56,7 @@ class Commit(Spec):
 
     @invariant
     def first(self) -> bool:
-        return NAME == NAME  # error: MC158
+        return NAME == NAME
 
     @invariant
     def second(self) -> bool:
@@ -66,7 +66,7 @@ class Commit(Spec):
     def third(self) -> None:
         self.decided = TABLE[1]
         self.decided = LIST[0] == 1
-        self.decided = NAMES[0] == NAMES[1]  # error: MC158
+        self.decided = NAMES[0] == NAMES[1]
         self.decided = 1 in SETS
         self.decided = 1 in RANGE
         self.decided = FINE[0] in ALSO

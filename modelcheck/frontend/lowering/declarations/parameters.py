@@ -1,0 +1,278 @@
+"""Give each parameter of an action or claim a type and a finite set of values.
+
+A parameter ranges over its type if that is a small scalar type, else over the domain that its
+guards give, else over its type if that is a finite record. Only actions have domains in the IR, so
+a claim's domain must be constant, and becomes a finite type.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterable, Sequence
+from copy import copy
+from dataclasses import dataclass, field
+from functools import reduce, wraps
+from operator import attrgetter
+from typing import Final, cast
+
+from modelcheck.frontend.errors.classes import UnboundedParameter
+from modelcheck.frontend.errors.typing import UnsupportedParameter
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
+from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
+from modelcheck.frontend.lowering.resolution.class_members import Method
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.syntax.guard_domains import (
+    GuardDomain,
+    compile_domain,
+    domain_hint,
+    find_domains,
+)
+from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, conjuncts
+from modelcheck.ir.bit_width import cardinality, is_bounded
+from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Local
+from modelcheck.ir.traversal import walk
+from modelcheck.ir.type_relations.accessors import element_type, union_members
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import (
+    BoolType,
+    EnumType,
+    IntType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    StrType,
+    Type,
+    is_mutable,
+    literal_type,
+    tuple_type,
+)
+from modelcheck.ir.values import is_tuple
+from modelcheck.lang import require
+from modelcheck.lang.marks import Role
+from modelcheck.source.span import Span
+
+PyDomain = Callable[..., Iterable[object]]
+"""Computes a parameter's domain from the spec instance and the preceding arguments."""
+
+_MAX_POWERSET_BASE: Final = 12
+"""Maximum size of a set whose subsets are enumerated as the values of a parameter."""
+
+
+@dataclass
+class Signature:
+    """The parameters of a decorated method, and its definition without the guards of a claim."""
+
+    definition: ast.FunctionDef
+    types: dict[str, Type] = field(default_factory=dict[str, Type])
+    domains: dict[str, Expr] = field(default_factory=dict[str, Expr])
+    python_domains: dict[str, PyDomain] = field(default_factory=dict[str, PyDomain])
+
+    @property
+    def parameters(self) -> tuple[tuple[str, Type], ...]:
+        """The names and types, in order."""
+        return tuple(self.types.items())
+
+
+def lower_signature(method: Method, role: Role, scope: Scope) -> Signature:
+    """Return the types and domains of a decorated method's parameters.
+
+    Raises: `LoweringError` if the values of one cannot be enumerated.
+    """
+    return _SignatureBuilder(method, role, scope).build()
+
+
+class _SignatureBuilder:
+    def __init__(self, method: Method, role: Role, scope: Scope) -> None:
+        self.method = method
+        self.role = role
+        self.scope = scope
+        self.signature = Signature(method.definition)
+        self.implied: list[Guard] = []
+        """The guards of a claim that every value of its parameters' types passes."""
+
+    def build(self) -> Signature:
+        method, unit = self.method, self.method.unit
+        declared = {each.arg: self._declared_type(each) for each in method.definition.args.args[1:]}
+        domains: dict[str, GuardDomain] = {}
+        if not all(each is not None and _is_small(each) for each in declared.values()):
+            site = MethodSite(method.instance.cls, method.owner, unit.tree, unit.namespace)
+            domains = find_domains(method.definition, site, self.role)
+        for name, type_ in declared.items():
+            bounded = None
+            if name in domains and (type_ is None or not _is_small(type_)):
+                bounded = self._bound_by_guard(name, type_, domains[name])
+            self.signature.types[name] = bounded or self._enumerable(name, type_)
+        if domains and self.role is not Role.ACTION:
+            self.signature.definition = self._without_requires()
+        return self.signature
+
+    def _declared_type(self, parameter: ast.arg) -> Type | None:
+        if parameter.annotation is None:
+            return None
+        method, context = self.method, self.scope.context
+        return analyse_annotation(
+            evaluated_annotations(method.function, context)[parameter.arg],
+            context,
+            method.unit.span(parameter.annotation),
+            bounded=True,
+            variables=method.instance.type_arguments,
+        )
+
+    def _bound_by_guard(self, name: str, declared: Type | None, domain: GuardDomain) -> Type | None:
+        """Record the domain of a parameter and return its type, or `None` if it is of no use."""
+        source = domain.guarded if _needs_conditions(domain, declared) else domain.collection
+        with self.scope.nested_bindings(self.signature.types):
+            lowered = lower_iterable(source, self.scope)
+        element = element_type(lowered.type)
+        type_ = declared or erase_bounds(element)
+        if not any(is_assignable(each, type_) for each in union_members(element)):
+            raise LoweringError(type_mismatch_error(element, type_, lowered.span))
+        # A choice made during the step cannot bound a parameter of the step.
+        if is_nondeterministic(lowered) or any(map(is_mutable, union_members(type_))):
+            return None
+        if declared is None and isinstance(lowered, Domain):
+            self.implied += domain.guards
+            return lowered.of
+        method = self.method
+        function = compile_domain(method.definition, name, source, method.unit.namespace)
+        if self.role is Role.ACTION:
+            wiring = method.instance.wiring
+            self.signature.domains[name] = lowered
+            self.signature.python_domains[name] = (
+                function if wiring is None else _lift_to_spec_instance(wiring.path, function)
+            )
+            return type_
+        is_own = all(each.statement in method.definition.body for each in domain.guards)
+        if not is_own or any(isinstance(each, Call | FieldRead | Local) for each in walk(lowered)):
+            return None
+        try:
+            values = [*{*function(method.instance.cls, *self.signature.types)}]
+        except Exception:  # noqa: BLE001  # the Python engine reports it
+            return None
+        hull = _hull(values, type_) if values else None
+        is_typed = all(is_assignable(each, type_) for each in union_members(element))
+        if hull is not None and is_typed and domain.is_exact and cardinality(hull) == len(values):
+            self.implied += domain.guards
+        return hull if is_typed else None
+
+    def _enumerable(self, name: str, type_: Type | None) -> Type:
+        """Return `type_` if its values can be enumerated."""
+        if type_ is not None and _is_enumerable(type_):
+            return type_
+        span = self._span(name)
+        if isinstance(type_, SetType) and _is_small(SetType(type_.element, frozen=True)):
+            hint = f"write `{name}: frozenset[{format_type(type_.element)}]`: every subset is tried"
+            raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
+        hint = domain_hint(self.method.definition, name, self.role)
+        if type_ is not None and is_mutable(type_):
+            hint = f"give it an immutable type, and {hint}"
+            raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
+        shown = "unknown" if type_ is None else format_type(type_)
+        raise LoweringError(UnboundedParameter(name, shown, hint, span=span))
+
+    def _without_requires(self) -> ast.FunctionDef:
+        """Return the claim without its `require` statements, which its types must imply."""
+        definition = copy(self.method.definition)
+        definition.body = [*definition.body]
+        for index, statement in enumerate(definition.body):
+            match statement:
+                case ast.Expr(value=ast.Call(func=function, args=[test])) if (
+                    lookup_qualified(function, self.scope) is require
+                ):
+                    implied = {each for each in self.implied if each.statement is statement}
+                    if len(implied) < len([*conjuncts(test)]):
+                        raise LoweringError(self._inexact_require_error(statement, test))
+                    definition.body[index] = ast.copy_location(ast.Pass(), statement)
+                case _:
+                    pass
+        return definition
+
+    def _inexact_require_error(self, statement: ast.stmt, test: ast.expr) -> UnsupportedParameter:
+        name, type_ = self.signature.parameters[-1]
+        result = self.role in {Role.INVARIANT, Role.STEP_INVARIANT}
+        hint = f"write `if not ({ast.unparse(test)}): return {result}` in place of this `require`"
+        if self.role is Role.TEMPORAL:
+            hint = "`require` only a constant range for each parameter, and test the rest with `if`"
+        return UnsupportedParameter(name, format_type(type_), hint, span=self.scope.span(statement))
+
+    def _span(self, name: str) -> Span:
+        parameters = self.method.definition.args.args
+        return next(self.scope.span(each) for each in parameters if each.arg == name)
+
+
+def _needs_conditions(domain: GuardDomain, declared: Type | None) -> bool:
+    """Return whether the guards before a domain may be what keeps it from raising.
+
+    They are left out for a field, and for a container of records unless they test its fields.
+    """
+    match domain.collection:
+        case ast.Attribute(value=ast.Name()):
+            return False
+        case _ if declared and any(isinstance(e, RecordType) for e in union_members(declared)):
+            fields = _attributes(domain.collection)
+            return any(fields & _attributes(each) for each in domain.conditions)
+        case _:
+            return True
+
+
+def _attributes(node: ast.expr) -> set[str]:
+    return {each.attr for each in ast.walk(node) if isinstance(each, ast.Attribute)}
+
+
+def _is_scalar(type_: Type) -> bool:
+    kinds = BoolType, EnumType, SortType, IntType, NoneType
+    return all(isinstance(each, kinds) for each in union_members(type_)) and is_bounded(type_)
+
+
+def _is_small(type_: Type) -> bool:
+    """Return whether a type consists of finite scalars and of the subsets of a few of them."""
+    return all(
+        _is_scalar(each.element) and each.frozen and cardinality(each.element) <= _MAX_POWERSET_BASE
+        if isinstance(each, SetType)
+        else _is_scalar(each)
+        for each in union_members(type_)
+    )
+
+
+def _is_enumerable(type_: Type) -> bool:
+    return all(
+        not is_mutable(each) and all(_is_enumerable(part) for _, part in each.fields)
+        if isinstance(each, RecordType)
+        else _is_small(each)
+        for each in union_members(type_)
+    )
+
+
+def _hull(values: Sequence[object], type_: Type) -> Type | None:
+    """Return an enumerable subtype of `type_` that contains the Python objects `values`."""
+    match type_:
+        case IntType() if all(type(each) is int for each in values):
+            numbers = cast("Sequence[int]", values)
+            return reduce(interval_join, (IntType(each, each) for each in numbers))
+        case StrType() if all(type(each) is str for each in values):
+            return literal_type(cast("Sequence[str]", values))
+        case RecordType(name, fields) if is_tuple(name):
+            columns = zip(*cast("Sequence[tuple[object, ...]]", values), strict=True)
+            parts = [_hull(column, part) for column, (_, part) in zip(columns, fields, strict=True)]
+            return None if None in parts else tuple_type(tuple(each for each in parts if each))
+        case _:
+            return type_ if _is_enumerable(type_) else None
+
+
+def _lift_to_spec_instance(path: str, function: PyDomain) -> PyDomain:
+    """Adapt a domain function that takes a component to take the spec instance."""
+    component = attrgetter(path)
+
+    @wraps(function)
+    def domain(instance: object, *arguments: object) -> Iterable[object]:
+        return function(component(instance), *arguments)
+
+    return domain

@@ -1,0 +1,14 @@
+"""Field defaults: the values that a class body gives to fields."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from copy import deepcopy
+
+
+def assign_defaults(instance: object, fields: Iterable[str]) -> None:
+    """Give a new instance its own copy of the default of each of the `fields` that has one."""
+    cls = type(instance)
+    for name in fields:
+        if hasattr(cls, name):
+            setattr(instance, name, deepcopy(getattr(cls, name)))
