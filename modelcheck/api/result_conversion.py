@@ -15,7 +15,7 @@ from modelcheck.api.result import (
     Step,
     Value,
 )
-from modelcheck.ir.values import Atom, BagValue, MapValue, is_tuple
+from modelcheck.ir.values import Atom, BagValue, MapValue, Text, is_tuple
 from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
 from modelcheck.report.explanations.vacuity import vacuity_line
@@ -115,6 +115,8 @@ def to_public_value(ir_value: IRValue) -> Value:
     match ir_value:
         case None | bool() | int() | str():
             return ir_value
+        case Text():
+            return "".join(ir_value)
         case Atom(_, name, _):
             return name
         case RecordValue(kind, _, values) if is_tuple(kind):

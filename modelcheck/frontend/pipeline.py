@@ -11,6 +11,7 @@ from modelcheck.frontend.loader.abstract_spec import check_parameters_match, loa
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.core.inference import Inference
 from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.declarations.refinement_mapping import (
@@ -30,6 +31,7 @@ from modelcheck.frontend.lowering.declarations.state_size_limit import check_sta
 from modelcheck.frontend.lowering.declarations.unused_methods import find_unused_methods
 from modelcheck.frontend.lowering.declarations.variants import check_variant
 from modelcheck.frontend.lowering.expression_visitor import lower_expression
+from modelcheck.frontend.lowering.expressions.records import check_inferred_fields
 from modelcheck.frontend.lowering.resolution.class_members import Members, Method, collect_members
 from modelcheck.frontend.lowering.resolution.constants import (
     convert_named_constants,
@@ -76,14 +78,25 @@ def lower(
     skipped.  `field_types` replaces the declared types of some fields.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
+    cls, inference = loaded.get_spec(name).cls, Inference()
+    visitors = Visitors(lower_expression, lower_block)
+    while True:
+        context = LoweringContext(
+            loaded, cls, Instance(cls), visitors, field_types or {}, inference
+        )
+        try:
+            result = _lower_once(name, context, is_refined=is_refined)
+        except SpecError:
+            if inference.finish_round():
+                raise
+        else:
+            if inference.finish_round():
+                return result
+
+
+def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> LoadedSpec:
+    loaded = context.loaded
     spec = loaded.get_spec(name)
-    context = LoweringContext(
-        loaded,
-        spec.cls,
-        Instance(spec.cls),
-        Visitors(lower_expression, lower_block),
-        field_types or {},
-    )
     members = collect_members(context)
     check_state_size(members.fields, spec, context)
     init = lower_spec_init(members, spec, context)
@@ -93,6 +106,7 @@ def lower(
     check_variant(spec, members, context)
     refined = () if is_refined else _lower_refinements(members, context)
     check_unused_helpers(members, context)
+    check_inferred_fields(context, spec.span)
     uncalled = find_unused_methods(members, context)
     if context.diagnostics or init is None:
         raise SpecError(*context.diagnostics, *uncalled)
@@ -120,7 +134,9 @@ def lower(
     )
     if violations := (*run_checks(_with_all_claim_bodies(module)), *uncalled):
         raise SpecError(*violations)
-    module = resolve_strings(module, string_pool([module]))
+    pool = string_pool([module])
+    context.inference.observe_pool(pool)
+    module = resolve_strings(module, pool)
     return LoadedSpec(
         module,
         spec.cls,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import BagType, ListKind, ListType, MapType, RecordType, SetType, Type
-from modelcheck.ir.values import BagValue, MapValue, Record, Value, is_tuple
+from modelcheck.ir.values import BagValue, MapValue, Record, Text, Value, is_tuple
 
 
 def as_declared(value: Value, type_: Type) -> Value:
@@ -16,6 +16,10 @@ def as_declared(value: Value, type_: Type) -> Value:
             case Record(name, names, items), RecordType(other, fields) if name == other:
                 pairs = zip(items, fields, strict=True)
                 return Record(name, names, tuple(as_declared(a, b) for a, (_, b) in pairs))
+            case str(characters), ListType(kind=ListKind.STR):
+                return Text(characters)
+            case Text(), _:
+                return value
             case tuple(items), ListType(element):
                 return tuple(as_declared(each, element) for each in items)
             case frozenset(members), SetType(element):

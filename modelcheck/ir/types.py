@@ -131,6 +131,8 @@ class ListKind(Enum):
     LIST = "list"
     TUPLE = "tuple"
     DEQUE = "deque"
+    STR = "str"
+    """A string that grows, as a list of one-character strings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,6 +209,12 @@ INT = IntType()
 STR = StrType()
 NONE = NoneType()
 NEVER = NeverType()
+TEXT = ListType(STR, kind=ListKind.STR)
+
+
+def is_text(type_: Type) -> bool:
+    """Return whether the type is `str`, stored as a list of characters."""
+    return isinstance(type_, ListType) and type_.kind is ListKind.STR
 
 
 def is_mutable(type_: Type) -> bool:
@@ -245,6 +253,8 @@ def show_type(type_: Type) -> str:
             return f"{'frozenset' if frozen else 'set'}[{show_type(element)}]"
         case MapType(key, value, frozen):
             return f"{'Map' if frozen else 'dict'}[{show_type(key)}, {show_type(value)}]"
+        case ListType(max_length=max_length, kind=ListKind.STR):
+            return "str" if max_length is None else f"str[at most {max_length}]"
         case ListType(element, max_length, kind=kind, maxlen=maxlen):
             bound = "" if max_length is None else f", at most {max_length}"
             bound += "" if maxlen is None else f", maxlen={maxlen}"

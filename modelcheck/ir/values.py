@@ -117,6 +117,16 @@ class BagValue:
         return dict(self.counts).get(element, 0)
 
 
+class Text(tuple[str, ...]):
+    """A string that is stored as a list: it equals the tuple of its characters."""
+
+    __slots__ = ()
+
+    def __new__(cls, string: str | tuple[str, ...]) -> Text:  # noqa: PYI034  # final
+        """Split `string` into its characters."""
+        return super().__new__(cls, iter(string))
+
+
 Value: TypeAlias = (
     bool
     | int
@@ -178,6 +188,8 @@ def format_value(value: Value) -> str:
             return str(value)
         case str():
             return string_literal(value)
+        case Text():
+            return string_literal("".join(value))
         case Atom(_, name, _):
             return name
         case Record(type_name, _, values):

@@ -16,6 +16,7 @@ from modelcheck.ir.types import (
     EnumType,
     IntType,
     IterableType,
+    ListKind,
     ListType,
     MapType,
     NeverType,
@@ -34,6 +35,7 @@ from modelcheck.ir.values import (
     BagValue,
     MapValue,
     Record,
+    Text,
     Value,
     is_tuple,
     make_tuple_value,
@@ -57,6 +59,8 @@ def encode(value: Value) -> Json:
             return value
         case Atom(_, name, _):
             return name
+        case Text():
+            return "".join(value)
         case Record(kind, _, values) if is_tuple(kind):
             return [encode(each) for each in values]
         case Record(kind, names, values):
@@ -125,6 +129,8 @@ def decode(json: object, type_: Type, path: str = "the value") -> Value:
             return _decode_union(json, options, type_, path)
         case SetType(element):
             return frozenset(_decode_elements(json, element, type_, path))
+        case ListType(kind=ListKind.STR) if isinstance(json, str):
+            return Text(json)
         case ListType(element) | IterableType(element):
             return tuple(_decode_elements(json, element, type_, path))
         case TupleType(items):

@@ -12,7 +12,12 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.explicit.cpython import value_interning
-from modelcheck.explicit.cpython.value_conversion import PyObject, format_object, to_value
+from modelcheck.explicit.cpython.value_conversion import (
+    PyObject,
+    StoredText,
+    format_object,
+    to_value,
+)
 from modelcheck.explicit.cpython.value_interning import Freezer, Frozen, TypeMismatch
 from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.types import (
@@ -83,6 +88,9 @@ class Codecs:
                 return _immutable_codec(int, value_interning.int_freezer(low, high, type_))
             case StrType(members=members, is_literal=True):
                 return _immutable_codec(str, value_interning.literal_freezer(members, type_))
+            case ListType(max_length=bound, kind=ListKind.STR):
+                freeze = value_interning.text_freezer(bound, type_)
+                return Codec((str, StoredText), is_mutable=False, freeze=freeze, thaw=_identity)
             case StrType():
                 return _immutable_codec(str, value_interning.leaf_freezer(str, type_))
             case EnumType(name) | SortType(name):

@@ -12,6 +12,7 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    ListKind,
     ListType,
     MapType,
     NoneType,
@@ -28,6 +29,7 @@ from modelcheck.ir.values import (
     BagValue,
     MapValue,
     Record,
+    Text,
     Value,
     format_value,
     is_tuple,
@@ -40,6 +42,12 @@ from modelcheck.lang.sorts import Sort
 PyObject: TypeAlias = Any  # an object of the user's program, whose type is known only at run time
 
 
+class StoredText(str):
+    """A string in a field that is stored as a list of characters; its class tells `to_value` so."""
+
+    __slots__ = ()
+
+
 def to_value(obj: PyObject) -> Value:
     """Convert an object of the user's program to a semantic value.
 
@@ -47,6 +55,8 @@ def to_value(obj: PyObject) -> Value:
     """
     if obj is None or type(obj) in (bool, int, str):
         return obj
+    if isinstance(obj, StoredText):
+        return Text(obj)
     if isinstance(obj, Sort):
         return Atom(type(obj).__name__, repr(obj), obj.index)
     if isinstance(obj, Enum):
@@ -99,6 +109,8 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             parts = tuple(to_object(part, each, classes) for part, (_, each) in pairs)
             named = zip((field for field, _ in fields), parts, strict=True)
             return parts if is_tuple(name) else classes[name](**dict(named))
+        case ListType(kind=ListKind.STR), tuple():
+            return StoredText("".join(map(str, value)))
         case UnionType(options), _:
             return _union_to_object(value, options, classes)
         case SetType(element, frozen), frozenset():

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
-from modelcheck.explicit.cpython.value_conversion import PyObject
+from modelcheck.explicit.cpython.value_conversion import PyObject, StoredText
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
@@ -49,6 +49,17 @@ def literal_freezer(strings: tuple[str, ...], type_: Type) -> Freezer:
     def freeze(obj: PyObject) -> Frozen:
         if class_of(obj) is str and obj in allowed:
             return obj
+        raise TypeMismatch(obj, type_)
+
+    return freeze
+
+
+def text_freezer(max_length: int | None, type_: Type) -> Freezer:
+    """Return a freezer for a `str` that is stored as a list of characters."""
+
+    def freeze(obj: PyObject) -> Frozen:
+        if class_of(obj) in {str, StoredText} and (max_length is None or len(obj) <= max_length):
+            return StoredText(obj)
         raise TypeMismatch(obj, type_)
 
     return freeze

@@ -26,11 +26,13 @@ class WalrusExpression(NotCompilable):
 
 
 class StringValue(NotCompilable):
-    """A string is used as a value."""
+    """An operation on strings has no small lookup table."""
 
     code: ClassVar[str] = "MC134"
-    message_template: ClassVar[str] = "text is not a value of the language"
-    help_template: ClassVar[str] = 'use an `Enum` member; text stands only in `fail("why")`'
+    message_template: ClassVar[str] = "cannot compile {operation}: too many strings are possible"
+    help_template: ClassVar[str] = "keep the parts in a tuple or record instead of in one string"
+
+    operation: str
 
 
 class UnsupportedLiteral(NotCompilable):

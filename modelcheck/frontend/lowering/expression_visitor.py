@@ -9,7 +9,6 @@ from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.expressions import (
     LambdaExpression,
     SelfAsValue,
-    StringValue,
     UnsupportedLiteral,
     UnsupportedOperator,
     WalrusExpression,
@@ -25,6 +24,7 @@ from modelcheck.frontend.lowering.core.dispatch import (
 )
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     desugar_star_unpacking,
     lower_collection_literal,
@@ -45,6 +45,7 @@ from modelcheck.ir.types import (
     STR,
     IntType,
     Type,
+    is_text,
 )
 
 _ASYNC_KEYWORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom: "yield from"}
@@ -52,6 +53,11 @@ _ASYNC_KEYWORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom:
 
 def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
     """Implement `dispatch.lower_expr`."""
+    expr = _lower_node(node, scope, expected)
+    return strings.as_text(expr, scope) if expected and is_text(expected) else expr
+
+
+def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
     span = scope.span(node)
     match node:
         case ast.Constant(value=value):
@@ -89,7 +95,7 @@ def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Exp
         case ast.NamedExpr():
             raise LoweringError(WalrusExpression(span=span))
         case ast.JoinedStr():
-            raise LoweringError(StringValue(span=span))
+            return strings.lower_fstring(node, scope)
         case ast.Starred():
             raise LoweringError(StarredArgument(span=span))
         case ast.Await() | ast.Yield() | ast.YieldFrom():

@@ -15,7 +15,6 @@ from modelcheck.frontend.errors.statements import (
     InvalidAssignmentTarget,
     MissingReturn,
     NestedDefinition,
-    RaiseStatement,
     TryStatement,
     UnexpectedReturnValue,
     UnreachableStatement,
@@ -41,6 +40,7 @@ from modelcheck.frontend.lowering.statements.assignments import (
     lower_augmented_assignment,
 )
 from modelcheck.frontend.lowering.statements.control_flow import lower_for, lower_if
+from modelcheck.frontend.lowering.statements.messages import lower_failure, lower_print, lower_raise
 from modelcheck.frontend.lowering.statements.mutating_calls import (
     is_mutating_call,
     lower_delete,
@@ -49,7 +49,7 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
 from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
 from modelcheck.frontend.lowering.statements.while_loops import lower_while
 from modelcheck.ir.expr import Call, Expr
-from modelcheck.ir.stmt import Break, CallStmt, Continue, Fail, If, Require, Return, Stmt
+from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
 from modelcheck.ir.types import NEVER
 from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
@@ -60,7 +60,6 @@ _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.With: WithStatement,
     ast.Import: ImportInBody,
     ast.ImportFrom: ImportInBody,
-    ast.Raise: RaiseStatement,
 }
 
 Block = tuple[tuple[Stmt, ...], bool]
@@ -124,6 +123,8 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
             return lower_match(node, scope)
         case ast.Assert():
             return _lower_assert(node, scope)
+        case ast.Raise():
+            return lower_raise(node, scope), False
         case ast.Return(value=value):
             return _lower_return(node, value, scope), False
         case ast.Delete(targets=targets):
@@ -180,13 +181,11 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
     if callee is fail:
-        match value:
-            case ast.Call(args=[ast.Constant(value=str(message))], keywords=[]):
-                return (Fail(message, span=span),), False
-            case ast.Call(args=[other, *_]) if not isinstance(other, ast.Constant):
-                raise LoweringError(FailWithoutMessage(span=scope.span(other)))
-            case _:
-                raise LoweringError(FailWithoutMessage(span=span))
+        if len(value.args) != 1 or value.keywords:
+            raise LoweringError(FailWithoutMessage(span=span))
+        return lower_failure(value.args[0], value, scope), False
+    if callee is print and (printed := lower_print(value, scope)) is not None:
+        return printed, True
     if isinstance(value.func, ast.Attribute) and is_mutating_call(value, scope):
         mutations = lower_mutation(value, value.func, scope)
         invalidate_mutated(mutations, scope)
@@ -221,22 +220,17 @@ def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:
 def _lower_assert(node: ast.Assert, scope: Scope) -> Block:
     """Lower `assert` to a conditional failure, and narrow by its condition."""
     span = scope.span(node)
-    message = f"`{ast.unparse(node.test)}` is false"
-    match node.msg:
-        case None:
-            pass
-        case ast.Constant(value=str(text)):
-            message = text
-        case other:
-            raise LoweringError(FailWithoutMessage(span=scope.span(other)))
+    message = node.msg or ast.Constant(f"`{ast.unparse(node.test)}` is false")
     if isinstance(node.test, ast.Constant) and node.test.value is False:
-        return (Fail(message, asserted=True, span=span),), False
+        return lower_failure(message, node, scope, asserted=True), False
     test = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(test)
+    statements: tuple[Stmt, ...] = ()
+    if NEVER not in when_false.values():  # otherwise the assertion only serves type checkers
+        failure = lower_failure(message, node, scope, asserted=True)
+        statements = (If(test, (), failure, span=span),)
     scope.narrowed = {**scope.narrowed, **when_true}
-    if NEVER in when_false.values():  # the assertion only serves type checkers
-        return (), True
-    return (If(test, (), (Fail(message, asserted=True, span=span),), span=span),), True
+    return statements, True
 
 
 def _lower_return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tuple[Stmt, ...]:

@@ -54,7 +54,7 @@ def may_compare_equal(left: Type, right: Type) -> bool:
             return not (_is_known_less(high, other_low) or _is_known_less(other_high, low))
         case (SetType(), SetType()) | (MapType(), MapType()) | (ListType(), ListType()):
             return True  # the empty collections are equal
-        case StrType(), StrType():
+        case StrType() | ListType(kind=ListKind.STR), StrType() | ListType(kind=ListKind.STR):
             return True
         case (EnumType(values=(value, *_)), other) | (other, EnumType(values=(value, *_))):
             return may_compare_equal(other, STR if isinstance(value, str) else INT)
@@ -119,8 +119,8 @@ def _find_overlapping_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
         case (
             (IntType(), BoolType())
             | (BoolType(), IntType())
-            | (RecordType(), ListType())
-            | (ListType(), RecordType())
+            | (RecordType() | StrType(), ListType())
+            | (ListType(), RecordType() | StrType())
         ):
             return (left, right) if may_compare_equal(left, right) else None
         case (EnumType(values=(_, *_)), _) | (_, EnumType(values=(_, *_))) if left != right:

@@ -21,6 +21,7 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import has_effect, may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.records import lower_record_constructor
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
 from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
@@ -172,6 +173,8 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
     for primitive, lower in (*INTRINSICS, *BUILTINS):
         if callee is primitive:
             return lower(node, scope, expected)
+    if (converted := strings.lower_conversion(callee, node, scope)) is not None:
+        return converted
     if is_sort_or_enum(callee):
         domain_type = lower_domain(callee, scope, scope.span(node.func)).of
         raise LoweringError(element_by_index_error(domain_type, scope.span(node)))

@@ -18,11 +18,21 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     format_type_with_article,
 )
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
 from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
 from modelcheck.frontend.lowering.resolution.name_resolution import spelling_hint
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.types import BagType, ListType, MapType, RecordType, SetType, Type, UnionType
+from modelcheck.ir.types import (
+    BagType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    UnionType,
+    is_mutable,
+)
 from modelcheck.ir.values import is_tuple
 
 
@@ -36,6 +46,8 @@ def lower_method_call(
     del expected
     operand = dispatch.lower_expr(function.value, scope)
     name = function.attr
+    if (string := strings.lower_string_method(operand, name, node, scope)) is not None:
+        return string
     if isinstance(operand.type, RecordType) and not is_tuple(operand.type.name):
         if name == "_replace" and not operand.type.by_class:
             return lower_record_update(operand, operand.type, node, scope)
@@ -73,7 +85,7 @@ def mutating_method_names(type_: Type) -> tuple[str, ...]:
             return tuple(sets.MUTATING_METHODS)
         case MapType(frozen=False):
             return tuple(dicts.MUTATING_METHODS)
-        case ListType():
+        case ListType() if is_mutable(type_):
             return tuple(lists.MUTATING_METHODS)
         case BagType():
             return tuple(counters.MUTATING_METHODS)
@@ -154,7 +166,7 @@ def lower_mutating_method(name: str, receiver: Expr, node: ast.Call, scope: Scop
             return sets.MUTATING_METHODS[name](receiver, type_, node, scope)
         case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
             return dicts.MUTATING_METHODS[name](receiver, type_, node, scope)
-        case ListType() as type_ if name in lists.MUTATING_METHODS:
+        case ListType() as type_ if is_mutable(type_) and name in lists.MUTATING_METHODS:
             return lists.MUTATING_METHODS[name](receiver, type_, node, scope)
         case BagType() as type_ if name in counters.MUTATING_METHODS:
             return counters.MUTATING_METHODS[name](receiver, type_, node, scope)

@@ -50,7 +50,11 @@ def block_locals(nodes: Iterable[ast.AST]) -> Iterator[str]:
         if isinstance(node, _NESTED_SCOPES):
             continue
         match node:
-            case ast.Name(id=name, ctx=ast.Store()) | ast.MatchAs(name=str(name)):
+            case (
+                ast.Name(id=name, ctx=ast.Store())
+                | ast.MatchAs(name=str(name))
+                | ast.MatchStar(str(name))
+            ):
                 yield name
             case _:
                 pass

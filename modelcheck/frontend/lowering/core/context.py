@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
+from modelcheck.frontend.lowering.core.inference import Inference
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Stmt
 from modelcheck.ir.types import Type, TypeDeclaration
@@ -66,6 +67,7 @@ class LoweringContext:
     visitors: Visitors
     field_types: Mapping[str, Type] = field(default_factory=dict[str, Type])
     """Types that replace the annotations of these fields, by qualified name."""
+    inference: Inference = field(default_factory=Inference)
     named_types: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
     classes: dict[str, type] = field(default_factory=dict[str, type])
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])

@@ -10,6 +10,7 @@ import ast
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
@@ -68,7 +69,7 @@ def lower_as(node: ast.expr, scope: Scope, type_: Type) -> Expr:
 
 
 def lower_int(node: ast.expr, scope: Scope) -> Expr:
-    return lower_as(node, scope, INT)
+    return check_type(enum_value(lower_expr(node, scope, INT)), INT)
 
 
 def lower_condition(node: ast.expr, scope: Scope) -> Expr:

@@ -21,6 +21,7 @@ from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
     expected_list_type,
@@ -195,7 +196,7 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
     Raises: `LoweringError` (MC213) if the value is not iterable.
     """
     iterable = dispatch.lower_expr(tuple_literal_as_list(node), scope)
-    iterable = tuple_as_iterable(iterable)
+    iterable = strings.as_text(tuple_as_iterable(iterable), scope)
     if isinstance(iterable.type, UnionType):
         raise LoweringError(NotNarrowed(format_type(iterable.type), "elements", span=iterable.span))
     element = try_element_type(iterable.type)

@@ -25,6 +25,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     not_indexable_error,
 )
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,
@@ -193,6 +194,8 @@ def _lower_enum_member(node: ast.Attribute, owner: type, scope: Scope) -> Expr:
 
 def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     span = scope.span(node)
+    if (value := strings.lower_enum_attribute(operand, node.attr, scope, span)) is not None:
+        return value
     members_with_field = [
         each
         for each in union_members(operand.type)
@@ -276,6 +279,8 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     """
     operand = dispatch.lower_expr(node.value, scope)
     span = scope.span(node)
+    if (string := strings.lower_string_subscript(operand, node, scope)) is not None:
+        return string
     if isinstance(node.slice, ast.Slice):
         if not isinstance(operand.type, ListType):
             raise LoweringError(

@@ -19,6 +19,7 @@ from modelcheck.frontend.errors.typing import (
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.mistakes import are_never_equal
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import (
@@ -31,6 +32,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     overlap_error,
     type_mismatch_error,
 )
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import (
     tuple_as_iterable,
@@ -83,6 +85,7 @@ from modelcheck.ir.types import (
     SortType,
     Type,
     UnionType,
+    is_text,
 )
 
 _ARITH_OPS: Final[Mapping[type[ast.operator], ArithOp]] = {
@@ -137,7 +140,9 @@ def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) ->
         raise LoweringError(
             UnsupportedOperator(*_UNSUPPORTED_OPERATORS[type(node.op)], span=scope.span(node))
         )
-    left = dispatch.lower_expr(node.left, scope, expected)
+    left = dispatch.lower_expr(
+        node.left, scope, None if expected and is_text(expected) else expected
+    )
     right = dispatch.lower_expr(node.right, scope, left.type)
     return build_binary_op(left, node.op, right, node, scope)
 
@@ -148,7 +153,9 @@ def build_binary_op(
     """Type-check and build `left op right` from lowered operands (also for `x += y`)."""
     span = scope.span(node)
     kind = type(op)
-    left, right = _keys_as_sets(left, right)
+    if (string := strings.lower_string_operator(left, op, right, scope, span)) is not None:
+        return string
+    left, right = _keys_as_sets(enum_value(left), enum_value(right))
     if kind in _UNSUPPORTED_OPERATORS:
         symbol, hint = _UNSUPPORTED_OPERATORS[kind]
         operator_text = symbol if isinstance(node, ast.expr) else f"{symbol}="
@@ -282,6 +289,7 @@ def _build_comparison(
     left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope
 ) -> Expr:
     span = scope.span(node)
+    left, right = strings.unify_operands(left, op, right, scope)
     if not isinstance(op, ast.In | ast.NotIn):
         left, right = _keys_as_sets(left, right)
     match op:
@@ -291,7 +299,8 @@ def _build_comparison(
         case ast.Is() | ast.IsNot():
             if _is_none(left):
                 left, right = right, left
-            if EnumType in {type(left.type), type(right.type)}:
+            is_member = EnumType in {type(left.type), type(right.type)}
+            if is_member and strings.unify_operands(left, ast.Eq(), right, scope) == (left, right):
                 return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
                 # Unlike other objects, these keep their identity when a state is stored.
@@ -407,6 +416,9 @@ def build_membership_test(element: Expr, container: Expr, scope: Scope, node: as
     Raises: `LoweringError` if the container is not iterable, or the element cannot be looked up in
     it.
     """
+    substring = strings.lower_substring_test(element, container, scope, scope.span(node))
+    if substring is not None:
+        return substring
     container = tuple_as_iterable(container)
     item_type = try_element_type(container.type)
     if item_type is None:
@@ -458,7 +470,7 @@ def check_orderable(type_: Type, expr: Expr) -> None:
         case IterableType():
             hint = f"{_WRAP_IN_SET_HINT}, or `sorted(...)`"
         case EnumType():
-            hint = "compare with `==`, or use bounded integers"
+            hint = "derive it from `IntEnum`, with increasing values (`from enum import IntEnum`)"
         case _:
             hint = "compare what has an order: integers, ordered sorts, records and lists of these"
     # Tuples are compared lexicographically, so CPython may never reach an unordered item.

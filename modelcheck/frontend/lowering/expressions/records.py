@@ -7,17 +7,22 @@ from collections.abc import Mapping
 from dataclasses import MISSING, fields, is_dataclass
 from typing import Any
 
-from modelcheck.frontend.errors.typing import WrongArguments
+from modelcheck.frontend.errors.typing import UnsupportedType, WrongArguments
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
-from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
-from modelcheck.frontend.lowering.resolution.type_analysis import analyse_record_class
+from modelcheck.frontend.lowering.resolution.type_analysis import (
+    analyse_record_class,
+    is_untyped_namedtuple,
+)
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
-from modelcheck.ir.types import RecordType, Type
+from modelcheck.ir.type_relations.accessors import is_partial_type, union_members
+from modelcheck.ir.types import NEVER, RecordType, Type, is_mutable
+from modelcheck.source.span import Span
 
 
 def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
@@ -31,7 +36,7 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     values: dict[str, Expr] = {}
     for name, field_type in type_.fields:
         if name in arguments:
-            values[name] = dispatch.lower_as(arguments[name], scope, field_type)
+            values[name] = _lower_field_value(cls, name, arguments[name], field_type, scope)
             continue
         defaults = _field_defaults(cls)
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
@@ -45,8 +50,32 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
                 )
             )
         values[name] = Literal(*default, span=span)
+        _observe_field(cls, name, values[name], scope)
     check_evaluation_order(node, scope, arguments, values)
     return MakeRecord(tuple(values.values()), type_, span=span)
+
+
+def _lower_field_value(cls: type, name: str, node: ast.expr, type_: Type, scope: Scope) -> Expr:
+    if not is_untyped_namedtuple(cls):
+        return dispatch.lower_as(node, scope, type_)
+    value = dispatch.lower_expr(node, scope, None if type_ == NEVER else type_)
+    _observe_field(cls, name, value, scope)
+    # A later round has the wider type; going on lets this one see the other fields.
+    return value if scope.context.inference.unsettled else dispatch.check_type(value, type_)
+
+
+def _observe_field(cls: type, name: str, value: Expr, scope: Scope) -> None:
+    if is_untyped_namedtuple(cls) and not any(map(is_mutable, union_members(value.type))):
+        scope.context.inference.observe_record_field(cls, name, value.type, value.span)
+
+
+def check_inferred_fields(context: LoweringContext, span: Span) -> None:
+    """Report each `collections.namedtuple` whose constructions leave a field's type open."""
+    for name, declaration in context.named_types.items():
+        record = declaration.type
+        if isinstance(record, RecordType) and any(is_partial_type(t) for _, t in record.fields):
+            hint = f"annotate its fields in `class {name}(typing.NamedTuple):` (`import typing`)"
+            context.report(UnsupportedType(name, hint, span=span))
 
 
 def _field_defaults(cls: type) -> Mapping[str, object]:
@@ -126,8 +155,9 @@ def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope:
         raise LoweringError(
             WrongArguments(problem, _signature_text(type_), span=span, is_mistake=False)
         )
+    cls = scope.context.classes[type_.name]
     values = {
-        name: dispatch.lower_as(arguments[name], scope, field_type)
+        name: _lower_field_value(cls, name, arguments[name], field_type, scope)
         if name in arguments
         else Attribute(operand, name, field_type, span=span)
         for name, field_type in type_.fields

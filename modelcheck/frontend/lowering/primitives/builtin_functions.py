@@ -11,8 +11,10 @@ from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, TypeMism
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
+from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
     expected_list_type,
@@ -73,7 +75,8 @@ from modelcheck.ir.types import (
 def _lower_len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     (operand,), _ = match_arguments(node, scope, "len(x)", min_args=1)
-    return Size(lower_iterable(operand, scope), span=scope.span(node))
+    iterable, span = lower_iterable(operand, scope), scope.span(node)
+    return strings.folded_length(iterable, span) or Size(iterable, span=span)
 
 
 def _all_any_lowering(quantifier: Quantifier) -> CallLowering:
@@ -258,7 +261,7 @@ def _lower_isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
     tested_types = tuple(resolve_class_type(each, scope) for each in class_nodes)
     members = union_members(value.type)
     matching = tuple(
-        each for each in members if any(is_assignable(each, tested) for tested in tested_types)
+        each for each in members if any(is_subclass(each, tested) for tested in tested_types)
     )
     if not matching:
         names = " | ".join(format_type(tested) for tested in tested_types)
@@ -305,10 +308,9 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     (abs, "write `max(x, -x)`"),
     (int, "write `1 if ... else 0` for a condition; other values are integers already"),
-    (str, "text is not a value: use an `Enum`"),
     (float, "use integers with bounds"),
     (tuple, "write a list, or the parts: `(a, b)`"),
-    (print, "read the run that `mc check` shows, or step through it with `mc debug`"),
+    (print, "call it as a statement, with no `file`"),
     (map, "write a comprehension"),
     (product, "write a `for` for each: `for x in xs for y in ys`"),
     (filter, "write a comprehension with `if`"),
@@ -319,7 +321,6 @@ UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     (divmod, "write `//` and `%`"),
     (pow, "write the product"),
     (round, "integers need no rounding"),
-    (repr, "text is not a value: use an `Enum`"),
     (input, "make it a parameter of an action: every value is explored"),
     (open, "a step has nothing to read: make it a parameter of an action"),
     (getattr, "name the field: `self.field`"),

@@ -99,7 +99,7 @@ def _enum_hint(enum: type[Enum]) -> str:
         return f"give every member a value of its own: `{aliases[0]}` is the same as `{first}`"
     if not enum.__members__:
         return "give it members"
-    return "derive it from `Enum` alone: its members are neither numbers nor text nor sets"
+    return "derive it from `Enum`, `IntEnum` or `StrEnum`, without operators; for flags, use a set"
 
 
 def suggest_immutable_type(type_: Type) -> str:

@@ -284,6 +284,7 @@ class _MemberCollector:
         )
         self.instance.poisoned.discard(name)
         type_ = self.context.field_types.get(self.instance.qualified_name(name), type_)
+        type_ = self.context.inference.field_type(self.instance.qualified_name(name), type_)
         previous = self.fields.get(name)
         if previous is not None and previous.type != type_:
             hint = "keep its type, or use another name"

@@ -40,6 +40,7 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
     evaluate_annotation,
     evaluated_annotations,
+    raw_annotations,
 )
 from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
     format_annotation,
@@ -56,6 +57,7 @@ from modelcheck.ir.types import (
     NEVER,
     NONE,
     STR,
+    TEXT,
     BagType,
     EnumType,
     IntType,
@@ -133,6 +135,11 @@ def is_record_class(obj: object) -> TypeGuard[type]:
     return tuple in obj.__mro__ and "_fields" in contents
 
 
+def is_untyped_namedtuple(cls: type) -> bool:
+    """Return whether `cls` comes from `collections.namedtuple`, so its field types are inferred."""
+    return "_fields" in vars(cls) and not raw_annotations(cls)
+
+
 def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
     """Return the options of a dataclass, or `None` for another class."""
     return vars(cls).get("__dataclass_params__")
@@ -178,6 +185,8 @@ class _TypeAnalyser:
         length = min(self._inclusive_bounds(metadata, MaxLen, None, 0), default=None)
         if isinstance(result, IntType) and (low is not None or high is not None):
             return self._interval_type(low, high)
+        if result == STR and length is not None:
+            result = TEXT
         if isinstance(result, ListType) and length is not None:
             if length < 0:
                 raise LoweringError(
@@ -340,10 +349,11 @@ class _TypeAnalyser:
             return self._register_type(
                 cls, SortType(cls.__name__, _sort_size(cls), issubclass(cls, Symmetric))
             )
-        if issubclass(cls, Enum) and not issubclass(cls, Flag | int | str):
+        if issubclass(cls, Enum) and not issubclass(cls, Flag):
             members = tuple(cls.__members__)
-            if members and len(members) == len(list(cls)):
-                return self._register_type(cls, EnumType(cls.__name__, members))
+            values = _mixin_values(cls)
+            if members and len(members) == len(list(cls)) and values is not None:
+                return self._register_type(cls, EnumType(cls.__name__, members, values=values))
         raise LoweringError(
             UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
         )
@@ -414,10 +424,15 @@ class _TypeAnalyser:
         try:
             hints = evaluated_annotations(cls, self.context)
             spans = self._field_annotation_spans(cls)
+            inferred = self.context.inference.record_fields
             analysed = [
                 (
                     name,
-                    self._with_span(spans.get(name)).analyse_field(hints.get(name), cls.__name__),
+                    inferred.get((cls, name), NEVER)
+                    if is_untyped_namedtuple(cls)
+                    else self._with_span(spans.get(name)).analyse_field(
+                        hints.get(name), cls.__name__
+                    ),
                 )
                 for name in vars(cls).get("_fields") or field_names(cls) or ()
             ]
@@ -431,6 +446,19 @@ class _TypeAnalyser:
             result = replace(result, by_class=True, ordered=options.order)
         self._register_type(cls, result)
         return result
+
+
+def _mixin_values(cls: type[Enum]) -> tuple[int, ...] | tuple[str, ...] | None:
+    """Return the integers or strings that an enum's members equal; `None` if they act otherwise."""
+    if not issubclass(cls, int | str):
+        return ()
+    base: type = int if issubclass(cls, int) else str
+    operations = {*vars(base)} - {"__str__", "__repr__", "__format__", "__new__"}
+    user_classes = (each for each in cls.__mro__ if each.__module__ not in {"enum", "builtins"})
+    if any(_is_user_defined(vars(each).get(name)) for each in user_classes for name in operations):
+        return None
+    members: list[Any] = list(cast("Iterable[object]", cls))
+    return tuple(map(int, members)) if base is int else tuple(map(str.__str__, members))
 
 
 def _unsupported_dataclass_hint(cls: type) -> str | None:

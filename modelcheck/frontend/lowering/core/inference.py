@@ -1,0 +1,71 @@
+"""Whole-spec facts that lowering finds by fixpoint iteration.
+
+Lowering uses the facts of the previous round.  If it learns more, the spec is lowered again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from modelcheck.frontend.errors.expressions import StringValue
+from modelcheck.frontend.errors.typing import RecursiveType
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.types import NEVER, STR, TEXT, MapType, Type
+from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.span import Span
+
+_MAX_ROUNDS: Final = 8
+
+
+@dataclass
+class Inference:
+    """The facts found so far; they only grow."""
+
+    pool: tuple[str, ...] = ()
+    """The strings that a `str` can hold."""
+    pool_reader: Span | None = None
+    """An operation whose table has an entry for each string of the pool."""
+    growing_fields: set[str] = field(default_factory=set[str])
+    """The `str` fields that are concatenated, and so are stored as lists of characters."""
+    record_fields: dict[tuple[type, str], Type] = field(
+        default_factory=dict[tuple[type, str], Type]
+    )
+    """The join of the values passed for each field of a `collections.namedtuple`."""
+    unsettled: Diagnostic | None = None
+    """Set if this round changed a fact: the error to report if the rounds run out."""
+    rounds: int = 0
+
+    def finish_round(self) -> bool:
+        """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""
+        unsettled, self.unsettled = self.unsettled, None
+        self.rounds += 1
+        if unsettled is not None and self.rounds == _MAX_ROUNDS:
+            raise SpecError(unsettled)
+        return unsettled is None
+
+    def observe_pool(self, pool: tuple[str, ...]) -> None:
+        if self.pool_reader is not None and not {*pool} <= {*self.pool}:
+            self.pool = tuple(sorted({*self.pool, *pool}))
+            self.unsettled = StringValue("this operation", span=self.pool_reader)
+
+    def observe_growth(self, field_name: str, span: Span) -> None:
+        if field_name not in self.growing_fields:
+            self.growing_fields.add(field_name)
+            self.unsettled = StringValue("this concatenation", span=span)
+
+    def field_type(self, field_name: str, declared: Type) -> Type:
+        """Return a field's type, with a growing string, or a dict's, as a list of characters."""
+        if field_name not in self.growing_fields:
+            return declared
+        if isinstance(declared, MapType):
+            return replace(declared, value=self.field_type(field_name, declared.value))
+        return TEXT if declared == STR else declared
+
+    def observe_record_field(self, cls: type, name: str, type_: Type, span: Span) -> None:
+        before = self.record_fields.get((cls, name), NEVER)
+        joined = assignable_join(erase_bounds(type_), before)
+        if joined != before:
+            self.record_fields[cls, name] = joined
+            self.unsettled = RecursiveType(cls.__name__, span=span)

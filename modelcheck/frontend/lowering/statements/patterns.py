@@ -1,0 +1,313 @@
+"""Compile a `match` pattern to conditions on its subject and the values that it captures."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import cast
+
+from modelcheck.frontend.errors.statements import UnreachableStatement, UnsupportedPattern
+from modelcheck.frontend.errors.typing import UnknownAttribute
+from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.enum_values import is_subclass
+from modelcheck.frontend.lowering.core.narrowing import (
+    narrowing_maps,
+)
+from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.type_error_messages import (
+    format_type,
+    type_mismatch_error,
+)
+from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.lvalues import (
+    check_assignable_name,
+)
+from modelcheck.frontend.lowering.expressions.operators import strip_narrowing
+from modelcheck.frontend.lowering.expressions.records import positional_fields
+from modelcheck.frontend.lowering.resolution.name_resolution import (
+    MISSING,
+    lookup_global,
+    lookup_qualified,
+    resolve_class_type,
+)
+from modelcheck.ir.expr import (
+    And,
+    Attribute,
+    Compare,
+    Expr,
+    Index,
+    IsInstance,
+    Literal,
+    Lookup,
+    Membership,
+    Narrow,
+    Or,
+    Relation,
+    Size,
+    Slice,
+)
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.compatibility import is_comparable
+from modelcheck.ir.types import (
+    BOOL,
+    INT,
+    NEVER,
+    NONE,
+    STR,
+    EnumType,
+    ListType,
+    MapType,
+    RecordType,
+    SortType,
+    Type,
+    is_text,
+)
+
+
+@dataclass(frozen=True)
+class PatternTest:
+    """A compiled pattern: the conditions on the subject, and the captured subexpressions."""
+
+    conditions: tuple[Expr, ...]
+    captures: tuple[tuple[str, Expr], ...] = ()
+
+
+def capture_names(node: ast.AST) -> set[str]:
+    captures = (each for each in ast.walk(node) if isinstance(each, ast.MatchAs | ast.MatchStar))
+    return {each.name for each in captures if each.name}
+
+
+def compile_pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> PatternTest:
+    """Compile a pattern against `subject`.
+
+    Raises: `LoweringError` if it is unsupported or can never match.
+    """
+    span = scope.span(pattern)
+    match pattern:
+        case ast.MatchAs(pattern=None, name=None):
+            return PatternTest(())
+        case ast.MatchAs(pattern=inner, name=name):
+            test = PatternTest(()) if inner is None else compile_pattern(inner, subject, scope)
+            if name is None:
+                return test
+            check_assignable_name(name, scope, pattern)
+            if inner is None:
+                _check_capture_name(name, subject, pattern, scope)
+            return PatternTest(
+                test.conditions, (*test.captures, (name, _narrow_subject(subject, test)))
+            )
+        case ast.MatchSingleton(value=None):
+            none = Literal(None, NONE, span=span)
+            return PatternTest((Compare(Relation.EQ, subject, none, span=span),))
+        case ast.MatchSingleton(value=value):
+            return _compile_value_pattern(subject, Literal(value, BOOL, span=span))
+        case ast.MatchValue(value=value):
+            constant = dispatch.lower_expr(value, scope)
+            return _compile_value_pattern(
+                *strings.unify_operands(subject, ast.Eq(), constant, scope)
+            )
+        case ast.MatchOr(patterns=patterns):
+            return _compile_or_pattern(
+                pattern, [compile_pattern(each, subject, scope) for each in patterns], scope
+            )
+        case ast.MatchClass():
+            return _compile_class_pattern(pattern, subject, scope)
+        case ast.MatchSequence(patterns=patterns):
+            return _compile_sequence_pattern(pattern, patterns, subject, scope)
+        case ast.MatchMapping(rest=None) if isinstance(subject.type, MapType):
+            return _compile_mapping_pattern(pattern, subject, subject.type, scope)
+        case _:
+            raise LoweringError(UnsupportedPattern(span=span))
+
+
+def _check_capture_name(name: str, subject: Expr, pattern: ast.pattern, scope: Scope) -> None:
+    """Reject a capture pattern whose name suggests an enum member or a constant."""
+    enum = subject.type
+    if type(enum) is EnumType and name in enum.members:
+        hint = f"write `{enum.name}.{name}`"
+    elif name.isupper() and lookup_global(name, scope) is not MISSING:
+        hint = f"write `case each if each == {name}`"
+    else:
+        return
+    problem = f"`{name}` is a new name here, which takes every value"
+    raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
+
+
+def _narrow_subject(subject: Expr, test: PatternTest) -> Expr:
+    """Return the subject, narrowed by the pattern to the left of `as`."""
+    place = strip_narrowing(subject)
+    types = (narrowing_maps(condition)[0].get(place) for condition in test.conditions)
+    narrowed_type = next((each for each in types if each is not None), None)
+    return subject if narrowed_type is None else Narrow(place, narrowed_type, span=subject.span)
+
+
+def _compile_value_pattern(subject: Expr, value: Expr) -> PatternTest:
+    if not is_comparable(subject.type, value.type):
+        raise LoweringError(type_mismatch_error(subject.type, value.type, value.span))
+    return PatternTest((Compare(Relation.EQ, subject, value, span=value.span),))
+
+
+def _compile_or_pattern(
+    pattern: ast.pattern, tests: list[PatternTest], scope: Scope
+) -> PatternTest:
+    if any(test.captures for test in tests):
+        problem = "these alternatives give names to what they find"
+        hint = "write a `case` for each of them, or leave the names out"
+        raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
+    if any(not test.conditions for test in tests):
+        return PatternTest(())
+    single_conditions = [test.conditions[0] for test in tests if len(test.conditions) == 1]
+    instances = [each for each in single_conditions if isinstance(each, IsInstance)]
+    if len(instances) == len(tests):
+        options = tuple(option for each in instances for option in each.options)
+        return PatternTest((replace(instances[0], options=options, span=scope.span(pattern)),))
+    alternatives = tuple(
+        test.conditions[0]
+        if len(test.conditions) == 1
+        else And(test.conditions, span=scope.span(pattern))
+        for test in tests
+    )
+    return PatternTest((Or(alternatives, span=scope.span(pattern)),))
+
+
+def _compile_sequence_pattern(
+    pattern: ast.MatchSequence, patterns: list[ast.pattern], subject: Expr, scope: Scope
+) -> PatternTest:
+    """Compile a sequence pattern `(a, b)` against a list, tuple or `NamedTuple`."""
+    span = scope.span(pattern)
+    options = union_members(subject.type)
+    sequences = [
+        each
+        for each in options
+        if (isinstance(each, ListType) and not is_text(each))
+        or (isinstance(each, RecordType) and not each.by_class)
+    ]
+    record = sequences[0] if len(sequences) == 1 else None
+    if not isinstance(record, RecordType | ListType):
+        problem = "only a value of one list or tuple type can be unpacked this way"
+        hint = "name the class, as in `Name(a, b)`"
+        raise LoweringError(UnsupportedPattern(problem, hint, span=span))
+    conditions = tuple[Expr, ...]()
+    if len(options) > 1:
+        conditions = (IsInstance(subject, (record,), span=span),)
+        subject = Narrow(strip_narrowing(subject), record, span=subject.span)
+    if isinstance(record, ListType):
+        return _all_of([PatternTest(conditions), *_list_tests(patterns, subject, record, scope)])
+    fields = record.fields
+    stars = [n for n, each in enumerate(patterns) if isinstance(each, ast.MatchStar)]
+    if stars and not capture_names(patterns[stars[0]]):  # `*_` stands for the missing wildcards
+        wildcard = ast.copy_location(ast.MatchAs(), pattern)
+        missing = [wildcard] * (len(fields) - len(patterns) + 1)
+        patterns = [*patterns[: stars[0]], *missing, *patterns[stars[0] + 1 :]]
+    if len(fields) != len(patterns) or any(isinstance(each, ast.MatchStar) for each in patterns):
+        problem = f"the value has {len(fields)} parts, whatever happens"
+        raise LoweringError(UnsupportedPattern(problem, "write a pattern for each part", span=span))
+    tests = [
+        compile_pattern(each, Attribute(subject, name, type_, span=scope.span(each)), scope)
+        for (name, type_), each in zip(fields, patterns, strict=True)
+    ]
+    return _all_of([PatternTest(conditions), *tests])
+
+
+def _all_of(tests: list[PatternTest]) -> PatternTest:
+    return PatternTest(
+        tuple(condition for test in tests for condition in test.conditions),
+        tuple(capture for test in tests for capture in test.captures),
+    )
+
+
+def _list_tests(
+    patterns: list[ast.pattern], subject: Expr, type_: ListType, scope: Scope
+) -> Iterator[PatternTest]:
+    """Yield the test of a list's length, then those of its items."""
+    span, count = subject.span, len(patterns)
+    star = next((n for n, each in enumerate(patterns) if isinstance(each, ast.MatchStar)), count)
+    relation, length = (Relation.EQ, count) if star == count else (Relation.GE, count - 1)
+    size = Size(subject, span=span)
+    yield PatternTest((Compare(relation, size, Literal(length, INT, span=span), span=span),))
+    for n, pattern in enumerate(patterns):
+        index = Literal(n if n <= star else n - count, INT, span=span)
+        if isinstance(pattern, ast.MatchStar):
+            stop = Literal(n + 1 - count, INT, span=span) if n + 1 < count else None
+            rest = Slice(subject, index, stop, ListType(type_.element), span=span)
+            yield compile_pattern(
+                ast.copy_location(ast.MatchAs(None, pattern.name), pattern), rest, scope
+            )
+        else:
+            yield compile_pattern(pattern, Index(subject, index, type_.element, span=span), scope)
+
+
+def _compile_mapping_pattern(
+    pattern: ast.MatchMapping, subject: Expr, type_: MapType, scope: Scope
+) -> PatternTest:
+    tests: list[PatternTest] = []
+    for node, inner in zip(pattern.keys, pattern.patterns, strict=True):
+        key, span = dispatch.lower_as(node, scope, type_.key), scope.span(node)
+        tests.append(PatternTest((Membership(key, subject, span=span),)))
+        tests.append(compile_pattern(inner, Lookup(subject, key, type_.value, span=span), scope))
+    return _all_of(tests)
+
+
+def _compile_builtin_pattern(
+    pattern: ast.MatchClass, subject: Expr, type_: Type, scope: Scope
+) -> PatternTest:
+    """Compile `int()`, `str()` or `bool()`, whose one subpattern matches the whole subject."""
+    span, members = scope.span(pattern), union_members(subject.type)
+    matching = tuple(each for each in members if is_subclass(each, type_))
+    if len(matching) != 1 or len(pattern.patterns) > 1 or pattern.kwd_attrs:
+        raise LoweringError(UnsupportedPattern(span=span))
+    test = PatternTest(() if matching == members else (IsInstance(subject, matching, span=span),))
+    if matching != members:
+        subject = Narrow(strip_narrowing(subject), matching[0], span=subject.span)
+    return _all_of([test, *(compile_pattern(each, subject, scope) for each in pattern.patterns)])
+
+
+def _compile_class_pattern(pattern: ast.MatchClass, subject: Expr, scope: Scope) -> PatternTest:
+    span = scope.span(pattern)
+    type_ = resolve_class_type(pattern.cls, scope)
+    if type_ in {BOOL, INT, STR}:
+        return _compile_builtin_pattern(pattern, subject, type_, scope)
+    if not isinstance(type_, RecordType | SortType | EnumType):
+        raise LoweringError(UnsupportedPattern(span=span))
+    if type_ not in union_members(subject.type) and type_ in union_members(
+        strip_narrowing(subject).type
+    ):
+        reason = f"the value is {format_type(subject.type)} here, as is shown before"
+        raise LoweringError(UnreachableStatement(reason, span=span))
+    if type_ not in union_members(subject.type):
+        raise LoweringError(type_mismatch_error(subject.type, type_, span))
+    conditions: list[Expr] = []
+    if subject.type != type_:
+        conditions.append(IsInstance(subject, (type_,), span=span))
+        subject = Narrow(strip_narrowing(subject), type_, span=subject.span)
+    captures: list[tuple[str, Expr]] = []
+    for name, inner in _field_subpatterns(pattern, type_, scope):
+        field_type = (type_.field_type(name) if isinstance(type_, RecordType) else None) or NEVER
+        subtest = compile_pattern(
+            inner, Attribute(subject, name, field_type, span=scope.span(inner)), scope
+        )
+        conditions += subtest.conditions
+        captures += subtest.captures
+    return PatternTest(tuple(conditions), tuple(captures))
+
+
+def _field_subpatterns(
+    pattern: ast.MatchClass, type_: Type, scope: Scope
+) -> list[tuple[str, ast.pattern]]:
+    keywords = list(zip(pattern.kwd_attrs, pattern.kwd_patterns, strict=True))
+    if not isinstance(type_, RecordType):
+        if pattern.patterns or keywords:
+            raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
+        return []
+    names = [name for name, _ in type_.fields]
+    positional = positional_fields(cast("type", lookup_qualified(pattern.cls, scope)))
+    positional_names = names if positional is None else positional
+    if len(pattern.patterns) > len(positional_names):
+        raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
+    for name, inner in keywords:
+        if name not in names:
+            hint = f"its fields are {', '.join(names) or 'none'}"
+            raise LoweringError(UnknownAttribute(type_.name, name, hint, span=scope.span(inner)))
+    return [*zip(positional_names, pattern.patterns, strict=False), *keywords]
