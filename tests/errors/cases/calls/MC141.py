@@ -40,7 +40,7 @@ class Worker(Spec):
     def work(self, j: Job) -> None:
         self.count = random.randint(0, 3)  # error: MC141
         self.done.add(random.choice([j]))  # error: MC141
-        self.count = len(chr(3))  # error: MC141
+        self.count = len(bytes(3))  # error: MC141
         table = dict.fromkeys(Job, 1)
         self.count = table[j]
         self.count = functools.reduce(max, [1, 2])  # error: MC141

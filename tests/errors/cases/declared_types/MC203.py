@@ -1,13 +1,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import Enum, IntEnum
+from enum import Enum, IntFlag
 from typing import Any, Final, Literal, NamedTuple, NewType, Optional, TypeAlias, TypedDict
 
 from modelcheck.lang import Ordered, Spec, action, init
 
 
-class Color(IntEnum):
+class Color(IntFlag):
     """An enum of integers."""
 
     RED = 1

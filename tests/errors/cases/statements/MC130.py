@@ -25,7 +25,7 @@ class Lock(Spec):
     @action
     def take(self, c: Client) -> None:
         if self.holder is not None:
-            raise RuntimeError("the lock is taken")  # error: MC130
+            raise RuntimeError("the lock is taken")
         if c in self.waiting:
             raise Disabled  # error: MC130
         self.holder = c
@@ -34,7 +34,7 @@ class Lock(Spec):
     def fine(self) -> bool:
         if self.holder is None:
             return True
-        raise NotImplementedError  # error: MC130
+        raise StopIteration  # error: MC130
 
     def helper(self) -> Client:
-        raise ValueError from None  # error: MC130
+        raise ValueError from KeyError()  # error: MC130

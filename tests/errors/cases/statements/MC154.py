@@ -62,14 +62,14 @@ class Commit(Spec):
                 self.decided = who == n
             case Vote(a, b, c):  # error: MC154
                 self.decided = b
-            case Vote(who=m, yes=True) | Vote(who=m, yes=False):  # error: MC154
+            case Vote(who=m, yes=True) | Vote(who=m, yes=False) if m == n:  # error: MC154
                 self.decided = m == n
             case Vote(who, yes) as vote if any(who == n for who in Node):  # error: MC154
                 self.decided = yes and who == n
             case Vote(who, yes) as vote if vote.yes:
                 self.decided = yes and who == n
         match len(self.network):
-            case int():  # error: MC154
+            case int(real=0):  # error: MC154
                 self.decided = False
             case 0 | 1:
                 self.decided = False

@@ -33,15 +33,15 @@ class Worker(Spec):
     @action
     def work(self, j: Job) -> None:
         if self.count > 0:
-            fail(f"{j} is done already")  # error: MC162
+            fail(f"{j} is done already")
         elif self.count > 1:
             fail()  # error: MC162
         elif self.count > 2:
             fail("a", "b")  # error: MC162
         elif j == max(Job):
-            fail(self.count)  # error: MC162
+            fail(each for each in self.done)  # error: MC162
         elif j == min(Job):
-            fail(3)  # error: MC162
+            fail(range(3))  # error: MC162
         elif j in self.waiting:
             fail(why="text")  # error: MC162
         else:

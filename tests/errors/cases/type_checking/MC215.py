@@ -48,8 +48,8 @@ class Commit(Spec):
         vote = oneof(self.network)
         self.decided = vote.agreed  # error: MC215
         self.decided = vote.YES  # error: MC215
-        self.decided = self.phase[n].value == 1  # error: MC215
-        self.decided = self.phase[n].name == n  # error: MC215
+        self.decided = self.phase[n].number == 1  # error: MC215
+        self.decided = self.phase[n].owner == n  # error: MC215
         self.decided = self.network.size == 1  # error: MC215
         self.decided = self.network.length == 1  # error: MC215
         self.decided = self.phase.keys == 1  # error: MC215

@@ -57,7 +57,7 @@ class Commit(Spec):
         self.decided = r.index > 0  # error: MC226
         self.decided = Rank(1) < r  # error: MC226
         self.phase[n] = Phase(1)  # error: MC226
-        self.phase[n] = Phase["WORKING"]  # error: MC226
+        self.phase[n] = Phase[1]  # error: MC226
         self.phase[n] = Phase[0]  # error: MC226
         self.decided = r == sorted(Rank)[0] and r == min(Rank)
 
