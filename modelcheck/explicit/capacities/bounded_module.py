@@ -4,23 +4,20 @@
     log: list[int]                log: list[0..255, at most 5]
     seen: set[int]                seen: set[0..7]
 
-The types of the fields, and of the nodes that read or assign them, are all that changes.  Range
-analysis derives the temporaries from those.  Compiled code bails out if a value does not fit, so
-any capacities are sound.
+Compiled code bails out if a value does not fit, so any capacities are sound.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, is_dataclass, replace
-from typing import Any, Final, TypeVar, cast, get_args
+from dataclasses import dataclass, replace
+from typing import Final
 
 from modelcheck.explicit.abi.state_layout import state_layout
 from modelcheck.explicit.capacities.extents import Extents, record_place
+from modelcheck.explicit.capacities.retyping import with_field_types
 from modelcheck.ir.bit_width import is_bounded
-from modelcheck.ir.expr import Constant, FieldRead, Literal
 from modelcheck.ir.module import Field, Module, Typed
 from modelcheck.ir.sparse import has_boxed_part, sparsify
-from modelcheck.ir.stmt import FieldPlace
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -31,7 +28,6 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.source.span import Span
 
 MAX_MAGNITUDE: Final = (1 << 60) - 1
 """Compiled code stores an integer as its rank in a range of fewer than 2**62 values."""
@@ -45,11 +41,6 @@ _MAX_TIGHT_KEY: Final = 31
 _MIN_LENGTH: Final = 3
 _DOUBLING_LENGTH: Final = 16
 """A list of this length is probably infinite, so its capacity grows faster."""
-
-_CODE_FIELDS: Final = ("init", "actions", "claims", "refinements", "temporal", "fair")
-_LEAVES: Final = (*get_args(Type), Span, Module, Literal, Constant)
-
-_T = TypeVar("_T")
 
 
 def needs_capacity(field: Field) -> bool:
@@ -77,20 +68,13 @@ def with_capacities(module: Typed, extents: Extents) -> Typed:
 
     fewest = words(0)
     bounds = _Bounds(extents, next((bits for bits in _SPARE_BITS if words(bits) <= fewest), 0))
+    generous = _Bounds(extents, max(_SPARE_BITS))  # abstract states are not stored
     refinements = tuple(
-        replace(each, abstract=_bound_module(each.abstract, _Bounds(extents, max(_SPARE_BITS))))
+        replace(each, abstract=with_field_types(each.abstract, generous.fields(each.abstract)))
         for each in module.refinements
     )
-    return sparsify(_bound_module(replace(module, refinements=refinements), bounds), extents.sizes)
-
-
-def _bound_module(module: Typed, bounds: _Bounds) -> Typed:
-    bounded = bounds.fields(module)
-    if bounded == module.fields:
-        return module
-    retyper = _Retyper({each.name: each.type for each in bounded})
-    code = {name: retyper.rewrite(getattr(module, name)) for name in _CODE_FIELDS}
-    return replace(module, fields=bounded, **code)
+    bounded = with_field_types(replace(module, refinements=refinements), bounds.fields(module))
+    return sparsify(bounded, extents.sizes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,34 +164,3 @@ def _key_records(type_: Type, *, is_key: bool) -> set[str]:
             return _key_records(key, is_key=True) | _key_records(value, is_key=is_key)
         case _:
             return set()
-
-
-class _Retyper:
-    """Replaces the types of field reads and places.  A shared helper stays shared."""
-
-    def __init__(self, types: dict[str, Type]) -> None:
-        self._types = types
-        self._cache: dict[int, tuple[object, object]] = {}
-
-    def rewrite(self, node: _T) -> _T:
-        cached = self._cache.get(id(node))
-        if cached is None:
-            cached = self._cache[id(node)] = node, self._rewrite_uncached(node)
-        return cast("_T", cached[1])
-
-    def _rewrite_uncached(self, node: object) -> object:
-        if isinstance(node, FieldRead | FieldPlace):
-            return node if is_bounded(node.type) else replace(node, type=self._types[node.name])
-        if type(node) is tuple:
-            parts = cast("tuple[object, ...]", node)
-            rewritten = tuple(map(self.rewrite, parts))
-            is_same = all(a is b for a, b in zip(parts, rewritten, strict=True))
-            return parts if is_same else rewritten
-        if not is_dataclass(node) or isinstance(node, _LEAVES):
-            return node
-        changed: dict[str, Any] = {}  # Any: the type of a field depends on the node
-        for each in fields(node):
-            before = getattr(node, each.name)
-            if (after := self.rewrite(before)) is not before:
-                changed[each.name] = after
-        return replace(cast("Any", node), **changed) if changed else node

@@ -54,6 +54,14 @@ def test_widening_keeps_symmetry_and_avoids_the_slow_path(name: str, orbits: int
     assert orbits in {None, resumed.statistics.distinct}  # multisets of three counters
 
 
+def test_fairness_per_message_is_checked_natively() -> None:
+    program = load_program(UNBOUNDED, "Courier")
+    slow_path = "modelcheck.explicit.liveness.native.checker.ReferenceStateGraph"
+    with patch(slow_path, side_effect=AssertionError), forced_widening(resumes=True):
+        actual = explore_native(program, ALL, 1, QUICK)
+    assert actual == explore(program, ALL)
+
+
 def test_the_first_capacities_suffice_for_a_small_protocol() -> None:
     with patch.object(Capacities, "widen", side_effect=AssertionError):
         explore_natively(load_program(UNBOUNDED, "Clocks"), ALL, native_options())

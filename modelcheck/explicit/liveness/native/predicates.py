@@ -33,7 +33,7 @@ class CompiledPredicates:
 
     text: str
     claims: Mapping[str, Temporal]
-    """The temporal claims by name, as compiled: large sets may have become lists."""
+    """The temporal claims by name, as compiled: their field reads may have capacities."""
     names: tuple[str, ...]
     """The actions and `@fair` methods that can be fairness constraints."""
     _sets: tuple[Claim, ...]

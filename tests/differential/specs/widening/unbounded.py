@@ -152,6 +152,38 @@ class Clocks(Spec):
         return all(each == 5 for each in self.clock.values())
 
 
+class Courier(Spec):
+    """Fairness is per message, and the messages have plain integers."""
+
+    wire: set[Packet]
+    received: set[int]
+
+    @init
+    def start(self) -> None:
+        self.wire = {Packet(n, 0, -5) for n in Node}
+        self.received = set()
+
+    @action(fair="weak")
+    def forward(self, p: Packet) -> None:
+        require(p in self.wire)
+        self.wire.remove(p)
+        self.received.add(p.number)
+        if p.number < 10:
+            self.wire.add(Packet(p.sender, p.number + 5, p.debt))
+
+    @action
+    def clear(self) -> None:
+        self.received = set()
+
+    @temporal
+    def drains(self) -> Formula:
+        return eventually(lambda: not self.wire)
+
+    @temporal
+    def collects(self) -> Formula:
+        return eventually(lambda: len(self.received) == 3)
+
+
 class Squares(Spec):
     value: int
 
