@@ -96,8 +96,9 @@ class NativeSearch:
         return search
 
     def _widen(self, capacities: Capacities, overflow: LayoutOverflow, last: SafetySearch) -> None:
-        states = _sample_states(last.result, last.code.layout)
-        self.monitor.run_with_limits(lambda: capacities.widen(overflow, states))
+        self.monitor.run_with_limits(
+            lambda: capacities.widen(overflow, _sample_states(last.result, last.code.layout))
+        )
 
     def _attempt(self, module: Typed, previous: SafetySearch | None) -> SafetySearch:
         """Search in the layout of `module`, from the states of `previous` if there are many."""

@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.store.array_store import ArrayStateStore
     from modelcheck.ir.module import Module
 
-_BATCH: Final = 1 << 15
-"""The states of one native call; limits are polled between calls."""
+_BATCH_WORDS: Final = 1 << 16
+"""The size of the states of one native call; limits are polled between calls."""
 
 _OPTIMISED_STATES: Final = 1 << 20
 """From this many states on, optimising the conversion saves more time than it takes."""
@@ -78,7 +78,7 @@ class Resumption:
                 kernel.recanonicalise(store.context_address, start, reached)
             return reached
 
-        ranges = _batches(count)
+        ranges = _batches(count, max(1, _BATCH_WORDS // store.words))
         while group := list(islice(ranges, workers)):
             ends = run(*(partial(convert, *each) for each in group))
             for (start, stop), reached in zip(group, ends, strict=True):
@@ -115,5 +115,5 @@ class Resumption:
         raise InternalError(message)
 
 
-def _batches(count: int) -> Iterator[tuple[int, int]]:
-    return ((start, min(start + _BATCH, count)) for start in range(0, count, _BATCH))
+def _batches(count: int, size: int) -> Iterator[tuple[int, int]]:
+    return ((start, min(start + size, count)) for start in range(0, count, size))
