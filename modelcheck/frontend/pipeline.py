@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 
 from modelcheck.frontend.checks.driver import run_checks
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
@@ -45,8 +46,11 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import Mark, Role
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
+
+if TYPE_CHECKING:
+    from modelcheck.runtime.description import SpecDescription
 
 
 @dataclass(frozen=True)
@@ -63,6 +67,10 @@ class LoadedSpec:
     file: LoadedFile = field(repr=False)
     abstract: Mapping[str, LoadedSpec] = field(default_factory=dict[str, "LoadedSpec"], repr=False)
     """The specs that this one refines, by the name of the refinement mapping."""
+    reasons: tuple[Diagnostic, ...] = ()
+    """On the Python tier, why the spec is not compiled."""
+    description: SpecDescription | None = field(default=None, repr=False)
+    """On the Python tier, what the engine needs in place of types and bodies."""
 
 
 def lower(

@@ -15,13 +15,18 @@ from typing import cast
 
 from modelcheck.ir.module import Module
 from modelcheck.ir.values import Value, canonical_key
+from modelcheck.source.diagnostic import InternalError
 
 
 def module_digest(module: Module) -> str:
     """Return the SHA-256 of the module's structure.
 
+    Raises: `InternalError` if the module has no bodies, as it does not determine the behaviour.
     Cost: linear; shared nodes are visited once.
     """
+    if not module.has_bodies:
+        message = "a module without bodies has no digest"
+        raise InternalError(message)
     hasher = _StructuralHasher()
     hasher.intern(module)
     return hashlib.sha256("\n".join(hasher.ids).encode()).hexdigest()

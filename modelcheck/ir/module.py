@@ -139,6 +139,8 @@ class Module:
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
     """The sort sizes and constants that are neither parameters nor derived from them."""
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
+    has_bodies: bool = field(default=True, kw_only=True, compare=False, repr=False)
+    """False on the Python tier, where a module has declarations only: see `ir.opaque`."""
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Return the claims of one kind, in source order."""

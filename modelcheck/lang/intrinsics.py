@@ -33,7 +33,7 @@ class Run(Protocol):
     """The engine callbacks that implement the intrinsics while a method executes."""
 
     def choose(self, options: Sequence[object]) -> object:
-        """Return the option to take in this execution; `options` is not empty."""
+        """Return the option to take in this execution; `options` is not empty, but may repeat."""
         ...
 
     def before(self, state: object) -> object:
@@ -93,10 +93,10 @@ def oneof(options: Iterable[object] | type[bool]) -> object:
         message = "oneof(...) chooses on behalf of a run: `mc check` explores every choice"
         raise OutsideRunError(message)
     candidates = (False, True) if options is bool else options
-    distinct = list(dict.fromkeys(candidates))  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
-    if not distinct:
+    listed = list(candidates)  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
+    if not listed:
         raise Disabled
-    return run.choose(distinct)
+    return run.choose(listed)
 
 
 def subsets(

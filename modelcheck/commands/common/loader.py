@@ -62,6 +62,11 @@ class PreparedSpec:
 
 def build_program(loaded: LoadedSpec) -> Program:
     """Build the Python engine's program for a spec."""
+    runtime = None
+    if loaded.description is not None:
+        from modelcheck.explicit.python_tier.system import python_tier
+
+        runtime = python_tier(loaded.description, loaded.module)
     return Program(
         loaded.module,
         loaded.spec_class,
@@ -69,6 +74,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         loaded.domains,
         loaded.components,
         {name: build_program(each) for name, each in loaded.abstract.items()},
+        runtime,
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.error_messages import describe_exception
@@ -69,7 +70,8 @@ def bound_claims(
 ) -> list[BoundClaim]:
     """Return the claims of `kind` that are in `names`, or all of them, in source order."""
     claims = program.module.claims_of_kind(kind)
-    return [BoundClaim(each, program) for each in claims if names is None or each.name in names]
+    bind = program.runtime.bound_claim if program.runtime else partial(BoundClaim, program=program)
+    return [bind(each) for each in claims if names is None or each.name in names]
 
 
 def check_assumptions(program: Program) -> tuple[AssumptionResult, ...]:

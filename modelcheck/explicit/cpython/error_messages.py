@@ -13,10 +13,11 @@ from modelcheck.lang.intrinsics import Failure
 def describe_exception(error: Exception, body: PyObject) -> str:
     """Format an exception raised by the spec's function `body`, with its line number."""
     line = _innermost_spec_line(error, unwrap(body).__code__)
-    return f"{_format_exception(error)} (line {line})" if line else _format_exception(error)
+    return f"{format_exception(error)} (line {line})" if line else format_exception(error)
 
 
-def _format_exception(error: Exception) -> str:
+def format_exception(error: BaseException) -> str:
+    """Format an exception without its line."""
     match error:
         case Failure():
             return str(error)

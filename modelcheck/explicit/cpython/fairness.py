@@ -7,15 +7,15 @@ a lasso may violate are ever instantiated.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import pairwise, product
+from itertools import pairwise
 from math import prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.cpython.error_messages import describe_exception
+from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
-from modelcheck.explicit.cpython.value_conversion import to_object
 from modelcheck.ir.bit_width import cardinality
-from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -63,6 +63,7 @@ class FairnessEvaluator:
         """
         self._system = system
         self._predicates = predicates
+        self._bindings: dict[str, list[Arguments]] = {}
         self.excludes_faults = excludes_faults
         self._faults = {each.name for each in system.program.module.actions if each.fault}
         self.kinds = system.program.module.fairness() if kinds is None else kinds
@@ -92,7 +93,12 @@ class FairnessEvaluator:
         """Return all sets of a method or action if they are few, otherwise none."""
         method = self._methods.get(name)
         function = method[0] if method else self._system.program.module.action(name).function
-        count = prod(cardinality(each.type) for each in function.parameters)
+        runtime = self._system.program.runtime
+        if runtime is None:
+            count = prod(cardinality(each.type) for each in function.parameters)
+        else:
+            listed = runtime.bindings(name)
+            count = _BATCH_SIZE + 1 if listed is None else len(listed)
         if count > _BATCH_SIZE or any(each.domain is not None for each in function.parameters):
             return []
         return [
@@ -129,7 +135,7 @@ class FairnessEvaluator:
         context.previous = over(before)
         try:
             return bool(method[1](over(after), *constraint.arguments))
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{constraint.name} raises {describe_exception(error, method[1])}"
@@ -240,9 +246,6 @@ class FairnessEvaluator:
                         yield constraint
 
     def _parameter_bindings(self, function: Function) -> Iterator[Arguments]:
-        classes = self._system.program.classes
-        domains = [
-            [to_object(value, each.type, classes) for value in enumerate_type(each.type)]
-            for each in function.parameters
-        ]
-        return product(*domains)
+        if function.name not in self._bindings:
+            self._bindings[function.name] = claim_bindings(function, self._system.program)
+        return iter(self._bindings[function.name])

@@ -2,17 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import wraps
 from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Protocol
 
 from modelcheck.ir.module import Typed
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 
+if TYPE_CHECKING:
+    from modelcheck.explicit.cpython.claims import BoundClaim
+    from modelcheck.explicit.cpython.transition_system import TransitionSystem
+    from modelcheck.ir.module import Claim
+    from modelcheck.ir.values import Value
+
 Domain = Callable[..., Iterable[object]]
 """Returns the members of a parameter's domain, given the instance and the earlier arguments."""
+
+
+class Runtime(Protocol):
+    """What a program on the Python tier has in place of types.  Methods are given by name."""
+
+    system_class: type[TransitionSystem]
+
+    def method(self, name: str) -> Callable[..., Any]: ...
+    def bound_claim(self, claim: Claim) -> BoundClaim: ...
+    def bindings(self, name: str) -> list[tuple[Any, ...]] | None: ...
+    def arguments(
+        self, name: str, instance: object, values: Sequence[Value]
+    ) -> tuple[Any, ...]: ...
+    def chosen(self, options: Sequence[object], value: Value) -> object: ...
 
 
 @dataclass(frozen=True)
@@ -31,9 +52,13 @@ class Program:
     components: tuple[Wiring, ...] = ()
     abstract: Mapping[str, Program] = field(default_factory=dict[str, "Program"])
     """The specs that this one refines, by the name of the refinement mapping."""
+    runtime: Runtime | None = None
+    """Set exactly if the module has no bodies."""
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""
+        if self.runtime is not None:
+            return self.runtime.method(name)
         path, _, last = name.rpartition(".")
         if not path:
             function: Callable[..., object] = getattr(self.spec_class, last)

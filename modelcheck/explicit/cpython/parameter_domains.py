@@ -8,12 +8,14 @@ from itertools import product
 from typing import TypeAlias
 
 from modelcheck.explicit.cpython.codec import Codecs
-from modelcheck.explicit.cpython.loaded_spec import Domain
-from modelcheck.explicit.cpython.value_conversion import PyObject, to_object
+from modelcheck.explicit.cpython.loaded_spec import Domain, Program
+from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import EnumType, SortType, StrType, Type
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.trace import Binding
+from modelcheck.source.diagnostic import InternalError
 
 Arguments: TypeAlias = tuple[PyObject, ...]
 
@@ -37,6 +39,23 @@ def all_bindings(function: Function, classes: Mapping[str, type]) -> list[Argume
     Requires: every parameter's type is enumerable.
     """
     return list(product(*(_enumerate_objects(each.type, classes) for each in function.parameters)))
+
+
+def claim_bindings(function: Function, program: Program) -> list[Arguments]:
+    """Return all bindings of a temporal claim or a `@fair` method, on either tier."""
+    if program.runtime is None:
+        return all_bindings(function, program.classes)
+    bindings = program.runtime.bindings(function.name)
+    if bindings is None:
+        message = f"the bindings of {function.name} depend on the state"
+        raise InternalError(message)
+    return bindings
+
+
+def claim_arguments(function: Function, binding: Binding, program: Program) -> Arguments:
+    """Return the one of `claim_bindings` that a trace shows as `binding`."""
+    values = tuple(value for _, value in binding)
+    return next(e for e in claim_bindings(function, program) if tuple(map(to_value, e)) == values)
 
 
 def binding_enumerator(

@@ -25,6 +25,7 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation
+from modelcheck.source.diagnostic import SpecError
 
 _IMAGE_CACHE_SIZE: Final = 1 << 17
 """The number of states whose images are cached; most are needed again soon."""
@@ -101,7 +102,7 @@ class RefinementChecker:
         try:
             self._method(self._instance_over(state), blank)
             return instances.state_after_init(blank)
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except OutOfBounds as error:
             return MappingError(f"{self.name} gives no abstract state: {error}")

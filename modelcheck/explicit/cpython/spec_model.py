@@ -102,6 +102,10 @@ class SpecModel(Model):
         action = self.system.program.module.actions[index]
         if action.by is None:
             return action.actor
+        if self.system.program.runtime is not None:
+            return action.acting_value(
+                self.system.to_binding(action.function.parameters, arguments)
+            )
         parameter, *fields = action.by.split(".")
         position = self._signature.actions[index].parameters.index(parameter)
         if position >= len(arguments):  # the parameter's domain raised

@@ -18,6 +18,7 @@ from modelcheck.semantics.ltl.formula import (
     Proposition,
 )
 from modelcheck.semantics.ltl.grounding import atom_holds_at, ground_claim
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -76,7 +77,7 @@ class TemporalInstance:
         try:
             _number_propositions(self._method(over(after), *self.arguments), conditions)
             return sum(1 << bit for bit, each in enumerate(conditions) if each())
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{self.name} raises {describe_exception(error, self._method)}"

@@ -32,7 +32,7 @@ Outcome: TypeAlias = InternedState | StepError
 Transition: TypeAlias = tuple[int, Arguments, Arguments, Outcome]
 """A `model.Transition` over interned states."""
 
-_NO_INITIAL_TRANSITION: Final[Transition] = (
+NO_INITIAL_TRANSITION: Final[Transition] = (
     INIT_ACTION,
     (),
     (),
@@ -46,6 +46,12 @@ class TransitionSystem:
     Requires: `context` is active while transitions are enumerated (see `use_context`), and
     enumerations are not interleaved.
     """
+
+    def __new__(  # noqa: PYI034
+        cls, program: Program, _instances: InstanceFactory | None = None
+    ) -> TransitionSystem:
+        """Create the subclass that a program on the Python tier asks for."""
+        return object.__new__(cls if program.runtime is None else program.runtime.system_class)
 
     def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:
         """Prepare `program` without running it; share the states of `instances`, if given."""
@@ -75,7 +81,7 @@ class TransitionSystem:
             is_empty = False
             yield transition
         if is_empty:
-            yield _NO_INITIAL_TRANSITION
+            yield NO_INITIAL_TRANSITION
 
     def initial_transitions_if_few(self, max_runs: int) -> list[Transition] | None:
         """Return the initial transitions, or `None` if `@init` must run over `max_runs` times."""
@@ -86,7 +92,7 @@ class TransitionSystem:
             if transition is not None:
                 transitions.append(transition)
             if not self.context.advance():
-                return transitions or [_NO_INITIAL_TRANSITION]
+                return transitions or [NO_INITIAL_TRANSITION]
         return None
 
     def initial_transition_for(self, option_indexes: Sequence[int]) -> Transition | None:

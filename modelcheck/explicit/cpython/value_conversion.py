@@ -48,6 +48,14 @@ class StoredText(str):
     __slots__ = ()
 
 
+class Labelled:
+    """Stands in a transition for an argument or choice, and knows its value."""
+
+    @property
+    def value(self) -> Value:
+        raise NotImplementedError
+
+
 def to_value(obj: PyObject) -> Value:
     """Convert an object of the user's program to a semantic value.
 
@@ -80,6 +88,8 @@ def _container_to_value(obj: PyObject) -> Value:
         return BagValue((to_value(key), count) for key, count in obj.items())
     if is_a(obj, Mapping):
         return MapValue((to_value(key), to_value(item)) for key, item in obj.items())
+    if isinstance(obj, Labelled):
+        return obj.value
     message = f"a {type(obj).__name__} is not a value of the language"
     raise TypeError(message)
 

@@ -32,10 +32,12 @@ from modelcheck.explicit.vacuity.hidden_deadlock import (
 )
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Typed
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     ActionCount,
+    Holds,
     Method,
     PropertyResult,
     Reason,
@@ -86,6 +88,10 @@ def _no_trace(_: LocatedHit[None]) -> tuple[Trace, Hit]:
     raise InternalError(message)
 
 
+def _without_holding(properties: tuple[PropertyResult, ...]) -> tuple[PropertyResult, ...]:
+    return tuple(each for each in properties if not isinstance(each.verdict, Holds))
+
+
 class _SpecSearch(SequentialBFS):
     """The BFS with the analyses that need the spec's IR: vacuity and liveness."""
 
@@ -94,12 +100,16 @@ class _SpecSearch(SequentialBFS):
         super().__init__(model, self._evaluator, options, monitor)
         self._system = system = model.system
         self._module = module = system.program.module
+        # Without bodies there are no clauses to cover, and no action is known to be unobserved.
+        lowered = module if module.has_bodies else Typed(replace(module, claims=()))
         self._coverage = ClauseCoverage(
-            module, instrument_claims(module), options.properties, system.instances.to_values
+            lowered, instrument_claims(lowered), options.properties, system.instances.to_values
         )
+        can_mask = module.has_bodies or self._evaluator.has_finals
         self._unreached_finals = bound_claims(system.program, ClaimKind.FINAL)
         self._deadlock_detector: HiddenDeadlockDetector[InternedState] = HiddenDeadlockDetector(
-            masking_actions(module), has_finals=self._evaluator.has_finals
+            masking_actions(module) if can_mask else frozenset(),
+            has_finals=self._evaluator.has_finals,
         )
 
     def check_all_claims(self) -> Result:
@@ -133,7 +143,9 @@ class _SpecSearch(SequentialBFS):
             result,
             refinement_coverage=self._evaluator.abstract_action_coverage(),
             untested=self._find_vacuity(result.properties) if result.complete else (),
-            unused_ghosts=wasteful_ghosts(self._module, lambda: self._states),
+            unused_ghosts=wasteful_ghosts(self._module, lambda: self._states)
+            if self._module.has_bodies
+            else (),
         )
 
     def _check_liveness(self, stopped: Reason | None) -> LivenessResult:
@@ -157,7 +169,11 @@ class _SpecSearch(SequentialBFS):
     def _find_vacuity(self, properties: tuple[PropertyResult, ...]) -> tuple[VacuousPass, ...]:
         coverage, finals = self._coverage, [final.name for final in self._unreached_finals]
         vacuous = vacuity_diagnostics(
-            self._module, coverage.probes, coverage.uncovered, finals, properties
+            self._module,
+            coverage.probes,
+            coverage.uncovered,
+            finals,
+            properties if self._module.has_bodies else _without_holding(properties),
         )
         return vacuous + self._find_hidden_deadlock(properties)
 

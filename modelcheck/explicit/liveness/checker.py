@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
-from modelcheck.explicit.cpython.parameter_domains import all_bindings
+from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.temporal_claims import (
     PropositionError,
     TemporalInstance,
@@ -186,6 +186,7 @@ def _check_temporal_claims(
     A violation is yielded twice: as found, and then with the best counterexample, which supersedes
     it.
     """
+    has_bodies = context.machine.program.module.has_bodies
     for claim in claims:
         try:
             outcome = _check_claim(context, claim, find_prefix=completeness.cutoff is not None)
@@ -200,7 +201,7 @@ def _check_temporal_claims(
         else:
             if isinstance(outcome, NoLasso):
                 is_complete = completeness.cutoff is None
-                notes = [*failed_antecedents(context, claim)] if is_complete else []
+                notes = [*failed_antecedents(context, claim)] if is_complete and has_bodies else []
                 if vacuity is not None and not notes:
                     why = vacuity.explain(claim, dict(outcome.fair), skip_reachability=is_complete)
                     notes += [] if why is None else [VacuousPass(claim.name, why)]
@@ -320,7 +321,7 @@ def _check_claim(
     """
     machine, start = context.machine, context.start
     shortest: Violated | None = None
-    bindings, used_fairness = all_bindings(claim.head, machine.program.classes), set[str]()
+    bindings, used_fairness = claim_bindings(claim.head, machine.program), set[str]()
     constraints: list[FairnessConstraint] = []
     for arguments in filter(context.finder.is_representative_binding, bindings):
         constraints = constraints if len(constraints) <= _MAX_ACTIVE_CONSTRAINTS else []
@@ -408,9 +409,11 @@ def _has_fair_run(context: LivenessContext, instance: TemporalInstance) -> bool:
 
 
 def _vacuity_check(context: LivenessContext, completeness: Completeness) -> VacuityCheck | None:
-    """Return `None` if a limit cut the search, since a witness may lie beyond it."""
+    """Return `None` without bodies, or if a limit cut the search: a witness may lie beyond it."""
     is_cut = completeness.cutoff is Reason.CONSTRAINT
-    if completeness.cutoff is not None and not is_cut:
+    if (
+        completeness.cutoff is not None and not is_cut
+    ) or not context.machine.program.module.has_bodies:
         return None
     behaviours = _ExploredBehaviours(context)
     return VacuityCheck(context.machine, context.fairness, behaviours, is_cut=is_cut)
@@ -452,6 +455,6 @@ class _ExploredBehaviours:
     def _witness_queries(self, claim: Temporal, premise: int | None) -> Iterator[WitnessQuery]:
         machine, finder = self._context.machine, self._context.finder
         bindings = filter(
-            finder.is_representative_binding, all_bindings(claim.head, machine.program.classes)
+            finder.is_representative_binding, claim_bindings(claim.head, machine.program)
         )
         return (WitnessQuery(machine, claim, premise, each) for each in bindings)

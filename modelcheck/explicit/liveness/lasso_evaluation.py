@@ -7,8 +7,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
+from modelcheck.explicit.cpython.parameter_domains import claim_arguments
 from modelcheck.explicit.cpython.temporal_claims import PropositionError, TemporalInstance
-from modelcheck.explicit.cpython.value_conversion import to_object
 from modelcheck.explicit.liveness.bad_prefix import is_bad_prefix
 from modelcheck.explicit.liveness.fair_refinement import AbstractFairness, AbstractFairnessClaim
 from modelcheck.explicit.liveness.lasso_trace import lasso_counterexample
@@ -74,9 +74,7 @@ class LassoEvaluator:
         claim, machine = self._claim, self._machine
         if isinstance(claim, Refinement):
             return AbstractFairness(machine, claim).fairness_claims(LassoGraph(states))
-        pairs = zip(self._binding, claim.parameters, strict=True)
-        classes = machine.program.classes
-        arguments = tuple(to_object(value, each.type, classes) for (_, value), each in pairs)
+        arguments = claim_arguments(claim.head, self._binding, machine.program)
         return [TemporalInstance(machine, claim, arguments, states[0])]
 
     def _build_violation(

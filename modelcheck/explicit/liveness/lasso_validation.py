@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.fairness import FairnessEvaluator
-from modelcheck.explicit.cpython.parameter_domains import all_bindings
+from modelcheck.explicit.cpython.parameter_domains import claim_arguments
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
@@ -124,10 +124,5 @@ def _instantiate_claim(
 ) -> TemporalInstance:
     program = machine.program
     (claim,) = [each for each in program.module.temporal if each.name == name]
-    wanted = tuple(value for _, value in binding)
-    (arguments,) = [
-        each
-        for each in all_bindings(claim.head, program.classes)
-        if tuple(map(to_value, each)) == wanted
-    ]
+    arguments = claim_arguments(claim.head, binding, program)
     return TemporalInstance(machine, claim, arguments, start)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.parameter_domains import all_bindings
+from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.passes.stuttering_specialisation import reads_state
 from modelcheck.semantics.ltl.formula import antecedents
@@ -30,7 +30,7 @@ def failed_antecedents(context: LivenessContext, claim: Temporal) -> Iterator[Va
     start, finder = graph.state(graph.starts[0]), context.finder
     is_met: dict[Expr, bool] = {}
     for arguments in filter(
-        finder.is_representative_binding, all_bindings(claim.head, machine.program.classes)
+        finder.is_representative_binding, claim_bindings(claim.head, machine.program)
     ):
         ground = ground_claim(claim, machine.to_binding(claim.parameters, arguments))
         named = ((n, ground.conditions[n].condition) for n in antecedents(ground.formula))

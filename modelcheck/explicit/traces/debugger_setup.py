@@ -9,8 +9,9 @@ from operator import attrgetter
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.choice_enumeration import InstanceFactory
-from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.cpython.loaded_spec import Program, Runtime
 from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
 from modelcheck.ir.stmt import Function
@@ -73,7 +74,7 @@ def prepare_claim(
         replay_context = _ReplayContext((), None)
         mapping = program.module.refinement(name).function
         call = _prepare_call(program, mapping, (), steps[-1].state, replay_context)
-        return replace(call, arguments=(InstanceFactory(abstract).blank_instance(),))
+        return replace(call, arguments=(TransitionSystem(abstract).instances.blank_instance(),))
     claim = next(each for each in program.module.claims if each.name == name)
     return _prepare_call(
         program, claim.function, binding, steps[-1].state, _ReplayContext((), before)
@@ -87,7 +88,7 @@ def _prepare_call(
     state: State | None,
     replay_context: _ReplayContext,
 ) -> DebugCall:
-    instances = InstanceFactory(program)
+    instances = TransitionSystem(program).instances
     instance = (
         instances.blank_instance() if state is None else _thawed_instance(program, instances, state)
     )
@@ -98,11 +99,18 @@ def _prepare_call(
     replay_context.predicates = ActionPredicates(program, instances)
     context = copy_context()
     context.run(current_run.set, replay_context)
-    pairs = zip(binding, function.parameters, strict=False)
+    replay_context.runtime = runtime = program.runtime
+    if runtime is None:
+        pairs = zip(binding, function.parameters, strict=False)
+        arguments = tuple(
+            to_object(value, each.type, program.classes) for (_, value), each in pairs
+        )
+    else:
+        arguments = runtime.arguments(function.name, instance, [value for _, value in binding])
     return DebugCall(
         instance,
         attrgetter(function.name)(instance),
-        tuple(to_object(value, each.type, program.classes) for (_, value), each in pairs),
+        arguments,
         context,
         lambda: instances.unchecked_values(instance),
     )
@@ -125,10 +133,13 @@ class _ReplayContext:
         self.previous_state = previous_state
         self.previous: PyObject = None
         self.predicates: ActionPredicates | None = None
-        """Set by `_prepare_call`."""
+        self.runtime: Runtime | None = None
+        """Set by `_prepare_call`, like `predicates`."""
 
     def choose(self, options: Sequence[PyObject]) -> PyObject:
         recorded = self._choices.pop(0) if self._choices else None
+        if self.runtime is not None:
+            return self.runtime.chosen(options, recorded)
         ordered = sorted(options, key=place_of)
         return next((each for each in ordered if to_value(each) == recorded), ordered[0])
 

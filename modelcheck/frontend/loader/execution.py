@@ -7,8 +7,8 @@ import linecache
 import os
 import sys
 import traceback
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from types import CodeType, FrameType, ModuleType
@@ -25,7 +25,7 @@ from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
 from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length_diagnostic
 from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
 from modelcheck.frontend.loader.user_modules import COMPONENTS_FOLDER, is_component_module
-from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
+from modelcheck.frontend.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
 from modelcheck.frontend.syntax.parameters import (
     ComputedDeclaration,
     Declarations,
@@ -74,6 +74,8 @@ class ExecutedModule:
     namespace: Mapping[str, object] = field(repr=False)
     imported: Mapping[str, UserModule]
     external: Mapping[str, Mapping[str, object]] = field(repr=False)
+    run_instrumented: Callable[[Instrumentation], ExecutedModule] = field(repr=False)
+    """Executes the file again, with the same parameters."""
 
     def find_user_module(self, name: str) -> UserModule | None:
         """Return an imported user module, or `None` for a component or an unreadable one."""
@@ -104,6 +106,7 @@ class ModuleRunner:
     module_overrides: ParameterOverrides = field(
         default_factory=dict[str, Mapping[str, LiteralValue]]
     )
+    instrumentation: Instrumentation = CANONICAL_ITERATION
 
     @property
     def name(self) -> str:
@@ -117,7 +120,7 @@ class ModuleRunner:
         """
         code = self._compile(values)
         module = ModuleType(self.name)
-        vars(module).update(INJECTED_GLOBALS)
+        vars(module).update(self.instrumentation.globals)
         module.__file__ = str(self.path)
         module.__package__ = ""
         linecache.checkcache(str(self.path))
@@ -129,6 +132,7 @@ class ModuleRunner:
                 self.module_overrides,
                 limit_s,
                 lambda frame: self._report_stuck_import_and_exit(frame, limit_s),
+                self.instrumentation,
             )
         except (KeyboardInterrupt, LimitExceeded):
             raise
@@ -144,13 +148,20 @@ class ModuleRunner:
             name: each.namespace for name, each in imported.items() if not is_component_module(name)
         }
         qualify_colliding_names(vars(module), namespaces)
-        return ExecutedModule(vars(module), imported, external)
+        return ExecutedModule(
+            vars(module),
+            imported,
+            external,
+            lambda other: replace(self, instrumentation=other).run(values, limit_s),
+        )
 
     def _compile(self, values: Mapping[str, LiteralValue] | None) -> CodeType:
-        if values is None:
+        if values is None and self.instrumentation is CANONICAL_ITERATION:
             return cached_code(self.source, str(self.path))
-        substituted = substitute_parameters(parse(self.source), self.source, values)
-        return compile_tree(canonicalise_iteration(substituted), str(self.path), self.source)
+        tree = parse(self.source)
+        if values is not None:
+            tree = substitute_parameters(tree, self.source, values)
+        return compile_tree(self.instrumentation.rewrite(tree), str(self.path), self.source)
 
     def _to_load_error(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
         diagnostics = self._diagnose_declarations(error) or diagnose_exception(

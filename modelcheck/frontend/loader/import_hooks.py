@@ -32,7 +32,7 @@ from modelcheck.frontend.loader.user_modules import (
     is_user_module,
     reimported_modules,
 )
-from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, canonicalise_iteration
+from modelcheck.frontend.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.source.span import SourceFile
@@ -41,6 +41,7 @@ ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
 """Parameter values, by module name and parameter name."""
 
 _Modules: TypeAlias = dict[str, ModuleType]
+_Rewrite: TypeAlias = Callable[[ast.Module], ast.Module]
 
 _FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, _Modules]]] = {}
 """The overrides and imports of each spec file's first load: per process, like `sys.modules`."""
@@ -71,6 +72,7 @@ def run_module(
     overrides: ParameterOverrides,
     limit_s: float,
     give_up: GiveUpCallback | None = None,
+    instrumentation: Instrumentation = CANONICAL_ITERATION,
 ) -> _Modules:
     """Run `code` as `module` with `folder` on the path, and return the user modules it imports.
 
@@ -82,7 +84,7 @@ def run_module(
     """
     initial_globals = dict(vars(module))
     first_overrides, first_imports = _FIRST_IMPORTS.get(code.co_filename, (overrides, {}))
-    finder = _UserModuleFinder(folder, overrides, first_imports)
+    finder = _UserModuleFinder(folder, overrides, first_imports, instrumentation)
 
     def run(preloaded: _Modules) -> _Modules:
         deadline = time.monotonic() + limit_s
@@ -173,7 +175,14 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
 class _UserModuleFinder(MetaPathFinder):
     """Finds what Python would find, and swaps in our loaders for user modules and components."""
 
-    def __init__(self, folder: Path, overrides: ParameterOverrides, earlier: _Modules) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        overrides: ParameterOverrides,
+        earlier: _Modules,
+        instrumentation: Instrumentation,
+    ) -> None:
+        self._instrumentation = instrumentation
         self._folder = folder
         self._overrides = overrides
         self._earlier = earlier
@@ -188,7 +197,7 @@ class _UserModuleFinder(MetaPathFinder):
         name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
         earlier = self._earlier.get(fullname)
         if is_component_module(fullname) or values is not None or is_in_folder(self._folder, file):
-            spec.loader = _RewritingLoader(name, file, earlier, values or {})
+            spec.loader = _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
         elif is_user_module(fullname, file):
             spec.loader = _UserModuleLoader(name, file, earlier)
         else:
@@ -230,33 +239,36 @@ class _RewritingLoader(_UserModuleLoader):
         path: str,
         earlier: ModuleType | None,
         values: Mapping[str, LiteralValue],
+        instrumentation: Instrumentation,
     ) -> None:
         super().__init__(fullname, path, earlier)
+        self._instrumentation = instrumentation
         self._values = values
 
     def get_code(self, fullname: str) -> CodeType:
         """Compile the source, ignoring any cached bytecode."""
         filename = self.get_filename(fullname)
         data = self.get_data(filename)
+        rewrite = self._instrumentation.rewrite
         if self._values:
-            return _compile_with_overrides(filename, data, self._values)
-        return _compile_with_defaults(filename, data)
+            return _compile_with_overrides(filename, data, self._values, rewrite)
+        return _compile_with_defaults(filename, data, rewrite)
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the globals that the rewritten code needs."""
-        vars(module).update(INJECTED_GLOBALS)
+        vars(module).update(self._instrumentation.globals)
         super().exec_module(module)
 
 
 @lru_cache(maxsize=16)
-def _compile_with_defaults(filename: str, data: bytes) -> CodeType:
-    return _compile_with_overrides(filename, data, {})
+def _compile_with_defaults(filename: str, data: bytes, rewrite: _Rewrite) -> CodeType:
+    return _compile_with_overrides(filename, data, {}, rewrite)
 
 
 def _compile_with_overrides(
-    filename: str, data: bytes, values: Mapping[str, LiteralValue]
+    filename: str, data: bytes, values: Mapping[str, LiteralValue], rewrite: _Rewrite
 ) -> CodeType:
     tree = ast.parse(data, filename)
     if values:
         tree = substitute_matching(tree, SourceFile(filename, decode_source(data)), values)
-    return compile(canonicalise_iteration(tree), filename, "exec", dont_inherit=True, optimize=0)
+    return compile(rewrite(tree), filename, "exec", dont_inherit=True, optimize=0)

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import ast
-from typing import Final, TypeVar
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple, TypeVar
 
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.lang.order import in_order
@@ -39,6 +40,16 @@ def canonicalise_iteration(tree: _N) -> _N:
 
 INJECTED_GLOBALS: Final = {_IN_ORDER_NAME: in_order}
 """The globals that the rewritten code needs."""
+
+
+class Instrumentation(NamedTuple):
+    """A rewrite of the user's modules, and the globals that the rewritten code needs."""
+
+    rewrite: Callable[[ast.Module], ast.Module]
+    globals: Mapping[str, object]
+
+
+CANONICAL_ITERATION: Final = Instrumentation(canonicalise_iteration, INJECTED_GLOBALS)
 
 
 def _wrap_in_order(iterable: ast.expr) -> ast.expr:

@@ -1,0 +1,289 @@
+"""Evaluate claims on the Python tier, checking that they are pure and deterministic."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from functools import partial, wraps
+from typing import NoReturn
+
+from modelcheck.explicit.cpython.choice_enumeration import OutOfBounds
+from modelcheck.explicit.cpython.claims import BoundClaim, ClaimOutcome
+from modelcheck.explicit.cpython.state_proxies import STATE_ATTRIBUTE
+from modelcheck.explicit.python_tier.errors import (
+    ClaimMutation,
+    GlobalMutation,
+    Nondeterminism,
+    SetOrderDependence,
+    StateDependentFormula,
+    UnsupportedValue,
+)
+from modelcheck.explicit.python_tier.heap import Heap, Node
+from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
+from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS
+from modelcheck.explicit.python_tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, Callee, StepRunner
+from modelcheck.ir.module import Claim
+from modelcheck.lang import Disabled
+from modelcheck.lang.formulas import Formula
+from modelcheck.lang.intrinsics import current_run
+from modelcheck.runtime.control import MAX_ITERATIONS
+from modelcheck.runtime.description import MethodDescription
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import SpecError
+
+
+class ClaimGuard:
+    """Runs the code of one claim on an instance, and rejects the spec if it misbehaves."""
+
+    def __init__(self, runner: StepRunner, method: MethodDescription) -> None:
+        self._runner, self._method = runner, method
+        self._instances, self._control = runner.instances, runner.control
+        self._count = 0
+
+    def run(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
+        """Return `evaluate()`, which reads `view` and the context's previous state.
+
+        Raises: what `evaluate` raises; `SpecError`.
+        """
+        runner, control, method = self._runner, self._control, self._method
+        self._count += 1
+        try:
+            with runner.output:
+                control.saw_set_order, control.fuel = False, MAX_ITERATIONS
+                result = evaluate()
+                depends_on_order = control.saw_set_order
+                runner.output.is_muted = True
+                self._check_purity(view, evaluate)
+                if self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0:
+                    self._check_repeatable(view, evaluate, result)
+                if depends_on_order:
+                    self._check_reverse_order(view, evaluate, result)
+        except LIMIT_EXCEPTIONS as error:
+            raise runner.locator.endless_step(error, method.name, method.span) from None
+        except Unfreezable as error:
+            raise SpecError(UnsupportedValue(method.name, *error.args, span=method.span)) from None
+        finally:
+            runner.output.is_muted = control.is_reversed = False
+        return result
+
+    def _views(self, view: PyObject) -> list[PyObject]:
+        previous = getattr(current_run.get(), "previous", None)
+        return [each for each in (view, previous) if hasattr(each, STATE_ATTRIBUTE)]
+
+    def _changed_fields(self, view: PyObject) -> list[tuple[int, Node, Node]]:
+        if not view.__dict__:
+            return []
+        state = view.modelcheck_state
+        try:
+            nodes = self._instances.frozen_fields(state, view)
+        except (Unfreezable, OutOfBounds):
+            return [(-1, 0, 0)]
+        if tuple(nodes) == state:
+            return []
+        return [(n, a, b) for n, (a, b) in enumerate(zip(state, nodes, strict=False)) if a != b]
+
+    def _mutated_field(self, views: list[PyObject]) -> str | None:
+        """Return a changed field.  Reading a missing key of a `defaultdict` does not count."""
+        heap = self._instances.heap
+        for index, before, after in (each for view in views for each in self._changed_fields(view)):
+            if index < 0:
+                return "..."
+            if _without_defaults(heap, before) != _without_defaults(heap, after):
+                return self._instances.field_name(index)
+        return None
+
+    def _check_purity(self, view: PyObject, evaluate: Callable[[], PyObject]) -> None:
+        views = [each for each in self._views(view) if self._changed_fields(each)]
+        if not views:
+            return
+        field = self._mutated_field(views)
+        for each in views:
+            self._instances.reset(each)
+        if field is not None:
+            self._control.fuel = MAX_ITERATIONS
+            span = self._runner.locator.first_line(evaluate, lambda: self._mutated_field(views))
+            raise SpecError(ClaimMutation(self._method.name, field, span=span or self._method.span))
+
+    def _again(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
+        self._control.fuel = MAX_ITERATIONS
+        result = evaluate()
+        self._check_purity(view, evaluate)
+        return result
+
+    def _check_repeatable(
+        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
+    ) -> None:
+        snapshot, method = self._instances.globals, self._method
+        if what := snapshot.changed():
+            snapshot.restore()
+            span = self._runner.locator.first_line(evaluate, snapshot.changed)
+            snapshot.restore()
+            raise SpecError(GlobalMutation(method.name, f"`{what}`", span=span or method.span))
+        if _verdict(self._again(view, evaluate)) != _verdict(result):
+            raise SpecError(Nondeterminism(method.name, span=method.span))
+
+    def _check_reverse_order(
+        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
+    ) -> None:
+        control = self._control
+        control.is_reversed = True
+        try:
+            verdicts = _verdict(result), _verdict(self._again(view, evaluate))
+        except (MemoryError, SpecError):
+            raise
+        except Exception:  # noqa: BLE001  # errors may depend on the order (decision 014)
+            return
+        if None not in verdicts and verdicts[0] != verdicts[1]:
+            control.is_reversed = control.saw_set_order = False
+            span = self._runner.locator.first_line(evaluate, lambda: control.saw_set_order)
+            raise SpecError(SetOrderDependence(self._method.name, span=span or self._method.span))
+
+
+def _verdict(result: PyObject) -> object:
+    """Return what two evaluations must agree on, or `None` if one of the bindings raised."""
+    if not isinstance(result, list):
+        return result
+    return None if any(each.raised for each in result) else [each.arguments for each in result]
+
+
+def _without_defaults(heap: Heap, node: Node) -> object:
+    """Return a node as nested tuples, without the default entries of `defaultdict`s."""
+    if node in heap.immutable or node not in heap.parts:
+        return node
+    shape, children = heap.parts[node]
+    parts = [_without_defaults(heap, each) for each in children]
+    if shape.base is not defaultdict:
+        return shape, *parts
+    half = (len(children) - len(shape.names)) // 2
+    factory = heap.thawers[node]().default_factory
+    default = factory and _without_defaults(heap, heap.freeze(factory(), 0))
+    pairs = zip(parts[:half], parts[half:], strict=False)
+    return shape, frozenset(pair for pair in pairs if pair[1] != default), *parts[2 * half :]
+
+
+class GenericClaim(BoundClaim):
+    """A claim whose bindings may depend on the state.  A disabled binding does not count."""
+
+    def __init__(self, claim: Claim, method: MethodDescription, runner: StepRunner) -> None:
+        self.claim, self.name = claim, claim.name
+        self._runner = runner
+        self._callee = Callee(method, 0, runner.options)
+        self._guard = ClaimGuard(runner, method)
+
+    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
+        """Return the first binding with this truth value, after the first that raises before it."""
+        return self._guard.run(view, partial(self._evaluate, view, truth))
+
+    def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimOutcome]:
+        callee, control = self._callee, self._runner.control
+        owner = view if callee.owner is None else callee.owner(view)
+        outcomes: list[ClaimOutcome] = []
+        bindings = callee.bindings(view) if callee.fixed is None else callee.fixed
+        for labels, objects, domain_error in bindings:
+            control.fuel = MAX_ITERATIONS
+            try:
+                if domain_error is not None:
+                    raise domain_error  # noqa: TRY301
+                arguments = callee.arguments(view, labels) if objects is None else objects
+                if _truth(callee.function(owner, *arguments)) is truth:
+                    return [*outcomes, ClaimOutcome(labels)]
+            except (MemoryError, RecursionError, SpecError):
+                raise
+            except (Exception, SystemExit) as error:  # noqa: BLE001  # all are evaluation errors
+                if not outcomes and not (labels and isinstance(error, Disabled)):
+                    text = self._runner.locator.describe(error, callee.method.span.path)
+                    outcomes.append(ClaimOutcome(labels, f"{self.name} raises {text}"))
+        return outcomes
+
+
+def _truth(result: PyObject) -> bool:
+    """Return the truth of a claim's result.  Raises: `TypeError` if it would always be true."""
+    if result is True or result is False:
+        return result
+    if callable(result) or hasattr(result, "__next__"):
+        message = f"the result is a {type(result).__name__}, not a truth value"
+        raise TypeError(message)
+    return bool(result)
+
+
+def guarded_predicate(runner: StepRunner, method: MethodDescription) -> Callable[..., bool]:
+    """Return a `@fair` method as a function of the spec's instance and the labels of a binding."""
+    callee, guard = Callee(method, 0, runner.options), ClaimGuard(runner, method)
+
+    @wraps(method.function)
+    def predicate(view: PyObject, *labels: PyObject) -> bool:
+        try:
+            return guard.run(view, lambda: _truth(_call(callee, view, labels)))
+        except Disabled:
+            return False
+
+    return predicate
+
+
+def guarded_mapping(runner: StepRunner, method: MethodDescription) -> Callable[..., None]:
+    """Return a refinement mapping as a function of the spec's instance and a blank abstract one."""
+    guard = ClaimGuard(runner, method)
+
+    @wraps(method.function)
+    def mapping(view: PyObject, abstract: PyObject) -> None:
+        def evaluate() -> object:
+            target = abstract if not runner.output.is_muted else abstract_copy()
+            method.function(view, target)
+            return tuple(runner.control.key(each) for each in vars(target).values())
+
+        blank = dict(vars(abstract))
+
+        def abstract_copy() -> PyObject:
+            copy = object.__new__(type(abstract))
+            vars(copy).update({name: runner.options.copy(each) for name, each in blank.items()})
+            return copy
+
+        guard.run(view, evaluate)
+
+    return mapping
+
+
+def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[..., PyObject]:
+    """Return a `@temporal` method as a function whose formula has guarded conditions."""
+    callee, guard = Callee(method, 0, runner.options), ClaimGuard(runner, method)
+    checked: set[tuple[PyObject, ...]] = set()
+
+    def build(view: PyObject, labels: tuple[PyObject, ...]) -> PyObject:
+        runner.control.fuel = MAX_ITERATIONS
+        try:
+            with runner.output:
+                return _call(callee, view, labels)
+        except Disabled:
+            return Formula("all_of", ())
+
+    def with_guards(claim: PyObject, view: PyObject) -> PyObject:
+        if isinstance(claim, Formula):
+            return Formula(claim.word, tuple(with_guards(each, view) for each in claim.claims))
+        return lambda: guard.run(view, lambda: _truth(claim()))
+
+    def reject(error: BaseException) -> NoReturn:
+        span = runner.locator.raised_at(error) or method.span
+        if isinstance(error, LIMIT_EXCEPTIONS):
+            raise runner.locator.endless_step(error, method.name, span) from None
+        if isinstance(error, StateWasRead):
+            raise SpecError(StateDependentFormula(method.name, span=span)) from None
+        problem = f"building the formula raises {runner.locator.describe(error, span.path)}"
+        hint = "return a formula whose conditions are lambdas: `always(lambda: ...)`"
+        raise SpecError(UnsupportedValue(method.name, problem, hint, span=span)) from None
+
+    @wraps(method.function)
+    def formula(view: PyObject, *labels: PyObject) -> PyObject:
+        if labels not in checked:
+            try:
+                build(runner.instances.stateless_instance(), labels)
+            except (Exception, StateWasRead, *LIMIT_EXCEPTIONS) as error:  # noqa: BLE001
+                reject(error)
+            checked.add(labels)
+        return with_guards(build(view, labels), view)
+
+    return formula
+
+
+def _call(callee: Callee, view: PyObject, labels: tuple[PyObject, ...]) -> PyObject:
+    owner = view if callee.owner is None else callee.owner(view)
+    return callee.function(owner, *callee.arguments(view, labels))

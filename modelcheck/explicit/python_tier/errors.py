@@ -1,0 +1,114 @@
+"""Diagnostics for what the Python tier finds while it runs a spec."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from modelcheck.source.diagnostic import Diagnostic
+
+
+class SharedMutation(Diagnostic):
+    """A step mutates an object that is reachable from two places."""
+
+    code: ClassVar[str] = "MC401"
+    message_template: ClassVar[str] = (
+        "`{step}` mutates an object shared by `{first}` and `{second}`"
+    )
+    help_template: ClassVar[str] = (
+        "store a separate object in each place, such as `copy.deepcopy(x)` (`import copy`)"
+    )
+
+    step: str
+    first: str
+    second: str
+
+
+class GlobalMutation(Diagnostic):
+    """Spec code changes a global, a class attribute or a default argument."""
+
+    code: ClassVar[str] = "MC402"
+    message_template: ClassVar[str] = "`{step}` modifies {what}, which is not part of the state"
+    help_template: ClassVar[str] = "keep the value in a field of the spec, or modify a copy"
+
+    step: str
+    what: str
+
+
+class ClaimMutation(Diagnostic):
+    """A claim changes the state that it is evaluated in."""
+
+    code: ClassVar[str] = "MC403"
+    message_template: ClassVar[str] = "the claim `{claim}` modifies the field `{field}`"
+    help_template: ClassVar[str] = "modify a copy, such as `copy.deepcopy(x)` (`import copy`)"
+
+    claim: str
+    field: str
+
+
+class Nondeterminism(Diagnostic):
+    """Two runs of a method from one state have different results."""
+
+    code: ClassVar[str] = "MC404"
+    message_template: ClassVar[str] = "`{step}` gives different results from the same state"
+    help_template: ClassVar[str] = (
+        "read only fields and constants, and use `oneof(...)` for a choice"
+    )
+
+    step: str
+
+
+class SetOrderDependence(Diagnostic):
+    """A result changes when sets are iterated in reverse order."""
+
+    code: ClassVar[str] = "MC405"
+    message_template: ClassVar[str] = "the result of `{step}` depends on the order of a set"
+    help_template: ClassVar[str] = (
+        "use `oneof(s)` to try every element, or `sorted(s)` for a fixed order"
+    )
+
+    step: str
+
+
+class EndlessStep(Diagnostic):
+    """A method exceeds the limit on iterations, recursion or choices."""
+
+    code: ClassVar[str] = "MC406"
+    message_template: ClassVar[str] = "`{step}` does not end within {limit}"
+    help_template: ClassVar[str] = "bound the repetition, or make each round an action of its own"
+
+    step: str
+    limit: str
+
+
+class UnsupportedValue(Diagnostic):
+    """The state holds something that cannot be copied and compared."""
+
+    code: ClassVar[str] = "MC407"
+    message_template: ClassVar[str] = "in `{step}`, {problem}"
+    help_template: ClassVar[str] = "{instead}"
+
+    step: str
+    problem: str
+    instead: str
+
+
+class StateDependentFormula(Diagnostic):
+    """A temporal claim reads the state outside the conditions of its formula."""
+
+    code: ClassVar[str] = "MC408"
+    message_template: ClassVar[str] = "`{claim}` reads the state while it builds its formula"
+    help_template: ClassVar[str] = "read fields only inside a condition: `lambda: self.x > 0`"
+
+    claim: str
+
+
+RUN_TIME_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
+    SharedMutation,
+    GlobalMutation,
+    ClaimMutation,
+    Nondeterminism,
+    SetOrderDependence,
+    EndlessStep,
+    UnsupportedValue,
+    StateDependentFormula,
+)

@@ -1,0 +1,268 @@
+"""Hash-consing of arbitrary Python objects: each distinct value becomes one integer node.
+
+Freezing is exact, so `True`, `1` and `1.0` are three nodes.  An order mask (see `Observations`)
+says which dicts keep their insertion order; the others, and all sets, are put in canonical order.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Hashable, Sequence
+from enum import Enum
+from functools import partial
+from operator import attrgetter, call
+from types import FunctionType, MethodType
+from typing import Final, TypeAlias
+
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, make_tuple_value
+from modelcheck.lang import Component, Map, Spec
+from modelcheck.lang.marks import MARK
+from modelcheck.lang.order import Place, class_of, is_a, member_index
+from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.structure import (
+    PyObject,
+    Shape,
+    UnsupportedObject,
+    compose,
+    decompose,
+    leaf_key,
+    leaf_rank,
+    leaf_text,
+    shape_key,
+)
+
+Node: TypeAlias = int
+
+ABSENT: Final[Node] = 0
+"""The node of an attribute that is not set.  All other nodes are true."""
+
+_SEQUENCES: Final = (list, deque)
+
+
+class Heap:
+    """The table of nodes.  Immutable objects are interned, and then recognised by identity."""
+
+    def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
+        self._control = description.control
+        self._order_mask = description.observations.order_mask
+        self._owner_paths = owner_paths
+        self.root: PyObject = None
+        """The spec instance that is being frozen or thawed; its objects may refer back to it."""
+        self.visited: list[int] = []
+        """The `id` of each mutable object that was frozen.  Whoever reads it clears it."""
+        self.thawers: list[Callable[[], PyObject]] = [type(None)]
+        self.immutable: dict[Node, PyObject] = {}
+        self.parts: dict[Node, tuple[Shape, tuple[Node, ...]]] = {}
+        """The shape and children of each node that is not a leaf."""
+        self.with_identity: set[Node] = set()
+        """The nodes that contain an object that `==` compares by identity."""
+        self.by_id: dict[int, Node] = {}
+        self._by_content: dict[Hashable, Node] = {}
+        self._keys: dict[Node, Place] = {}
+        self._values: dict[Node, Value] = {ABSENT: None}
+
+    def pin(self, obj: PyObject, name: str) -> None:
+        """Make the constant `name` a leaf, so that it keeps its identity."""
+        key = (*self._control.key(obj), (2, len(self.thawers)))
+        node = self._add_immutable(obj, key)
+        self._values[node] = Atom(class_of(obj).__name__, name, node)
+
+    def freeze(self, obj: PyObject, mask: int) -> Node:
+        """Return the node of an object.
+
+        Raises: `UnsupportedObject`; `RecursionError` if the object is cyclic.
+        """
+        known = self.by_id.get
+        node = known(id(obj))
+        if node:
+            return node
+        cls = type(obj)
+        if cls is int or cls is str:
+            return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
+        if cls is dict:
+            items = obj.values()
+        elif cls is set or cls is list or cls is tuple or cls is frozenset:
+            items = obj
+        else:
+            return self._freeze_other(obj, mask)
+        if cls is not tuple and cls is not frozenset:
+            self.visited.append(id(obj))
+        inner, freeze = mask >> 1, self.freeze
+        nodes = [known(id(each)) or freeze(each, inner) for each in items]
+        if cls is dict:
+            nodes[:0] = [known(id(each)) or freeze(each, inner) for each in obj]
+        elif cls is set or cls is frozenset:
+            nodes.sort()
+        # This key skips the canonical sort, so several may lead to one node.
+        key = (cls, mask & 1, *nodes)
+        node = self._by_content.get(key)
+        if node is None:
+            node = self._by_content[key] = self._intern(decompose(cls())[0], nodes, mask)
+        return node
+
+    def _freeze_other(self, obj: PyObject, mask: int) -> Node:
+        key = leaf_key(obj)
+        if key is not None:
+            if key not in self._by_content:
+                self._by_content[key] = self._add_immutable(obj, self._control.key(obj))
+            return self._by_content[key]
+        if is_a(obj, (Spec, Component)) and (owner := self._owner_node(obj)):
+            return owner
+        shape, children = decompose(obj)
+        if not shape.is_frozen:
+            self.visited.append(id(obj))
+        known, freeze = self.by_id.get, self.freeze
+        pairs = zip(children, self.child_masks(shape, len(children), mask), strict=True)
+        nodes = [known(id(each)) or freeze(each, inner) for each, inner in pairs]
+        key = (shape, mask & 1, *nodes)
+        node = self._by_content.get(key)
+        if node is None:
+            node = self._by_content[key] = self._intern(shape, nodes, mask)
+        return node
+
+    def child_masks(self, shape: Shape, count: int, mask: int) -> list[int]:
+        """Return the order masks of an object's children."""
+        inner = -1 if shape.base is FunctionType or shape.is_always_ordered else mask >> 1
+        # The items of a named tuple are attributes too.
+        names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
+        masks = [inner | self._order_mask(each) for each in (*names, *shape.names)]
+        return [inner] * (count - len(masks)) + masks
+
+    def child_order(self, shape: Shape, nodes: Sequence[Node], mask: int) -> Sequence[int]:
+        """Return the positions of an object's children in the order in which its node has them."""
+        count = len(nodes) - len(shape.names)
+        is_ordered = shape.is_always_ordered or (mask & 1 and shape.base is not Map)
+        if not shape.is_set and (is_ordered or not shape.is_mapping):
+            return range(len(nodes))
+        size = count if shape.is_set else count // 2
+        order = sorted(range(size), key=lambda n: (self._keys[nodes[n]], nodes[n :: size or 1][:2]))
+        values = [n + size for n in order] if shape.is_mapping else []
+        return [*order, *values, *range(count, len(nodes))]
+
+    def _intern(self, shape: Shape, nodes: list[Node], mask: int) -> Node:
+        children = tuple([nodes[n] for n in self.child_order(shape, nodes, mask)])
+        node = self._by_content.get((shape, children))
+        if node is not None:
+            return node
+        key = shape_key(shape, [self._keys[each] for each in children])
+        is_flat = all(each in self.immutable for each in children)
+        if is_flat and shape.is_frozen:
+            node = self._add_immutable(compose(shape, [self.immutable[c] for c in children]), key)
+        else:
+            node = self._add(self._thawer(shape, children, is_flat=is_flat), key)
+        if shape.has_identity or not self.with_identity.isdisjoint(children):
+            self.with_identity.add(node)
+        self.parts[node] = shape, children
+        self._by_content[shape, children] = node
+        return node
+
+    def _thawer(
+        self, shape: Shape, children: tuple[Node, ...], *, is_flat: bool
+    ) -> Callable[[], PyObject]:
+        cls, thawers = shape.cls, [self.thawers[each] for each in children]
+        if is_flat and cls in (set, list, dict, deque):
+            return compose(shape, [*map(call, thawers)]).copy
+        if cls is list:
+            return lambda: [*map(call, thawers)]
+        half = len(children) // 2
+        if cls is dict and all(each in self.immutable for each in children[:half]):
+            pairs = [*zip(map(call, thawers[:half]), thawers[half:], strict=True)]
+            return lambda: {key: thaw() for key, thaw in pairs}
+        return lambda: compose(shape, [*map(call, thawers)])
+
+    def _owner_node(self, obj: PyObject) -> Node | None:
+        """Return the node that refers to the spec itself or to one of its components."""
+        for path in self._owner_paths:
+            owner = self.root
+            for name in path.split(".") if path else ():
+                owner = getattr(owner, "__dict__", {}).get(name)
+            if owner is obj:
+                return self._by_content.get(path) or self._add_owner(path)
+        cls = class_of(obj)
+        if any(hasattr(getattr(cls, name, None), MARK) for name in dir(cls)):
+            raise UnsupportedObject(obj)  # its actions and claims would be ignored
+        return None
+
+    def _add_owner(self, path: str) -> Node:
+        find = attrgetter(f"root.{path}" if path else "root")
+        node = self._by_content[path] = self._add(partial(find, self), (9, path))
+        self._values[node] = Atom("self", f"self.{path}" if path else "self", node)
+        return node
+
+    def _add(self, thaw: Callable[[], PyObject], key: Place) -> Node:
+        node = len(self.thawers)
+        self._keys[node] = key
+        self.thawers.append(thaw)
+        return node
+
+    def _add_immutable(self, obj: PyObject, key: Place) -> Node:
+        node = self._add(lambda: obj, key)
+        self.immutable[node] = obj
+        self.by_id[id(obj)] = node
+        self._control.keys[id(obj)] = key
+        return node
+
+    def key(self, node: Node) -> Place:
+        """Return the key of a node in the canonical order."""
+        return self._keys[node]
+
+    def value(self, node: Node) -> Value:
+        """Return a node as a value of a trace, which omits container classes and dict order."""
+        if node not in self._values:
+            parts = self.parts.get(node)
+            self._values[node] = (
+                _leaf_value(self.immutable[node])
+                if parts is None
+                else _compound_value(parts[0], tuple(map(self.value, parts[1])))
+            )
+        return self._values[node]
+
+
+def _leaf_value(obj: PyObject) -> Value:
+    name = class_of(obj).__name__
+    if obj is None or class_of(obj) in (bool, int, str):
+        return obj
+    if is_a(obj, Sort):
+        return Atom(name, repr(obj), obj.index)
+    if is_a(obj, Enum):
+        return Atom(name, obj.name or repr(obj), member_index(obj))
+    return Atom(name, leaf_text(obj), leaf_rank(obj))
+
+
+def _compound_value(shape: Shape, values: tuple[Value, ...]) -> Value:
+    cls, count = shape.cls, len(values) - len(shape.names)
+    if shape.base is FunctionType:
+        code = shape.detail.code
+        captured = tuple(each.values[0] for each in values[2:count] if getattr(each, "values", ()))
+        name = f"{code.co_name.strip('<>')}_at_line_{code.co_firstlineno}"
+        return Record(name, code.co_freevars[: len(captured)], captured)
+    if shape.base is MethodType:
+        return Record("method", ("function", "owner"), values)
+    attributes = dict(zip(shape.names, values[count:], strict=True))
+    if shape.is_mapping:
+        attributes.pop("default_factory", None)
+    if shape.is_set or shape.is_mapping or shape.base in _SEQUENCES or cls is tuple:
+        contents = _collection_value(shape, values[:count])
+        if not attributes:
+            return contents
+        attributes = {"items": contents, **attributes}
+    else:
+        names = getattr(cls, "_fields", None) or [f"_{n}" for n in range(count)]
+        attributes = dict(zip(names, values[:count], strict=False)) | attributes
+    return Record(cls.__name__, tuple(attributes), tuple(attributes.values()))
+
+
+def _collection_value(shape: Shape, values: tuple[Value, ...]) -> Value:
+    """Use a list where the order matters, or where distinct objects have equal values."""
+    if shape.is_set:
+        members = frozenset(values)
+        return members if len(members) == len(values) else values
+    if not shape.is_mapping:
+        return make_tuple_value(values) if shape.cls is tuple else values
+    half = len(values) // 2
+    pairs = [*zip(values[:half], values[half:], strict=True)]
+    if shape.base.__name__ == "OrderedDict" or len(dict(pairs)) < half:
+        return tuple(map(make_tuple_value, pairs))
+    counts = [(key, n) for key, n in pairs if type(n) is int]
+    return BagValue(counts) if shape.base is Counter and len(counts) == half else MapValue(pairs)

@@ -1,0 +1,461 @@
+"""Convert between states and instances of a spec class on the Python tier.
+
+A state has a heap node for each field, then for each hidden attribute.  If objects are shared, the
+id of the sharing pattern follows.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from copy import deepcopy
+from typing import Final, NoReturn
+
+from modelcheck.explicit.cpython.choice_enumeration import (
+    InstanceFactory,
+    InternedState,
+    OutOfBounds,
+)
+from modelcheck.explicit.cpython.state_proxies import (
+    PATH_ATTRIBUTE,
+    STATE_ATTRIBUTE,
+    lookalike_subclass,
+)
+from modelcheck.explicit.python_tier.bounds import has_bounds, violations
+from modelcheck.explicit.python_tier.globals_snapshot import GlobalsSnapshot
+from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
+from modelcheck.explicit.python_tier.sharing import (
+    Alias,
+    AmbiguousOrder,
+    Path,
+    Pattern,
+    SharedThawer,
+    describe_place,
+    find_pattern,
+)
+from modelcheck.ir.values import Value, format_value
+from modelcheck.lang import Component, Spec
+from modelcheck.lang.order import class_of, is_a
+from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
+from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.semantics.trace import State
+
+_ROOT_ATTRIBUTE: Final = "modelcheck_root"
+
+
+class Unfreezable(BaseException):
+    """The state cannot be stored.  `args` holds the problem and the fix."""
+
+
+class StateWasRead(BaseException):
+    """Code read a field of an instance that has no state."""
+
+
+class _TracedState(tuple[Value, ...]):  # noqa: SLOT001  # a tuple cannot have slots
+    """The values of a state, which remember the state because they omit details of it."""
+
+    state: InternedState
+
+    def __reduce__(self) -> tuple[type, tuple[object, ...]]:
+        return tuple, (tuple(self),)
+
+
+@dataclasses.dataclass(eq=False)
+class _Slot:
+    """An attribute of the spec or a component, and its position in a state."""
+
+    name: str
+    attribute: str
+    mask: int
+    hint: TypeHint | None
+    is_hidden: bool
+    index: int = 0
+    within_bounds: set[Node] = dataclasses.field(default_factory=set[Node])
+
+
+class _Layout:
+    """The slots of the spec or a component, and its two proxy classes."""
+
+    def __init__(self, description: ObjectDescription, spec: SpecDescription) -> None:
+        self.description = description
+        prefix = f"{description.path}." if description.path else ""
+        self.slots: dict[str, _Slot] = {}
+        for name in (*description.fields, *description.hidden):
+            hint = description.fields.get(name)
+            bounded = hint if hint is not None and has_bounds(hint, set()) else None
+            mask = spec.observations.order_mask(name)
+            self.slots[name] = _Slot(prefix + name, name, mask, bounded, hint is None)
+        self.components = {n: _Layout(each, spec) for n, each in description.components.items()}
+        self.lazy: PyObject = None
+        """Thaws each attribute on first access, so `__dict__` holds all that may have changed."""
+        self.eager: PyObject = None
+
+    def descendants(self) -> Iterator[_Layout]:
+        yield self
+        for each in self.components.values():
+            yield from each.descendants()
+
+
+class GenericInstances(InstanceFactory):
+    """An `InstanceFactory` that needs no types."""
+
+    def __init__(self, description: SpecDescription) -> None:
+        self._root = _Layout(description.root, description)
+        self._layouts = [*self._root.descendants()]
+        slots = [slot for layout in self._layouts for slot in layout.slots.values()]
+        self._slots = sorted(slots, key=lambda slot: slot.is_hidden)
+        self._visible = [each for each in self._slots if not each.is_hidden]
+        self._bounded = [each for each in self._slots if each.hint is not None]
+        for index, slot in enumerate(self._slots):
+            slot.index = index
+        self.size = len(self._slots)
+        self.heap = Heap(description, [each.description.path for each in self._layouts])
+        self.globals = GlobalsSnapshot(description.namespaces)
+        for obj, name in self.globals.constants.values():
+            if class_of(obj).__eq__ is object.__eq__ and leaf_key(obj) is None:
+                self.heap.pin(obj, name)
+        self._constant_ids = frozenset(self.globals.constants)
+        self._is_eager = description.observations.is_reflective
+        self._compares_identities = description.observations.compares_identities
+        self._patterns: dict[Pattern, int] = {}
+        self._pattern_list: list[Pattern] = []
+        for layout in self._layouts:
+            self._make_classes(layout)
+
+    def _make_classes(self, layout: _Layout) -> None:
+        path, names = layout.description.path, [*layout.description.fields, *layout.components]
+
+        def format_instance(instance: PyObject) -> str:
+            parts = (f"{n}={getattr(instance, n)!r}" for n in names if hasattr(instance, n))
+            return f"{class_of(instance).__name__}({', '.join(parts)})"
+
+        namespace: dict[str, object] = {
+            "__slots__": (STATE_ATTRIBUTE, _ROOT_ATTRIBUTE),
+            "__repr__": format_instance,
+            PATH_ATTRIBUTE: path,
+        }
+        layout.eager = lookalike_subclass(layout.description.cls, namespace)
+        for name, slot in layout.slots.items():
+            namespace[name] = _LazyField(self.heap, slot, layout, is_root=not path)
+        for name, component in layout.components.items():
+            namespace[name] = _LazyComponent(name, component, is_root=not path)
+        layout.lazy = lookalike_subclass(layout.description.cls, namespace)
+
+    # Thawing
+
+    def instance_over(self, state: InternedState) -> PyObject:
+        """Return a new instance whose fields are those of the state."""
+        if self._is_eager or len(state) > self.size:
+            return self.instance_with_aliases(state)[0]
+        instance: PyObject = object.__new__(self._root.lazy)
+        _set_attribute(instance, STATE_ATTRIBUTE, state)
+        return instance
+
+    def instance_with_aliases(
+        self, state: InternedState
+    ) -> tuple[PyObject, list[tuple[Alias, PyObject]]]:
+        """Return an instance with all its fields thawed, and the object of each alias."""
+        owners: dict[_Layout, PyObject] = {e: object.__new__(e.eager) for e in self._layouts}
+        for layout, owner in owners.items():
+            _set_attribute(owner, STATE_ATTRIBUTE, state)
+            vars(owner).update({name: owners[each] for name, each in layout.components.items()})
+        return owners[self._root], self.reset(owners[self._root])
+
+    def reset(self, instance: PyObject) -> list[tuple[Alias, PyObject]]:
+        """Give an instance the fields of its state again; return the object of each alias."""
+        state = instance.modelcheck_state
+        pattern = self._pattern_list[state[-1]] if len(state) > self.size else ()
+        thawer = SharedThawer(self.heap, state, pattern, self.globals.constants)
+        self.heap.root = instance
+        pending = [(self._root, instance)]
+        for layout, owner in pending:
+            attributes = vars(owner)
+            for name in attributes.keys() - layout.components.keys():
+                del attributes[name]
+            pending += [(layout.components[name], each) for name, each in attributes.items()]
+            for name, slot in layout.slots.items() if type(owner) is layout.eager else ():
+                if state[slot.index] != ABSENT:
+                    _set_attribute(owner, name, thawer.thaw((slot.index,)))
+        return [(each, thawer.thaw(each.place)) for each in pattern]
+
+    def blank_instance(self) -> PyObject:
+        """Return a new instance that has only copies of the fields' defaults."""
+        instance: PyObject = object.__new__(self._root.eager)
+        for name in self._root.description.fields:
+            default = getattr(self._root.description.cls, name, self)
+            if isinstance(default, dataclasses.Field):
+                factory = default.default_factory
+                value = default.default if factory is dataclasses.MISSING else factory()
+                _set_attribute(instance, name, value)
+            elif is_a(default, (list, set, dict)) or id(default) in self._constant_ids:
+                is_frozen = self.heap.freeze(default, 0) in self.heap.immutable
+                _set_attribute(instance, name, default if is_frozen else deepcopy(default))
+        return instance
+
+    def stateless_instance(self) -> PyObject:
+        """Return an instance that raises `StateWasRead` when a field is read."""
+        instance: PyObject = object.__new__(self._root.lazy)
+        _set_attribute(instance, STATE_ATTRIBUTE, _NoState())
+        return instance
+
+    # Freezing
+
+    def state_after_action(self, state: InternedState, instance: PyObject) -> InternedState:
+        """Return the state of an instance over `state`, with all its sharing.
+
+        Raises: `OutOfBounds`; `Unfreezable`.
+        """
+        nodes = self.frozen_fields(state, instance)
+        visited = self.heap.visited
+        distinct = set(visited)
+        is_shared = len(distinct) < len(visited) or not distinct.isdisjoint(self._constant_ids)
+        for slot in self._bounded:
+            if nodes[slot.index] not in slot.within_bounds:
+                self._check_bounds(slot, nodes[slot.index])
+        if is_shared:
+            nodes.append(self._pattern_id(self._find_pattern(instance, nodes)))
+        return tuple(nodes)
+
+    def state_after_init(self, instance: PyObject) -> InternedState:
+        """Return the state of a blank instance that has been filled, without unobservable sharing.
+
+        Raises: `OutOfBounds`; `Unfreezable`.
+        """
+        return self.split(self.state_after_action((ABSENT,) * self.size, instance))[0]
+
+    def frozen_fields(self, state: InternedState, instance: PyObject) -> list[Node]:
+        """Return the nodes of an instance over `state`.
+
+        Raises: `OutOfBounds` if a field is not set; `Unfreezable`.
+        """
+        heap, nodes = self.heap, [*state[: self.size]]
+        heap.root = instance
+        heap.visited.clear()
+        try:
+            self._freeze_object(self._root, instance, nodes)
+        except (UnsupportedObject, RecursionError):
+            too_deep = "the state is nested too deeply", "use a list instead of nested objects"
+            raise Unfreezable(*self.refusal(instance) or too_deep) from None
+        return nodes
+
+    def _freeze_object(self, layout: _Layout, obj: PyObject, nodes: list[Node]) -> None:
+        slots, freeze = layout.slots, self.heap.freeze
+        if type(obj) is layout.lazy:
+            for name, value in obj.__dict__.items():
+                slot = slots.get(name)
+                if slot is not None:
+                    nodes[slot.index] = freeze(value, slot.mask)
+                else:
+                    self._freeze_object(_component(layout, name), value, nodes)
+            return
+        path, cls = layout.description.path, layout.description.cls
+        if class_of(obj) not in (layout.eager, cls):
+            problem = f"`self.{path}` is a `{class_of(obj).__name__}`, not a `{cls.__name__}`"
+            raise Unfreezable(problem, "create each component once, with one class")
+        for name in vars(obj).keys() - slots.keys() - {"__orig_class__"}:
+            _component(layout, name)
+        for name, slot in slots.items():
+            value = vars(obj).get(name, self) if slot.is_hidden else getattr(obj, name, self)
+            if value is self and not slot.is_hidden:
+                message = f"{slot.name} is not set"
+                raise OutOfBounds(message)
+            nodes[slot.index] = ABSENT if value is self else freeze(value, slot.mask)
+        for name, component in layout.components.items():
+            if name not in vars(obj):
+                message = f"{component.description.path} is not set"
+                raise OutOfBounds(message)
+            self._freeze_object(component, vars(obj)[name], nodes)
+
+    def _thawed_fields(self, layout: _Layout, obj: PyObject) -> Iterator[tuple[_Slot, PyObject]]:
+        for name, slot in layout.slots.items():
+            is_default = type(obj) is not layout.lazy and not slot.is_hidden and hasattr(obj, name)
+            if name in vars(obj) or is_default:
+                yield slot, getattr(obj, name)
+        for name, component in layout.components.items():
+            if name in vars(obj):
+                yield from self._thawed_fields(component, vars(obj)[name])
+
+    def refusal(self, instance: PyObject) -> tuple[str, ...] | None:
+        """Return the arguments of `Unfreezable` for the first field that cannot be frozen."""
+        self.heap.root = instance
+        try:
+            for name in vars(instance).keys() - self._root.slots.keys():
+                _component(self._root, name)
+            for slot, obj in self._thawed_fields(self._root, instance):
+                freeze_or_refuse(self.heap, obj, slot.mask, f"`self.{slot.name}`")
+        except Unfreezable as error:
+            return error.args
+        return None
+
+    def _check_bounds(self, slot: _Slot, node: Node) -> None:
+        heap = self.heap
+
+        def show(obj: PyObject) -> str:
+            return format_value(heap.value(heap.freeze(obj, 0)))
+
+        found = violations(heap.thawers[node](), slot.hint or TypeHint(), slot.name, show)
+        for message in found:
+            raise OutOfBounds(message)
+        slot.within_bounds.add(node)
+
+    # Sharing
+
+    def _find_pattern(self, instance: PyObject, nodes: list[Node]) -> Pattern:
+        # Fields whose dicts keep their order come first, as the first place decides the order.
+        fields = sorted(self._thawed_fields(self._root, instance), key=lambda e: e[0].mask == 0)
+        try:
+            roots = ((slot.index, obj, slot.mask) for slot, obj in fields)
+            return find_pattern(self.heap, roots, self.globals.constants)
+        except AmbiguousOrder as error:
+            first, second = (self.describe_place(tuple(nodes), each) for each in error.args)
+            problem = f"`{first}` and `{second}` share a dict whose order matters"
+            raise Unfreezable(problem, "store a copy: `d.copy()`") from None
+
+    def _pattern_id(self, pattern: Pattern) -> int:
+        if pattern not in self._patterns:
+            self._pattern_list.append(pattern)
+            self._patterns[pattern] = len(self._pattern_list) - 1
+        return self._patterns[pattern]
+
+    def split(self, state: InternedState) -> tuple[InternedState, bool]:
+        """Drop the sharing that the spec cannot observe; also return whether there is any."""
+        if len(state) == self.size:
+            return state, False
+        pattern = self._pattern_list[state[-1]]
+        observable = tuple(e for e in pattern if e.has_identity or self._compares_identities)
+        if not observable:
+            return state[:-1], True
+        return (*state[:-1], self._pattern_id(observable)), observable != pattern
+
+    def describe_place(self, state: InternedState, place: Path | int) -> str:
+        """Return the expression for a place of the state, or for a constant."""
+        if isinstance(place, int):
+            return self.globals.constants[place][1]
+        return describe_place(self.heap, state, self._slots[place[0]].name, place)
+
+    def field_name(self, index: int) -> str:
+        return self._slots[index].name
+
+    # Values
+
+    def to_values(self, state: InternedState) -> State:
+        """Convert a state to values."""
+        values = _TracedState(self.heap.value(state[each.index]) for each in self._visible)
+        values.state = state
+        return values
+
+    def field_value(self, field: int, value_id: int) -> Value:
+        return self.heap.value(value_id)
+
+    def intern_values(self, state: State) -> InternedState:
+        """Return the state that `to_values` converted.
+
+        Raises: `TypeError` for values from elsewhere, which only a replay can turn into a state.
+        """
+        if not isinstance(state, _TracedState):
+            message = "the values do not determine a state on the Python tier"
+            raise TypeError(message)
+        return state.state
+
+    def unchecked_values(self, instance: PyObject) -> State | None:
+        """Return an instance's fields without checking bounds; `None` if that is impossible."""
+        before = getattr(instance, STATE_ATTRIBUTE, (ABSENT,) * self.size)
+        try:
+            return self.to_values(tuple(self.frozen_fields(before, instance)))
+        except (OutOfBounds, Unfreezable):
+            return None
+
+
+def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str) -> Node:
+    """Return the node of the object at `place`.  Raises: `Unfreezable`."""
+    try:
+        return heap.freeze(obj, mask)
+    except UnsupportedObject as error:
+        (part,) = error.args
+        problem = f"{place} holds a `{class_of(part).__name__}`, which cannot be part of a state"
+        hint = "store plain data instead: numbers, strings, collections and instances of classes"
+        if is_a(part, (Spec, Component)):
+            hint = "make each component a field of its own"
+        elif hasattr(part, "__iter__"):
+            hint = "store its elements instead: `list(...)`"
+        raise Unfreezable(problem, hint) from None
+    except RecursionError:
+        if not _is_cyclic(obj):
+            problem = f"{place} is nested too deeply"
+            raise Unfreezable(problem, "use a list instead of nested objects") from None
+        problem = f"{place} holds a cyclic structure"
+        raise Unfreezable(problem, "refer to objects by a key or an index instead") from None
+
+
+def _is_cyclic(root: PyObject) -> bool:
+    """Search depth first, without recursion, for an object that contains itself."""
+    stack: list[tuple[PyObject, Iterator[PyObject]]] = [(None, iter([root]))]
+    active: set[int] = set()
+    while stack:
+        obj = next(stack[-1][1], stack)
+        if obj is stack:
+            active.discard(id(stack.pop()[0]))
+        elif id(obj) in active:
+            return True
+        elif leaf_key(obj) is None and not is_a(obj, (Spec, Component)):
+            active.add(id(obj))
+            try:
+                stack.append((obj, iter(decompose(obj)[1])))
+            except UnsupportedObject:
+                return False
+    return False
+
+
+def _component(layout: _Layout, name: str) -> _Layout:
+    if name not in layout.components:
+        problem = f"`{name}` is set on `{layout.description.cls.__name__}`, but is not a field"
+        raise Unfreezable(problem, f"declare it in the class: `{name}: object`")
+    return layout.components[name]
+
+
+_set_attribute: Final = object.__setattr__
+
+
+class _NoState:
+    def __getitem__(self, index: int) -> NoReturn:
+        raise StateWasRead
+
+
+class _LazyField:
+    """A non-data descriptor that thaws a field; an instance attribute takes precedence."""
+
+    def __init__(self, heap: Heap, slot: _Slot, layout: _Layout, *, is_root: bool) -> None:
+        self._heap, self._index, self._name = heap, slot.index, slot.attribute
+        self._immutable, self._thawers = heap.immutable, heap.thawers
+        self._cls, self._is_root = layout.description.cls, is_root
+
+    def __get__(self, instance: PyObject, owner: type) -> PyObject:
+        if instance is None:
+            return getattr(self._cls, self._name)
+        node = instance.modelcheck_state[self._index]
+        if node in self._immutable:
+            return self._immutable[node]
+        if node == ABSENT:
+            inherited = getattr(self._cls, self._name)
+            return (
+                inherited.__get__(instance, owner) if hasattr(inherited, "__get__") else inherited
+            )
+        self._heap.root = instance if self._is_root else instance.modelcheck_root
+        obj = instance.__dict__[self._name] = self._thawers[node]()
+        return obj
+
+
+class _LazyComponent:
+    """A non-data descriptor that creates a component over its owner's state."""
+
+    def __init__(self, name: str, layout: _Layout, *, is_root: bool) -> None:
+        self._name, self._layout, self._is_root = name, layout, is_root
+
+    def __get__(self, instance: PyObject, owner: type) -> PyObject:
+        if instance is None:
+            return self
+        component: PyObject = object.__new__(self._layout.lazy)
+        component.modelcheck_state = instance.modelcheck_state
+        component.modelcheck_root = instance if self._is_root else instance.modelcheck_root
+        instance.__dict__[self._name] = component
+        return component

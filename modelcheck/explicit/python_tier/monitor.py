@@ -1,0 +1,113 @@
+"""Watch spec code while it runs: limit its output, and find the line at which it misbehaves."""
+
+from __future__ import annotations
+
+import io
+import sys
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from types import FrameType
+from typing import Final, TextIO
+
+from modelcheck.explicit.cpython.error_messages import format_exception
+from modelcheck.explicit.python_tier.choices import MAX_CHOICES, ChoiceLimit
+from modelcheck.explicit.python_tier.errors import EndlessStep
+from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import SourceFile, Span
+
+LIMIT_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError)
+
+_MAX_OUTPUT_LINES: Final = 20
+
+
+class OutputLimiter(io.TextIOBase):
+    """A context that sends the first lines that spec code prints to standard error."""
+
+    def __init__(self) -> None:
+        self.is_muted = False
+        self._lines = 0
+        self._saved: list[tuple[TextIO, TextIO]] = []
+
+    def __enter__(self) -> OutputLimiter:  # noqa: PYI034  # not meant for subclasses
+        self._saved.append((sys.stdout, sys.stderr))
+        sys.stdout = sys.stderr = self
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        sys.stdout, sys.stderr = self._saved.pop()
+
+    def write(self, text: str, /) -> int:
+        if self._saved and not self.is_muted and self._lines < _MAX_OUTPUT_LINES:
+            self._lines += text.count("\n")
+            is_last = self._lines >= _MAX_OUTPUT_LINES
+            note = "note: further output of the spec is not shown\n" if is_last else ""
+            self._saved[0][1].write(text + note)
+        return len(text)
+
+
+class Locator:
+    """Maps frames to lines of the user's files."""
+
+    def __init__(self, sources: Mapping[str, SourceFile]) -> None:
+        self._sources = sources
+
+    def _span(self, frame: FrameType, line: int) -> Span | None:
+        source = self._sources.get(frame.f_code.co_filename)
+        if source is None or line < 1:
+            return None
+        text = source.line(line).rstrip()
+        return Span(source.path, line, len(text) - len(text.lstrip()) + 1, line, len(text) + 1)
+
+    def raised_at(self, error: BaseException, path: str | None = None) -> Span | None:
+        """Return the innermost line of an exception's traceback, in the file `path` or in any."""
+        span, traceback = None, error.__traceback__
+        while traceback is not None:
+            here = self._span(traceback.tb_frame, traceback.tb_lineno)
+            span = here if here is not None and path in {None, here.path} else span
+            traceback = traceback.tb_next
+        return span
+
+    def describe(self, error: BaseException, path: str) -> str:
+        """Format an evaluation error, with its line in the file `path`."""
+        span = self.raised_at(error, path)
+        return format_exception(error) + (f" (line {span.line})" if span else "")
+
+    def endless_step(self, error: BaseException, step: str, default: Span) -> SpecError:
+        """Return the rejection for one of `LIMIT_EXCEPTIONS`."""
+        limit = f"{MAX_ITERATIONS:,} loop iterations"
+        if isinstance(error, ChoiceLimit):
+            limit = f"{MAX_CHOICES} choices"
+        elif isinstance(error, RecursionError):
+            limit = "Python's recursion limit"
+        return SpecError(EndlessStep(step, limit, span=self.raised_at(error) or default))
+
+    def first_line(
+        self, run: Callable[[], object], has_happened: Callable[[], object]
+    ) -> Span | None:
+        """Call `run` under a tracer, and return the line that makes `has_happened` true."""
+        lines: dict[FrameType, Span | None] = {}
+        found: list[Span | None] = []
+        last: Span | None = None
+
+        def trace(frame: FrameType, event: str, _: object) -> PyObject:
+            nonlocal last
+            if found or frame.f_code.co_filename not in self._sources:
+                return None
+            if last is not None and has_happened():
+                found.append(last)
+            if event == "return":
+                last = lines.get(frame.f_back or frame, last)
+            elif event == "line":
+                last = lines[frame] = self._span(frame, frame.f_lineno)
+            return trace
+
+        previous = sys.gettrace()
+        sys.settrace(trace)
+        try:
+            with suppress(Exception, *LIMIT_EXCEPTIONS):
+                run()
+        finally:
+            sys.settrace(previous)
+        return found[0] if found else None

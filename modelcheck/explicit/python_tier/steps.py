@@ -1,0 +1,407 @@
+"""Run `@init` and the actions of a spec on the Python tier, checking that they are well behaved.
+
+Sharing that the spec cannot observe is not part of a state.  Each way in which a state was reached
+with shared objects is kept as a shadow of it, whose steps run too: they must not mutate a shared
+object, and they pass the sharing on to their successors.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from operator import attrgetter
+from typing import Final, NamedTuple, NoReturn
+
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
+from modelcheck.explicit.cpython.transition_system import Transition
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.model import INIT_ACTION, StepError
+from modelcheck.explicit.python_tier.choices import Options, StepChooser
+from modelcheck.explicit.python_tier.errors import (
+    GlobalMutation,
+    Nondeterminism,
+    SetOrderDependence,
+    SharedMutation,
+    UnsupportedValue,
+)
+from modelcheck.explicit.python_tier.heap import ABSENT
+from modelcheck.explicit.python_tier.instances import GenericInstances, Unfreezable
+from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS, Locator, OutputLimiter
+from modelcheck.ir.values import format_value
+from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import current_run
+from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.runtime.description import MethodDescription, SpecDescription
+from modelcheck.runtime.structure import PyObject, UnsupportedObject
+from modelcheck.source.diagnostic import SpecError
+
+THOROUGH_RUNS: Final = 32
+SAMPLE_PERIOD: Final = 16
+"""A method is run twice the first `THOROUGH_RUNS` times that it counts, then once per period."""
+_MAX_ATTEMPTS: Final = 50
+
+
+class Binding(NamedTuple):
+    """Arguments as labels and, if all are immutable, as objects; or the error of a domain."""
+
+    labels: tuple[PyObject, ...]
+    objects: tuple[PyObject, ...] | None
+    error: Exception | None = None
+
+
+class Callee:
+    """A method, with the means to enumerate its bindings."""
+
+    def __init__(self, method: MethodDescription, index: int, options: Options) -> None:
+        self.method, self.index, self._options = method, index, options
+        self.function = method.function
+        self.owner = attrgetter(method.path) if method.path else None
+        self._fixed_values = [
+            None if callable(each.values) else options.ordered(each.values)
+            for each in method.domains
+        ]
+        self.fixed: list[Binding] | None = None
+        if None not in self._fixed_values:
+            self.fixed = self.bindings(None)
+
+    def bindings(self, instance: PyObject) -> list[Binding]:
+        """Return the bindings in the state of `instance`, in lexicographic order."""
+        rows: list[tuple[tuple[PyObject, ...], tuple[PyObject, ...], bool, Exception | None]]
+        rows = [((), (), True, None)]
+        for position in range(len(self._fixed_values)):
+            shorter, rows = rows, []
+            for labels, objects, is_reusable, error in shorter:
+                try:
+                    values = None if error else self._values(position, instance, objects)
+                except Disabled:
+                    continue
+                except (MemoryError, RecursionError):
+                    raise
+                except Exception as raised:  # noqa: BLE001  # user code may raise anything
+                    values, error = None, raised  # noqa: PLW2901
+                if values is None:
+                    rows.append((labels, objects, False, error))
+                    continue
+                reusable = is_reusable and values[1] is not None
+                rows += [
+                    ((*labels, label), (*objects, obj), reusable, None)
+                    for label, obj in zip(values[0], values[2], strict=True)
+                ]
+        return [Binding(row[0], row[1] if row[2] else None, row[3]) for row in rows]
+
+    def arguments(self, instance: PyObject, labels: tuple[PyObject, ...]) -> tuple[PyObject, ...]:
+        """Return the objects of `instance` that `labels` stand for."""
+        arguments: tuple[PyObject, ...] = ()
+        for position, label in enumerate(labels):
+            found, _, objects = self._values(position, instance, arguments)
+            obj, fixed = objects[found.index(label)], self._fixed_values[position]
+            arguments += (obj if fixed is None else self._options.copy(obj),)
+        return arguments
+
+    def _values(
+        self, position: int, instance: PyObject, earlier: tuple[PyObject, ...]
+    ) -> tuple[list[PyObject], list[PyObject] | None, list[PyObject]]:
+        domain, fixed = self.method.domains[position], self._fixed_values[position]
+        if fixed is not None or not callable(domain.values):
+            return fixed or ([], [], [])
+        owner = instance if self.owner is None else self.owner(instance)
+        return self._options.ordered(domain.values(owner, *earlier), domain.hint)
+
+    def describe(self, labels: tuple[PyObject, ...]) -> str:
+        """Return the call as it appears in a trace."""
+        return f"{self.method.name}({', '.join(format_value(to_value(e)) for e in labels)})"
+
+
+class StepRunner:
+    """Computes transitions.  All methods raise `SpecError` if the spec must be rejected."""
+
+    def __init__(self, description: SpecDescription) -> None:
+        self.instances = GenericInstances(description)
+        self.options = Options(self.instances.heap)
+        self.locator = Locator(description.sources)
+        self.output = OutputLimiter()
+        self.control = description.control
+        self._chooser = StepChooser(self.options)
+        self._init = Callee(description.init, INIT_ACTION, self.options)
+        self._actions = [Callee(e, n, self.options) for n, e in enumerate(description.actions)]
+        self._blank = (ABSENT,) * self.instances.size
+        self._fingerprints: dict[InternedState | None, int] = {}
+        """A hash of the transitions of each expanded state."""
+        self._shadows: set[InternedState] = set()
+        self._waiting: dict[InternedState | None, list[InternedState]] = {}
+        """The shadows of the states that are not expanded yet."""
+        self._worklist: list[InternedState] = []
+        self._thorough_runs = dict.fromkeys(range(INIT_ACTION, len(self._actions)), THOROUGH_RUNS)
+        self._last: tuple[InternedState | None, list[Transition]] | None = None
+
+    def transitions(self, state: InternedState | None) -> list[Transition]:
+        """Return the transitions from a state, or into the initial states for `None`."""
+        if self._last is not None and self._last[0] == state:
+            return self._last[1]
+        # A claim may be running, which asks through `possible` or `happened`.
+        control, output = self.control, self.output
+        saved = control.is_reversed, control.saw_set_order, control.fuel, output.is_muted
+        token, control.is_reversed = current_run.set(self._chooser), False
+        try:
+            with self.output:
+                self._last = state, self._checked_transitions(state)
+        finally:
+            current_run.reset(token)
+            control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
+        return self._last[1]
+
+    def _checked_transitions(self, state: InternedState | None) -> list[Transition]:
+        previous = self._fingerprints.get(state)
+        self.output.is_muted = previous is not None
+        transitions = self._expand(state)
+        self.output.is_muted = True
+        if self.instances.globals.changed():
+            self._reject_global_mutation(state)
+        fingerprint = _fingerprint(transitions)
+        if previous is None and self._is_sampled(transitions):
+            previous = _fingerprint(self._expand(state))
+        if previous not in (None, fingerprint) or self._chooser.has_diverged:
+            self._reject_nondeterminism(state, transitions)
+        self._worklist += self._waiting.pop(state, ())
+        self._fingerprints[state] = fingerprint
+        while self._worklist:
+            self._expand(self._worklist.pop())
+        return transitions
+
+    def _is_sampled(self, transitions: list[Transition]) -> bool:
+        count, remaining = len(self._fingerprints), self._thorough_runs
+        is_sampled = count < THOROUGH_RUNS or count % SAMPLE_PERIOD == 0
+        for index in remaining and remaining.keys() & {each[0] for each in transitions}:
+            is_sampled = True
+            remaining[index] -= 1
+            if not remaining[index]:
+                del remaining[index]
+        return is_sampled
+
+    def _calls(self, state: InternedState | None) -> Iterator[tuple[Callee, Binding]]:
+        for callee in (self._init,) if state is None else self._actions:
+            for binding in self.bindings(callee, state or self._blank):
+                yield callee, binding
+
+    def bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
+        """Return the bindings of a method in a state."""
+        if callee.fixed is not None:
+            return callee.fixed
+        self.control.fuel = MAX_ITERATIONS
+        name, span = callee.method.name, callee.method.span
+        try:
+            return callee.bindings(self.instances.instance_over(state))
+        except LIMIT_EXCEPTIONS as error:
+            raise self.locator.endless_step(error, name, span) from None
+        except Unfreezable as error:
+            raise SpecError(UnsupportedValue(name, *error.args, span=span)) from None
+
+    def domain_error(self, callee: Callee, error: Exception) -> SpecError:
+        """Return the rejection for a constant domain that cannot be listed."""
+        method = callee.method
+        problem = f"a parameter's domain raises {self.locator.describe(error, method.span.path)}"
+        hint = "take the values from a constant collection"
+        return SpecError(UnsupportedValue(method.name, problem, hint, span=method.span))
+
+    def _expand(self, state: InternedState | None) -> list[Transition]:
+        transitions: list[Transition] = []
+        control = self.control
+        for callee, binding in self._calls(state):
+            control.saw_set_order = False
+            start = len(transitions)
+            self._run_choices(callee, binding, state, transitions)
+            if control.saw_set_order:
+                self._check_reverse_order(callee, binding, state, transitions[start:])
+        return transitions
+
+    def _run_choices(
+        self, callee: Callee, binding: Binding, state: InternedState | None, out: list[Transition]
+    ) -> None:
+        """Append the transitions of one binding, for every sequence of choices."""
+        chooser, labels = self._chooser, binding.labels
+        if binding.error is not None:
+            message = self.locator.describe(binding.error, callee.method.span.path)
+            out.append((callee.index, labels, (), StepError(message, None)))
+            return
+        chooser.script.clear()
+        while True:
+            outcome = self._run(callee, binding, state)
+            if not chooser.script:
+                if outcome is not None:
+                    out.append((callee.index, labels, (), outcome))
+                return
+            if outcome is not None:
+                out.append((callee.index, labels, chooser.choices, outcome))
+            if not chooser.advance():
+                return
+
+    def _call(self, callee: Callee, binding: Binding, instance: PyObject) -> None:
+        self._chooser.position, self.control.fuel = 0, MAX_ITERATIONS
+        arguments = binding.objects
+        if arguments is None:
+            arguments = callee.arguments(instance, binding.labels)
+        callee.function(instance if callee.owner is None else callee.owner(instance), *arguments)
+
+    def _run(
+        self, callee: Callee, binding: Binding, state: InternedState | None
+    ) -> InternedState | StepError | None:
+        """Run a method once, with the current script; return `None` if it is disabled."""
+        instances, is_mutated = self.instances, None
+        if state is None:
+            instance = instances.blank_instance()
+        elif len(state) == instances.size:
+            instance = instances.instance_over(state)
+        else:
+            instance, is_mutated = self._instance_with_aliases(state)
+        try:
+            try:
+                self._call(callee, binding, instance)
+            finally:
+                if is_mutated is not None and (places := is_mutated()):
+                    self._reject_shared_mutation(callee, binding, state or (), places)
+            if self.control.fuel < 0:  # a bare `except` has caught it
+                raise IterationLimit  # noqa: TRY301
+            after = instances.state_after_action(state or self._blank, instance)
+        except Disabled:
+            return None
+        except (MemoryError, SpecError):
+            raise
+        except OutOfBounds as error:
+            return StepError(str(error), instances.unchecked_values(instance))
+        except LIMIT_EXCEPTIONS as error:
+            step = callee.describe(binding.labels)
+            raise self.locator.endless_step(error, step, callee.method.span) from None
+        except Unfreezable as error:
+            self._reject_value(callee, binding, state, error)
+        except (Exception, SystemExit) as error:  # noqa: BLE001  # all are evaluation errors
+            return StepError(self.locator.describe(error, callee.method.span.path), None)
+        return after if len(after) == instances.size else self._without_shadow(after)
+
+    # Sharing
+
+    def _without_shadow(self, concrete: InternedState) -> InternedState:
+        state, is_shadow = self.instances.split(concrete)
+        if is_shadow and concrete not in self._shadows and not self.control.is_reversed:
+            self._shadows.add(concrete)
+            is_expanded = state in self._fingerprints
+            (self._worklist if is_expanded else self._waiting.setdefault(state, [])).append(
+                concrete
+            )
+        return state
+
+    def _instance_with_aliases(
+        self, state: InternedState
+    ) -> tuple[PyObject, Callable[[], tuple[str, str] | None]]:
+        """Return an instance, and a function that names the places of a mutated shared object."""
+        instances, heap = self.instances, self.instances.heap
+        instance, aliases = instances.instance_with_aliases(state)
+        before = [heap.freeze(obj, -1) for _, obj in aliases]
+
+        def mutated_places() -> tuple[str, str] | None:
+            heap.root = instance
+            for (alias, obj), node in zip(aliases, before, strict=True):
+                try:
+                    is_same = heap.freeze(obj, -1) == node
+                except (UnsupportedObject, RecursionError):
+                    is_same = False
+                if not is_same:
+                    first = instances.describe_place(state, alias.target)
+                    return first, instances.describe_place(state, alias.place)
+            return None
+
+        return instance, mutated_places
+
+    # Rejections.  Each runs the step again under a tracer, to find the line.
+
+    def _reject_shared_mutation(
+        self, callee: Callee, binding: Binding, state: InternedState, places: tuple[str, str]
+    ) -> NoReturn:
+        self.instances.globals.restore()
+        instance, is_mutated = self._instance_with_aliases(state)
+        span = self.locator.first_line(lambda: self._call(callee, binding, instance), is_mutated)
+        step = callee.describe(binding.labels)
+        raise SpecError(SharedMutation(step, *places, span=span or callee.method.span))
+
+    def _fresh_instance(self, state: InternedState | None) -> PyObject:
+        instances = self.instances
+        return instances.blank_instance() if state is None else instances.instance_over(state)
+
+    def _reject_value(
+        self, callee: Callee, binding: Binding, state: InternedState | None, error: Unfreezable
+    ) -> NoReturn:
+        instance = self._fresh_instance(state)
+        span = self.locator.raised_at(error) or self.locator.first_line(
+            lambda: self._call(callee, binding, instance),
+            lambda: self.instances.refusal(instance) == error.args,
+        )
+        step = callee.describe(binding.labels)
+        raise SpecError(UnsupportedValue(step, *error.args, span=span or callee.method.span))
+
+    def _reject_global_mutation(self, state: InternedState | None) -> NoReturn:
+        snapshot = self.instances.globals
+        what, culprit = snapshot.changed(), (self._init.method.name, self._init.method.span)
+        snapshot.restore()
+        for callee, binding in self._calls(state):
+            span = self.locator.first_line(
+                lambda c=callee, b=binding: self._run_choices(c, b, state, []), snapshot.changed
+            )
+            if span is not None:
+                what, culprit = snapshot.changed() or what, (callee.describe(binding.labels), span)
+                break
+        snapshot.restore()
+        raise SpecError(GlobalMutation(culprit[0], f"`{what}`", span=culprit[1]))
+
+    def _reject_nondeterminism(
+        self, state: InternedState | None, transitions: list[Transition]
+    ) -> NoReturn:
+        differing: list[Transition] = []
+        for _ in range(_MAX_ATTEMPTS):
+            again = self._expand(state)
+            keys = set(map(_comparable, transitions)) ^ set(map(_comparable, again))
+            differing = [each for each in (*transitions, *again) if _comparable(each) in keys]
+            if differing:
+                break
+        index, labels, *_ = (*differing, *transitions, (INIT_ACTION, ()))[0]
+        callee = self._init if index == INIT_ACTION else self._actions[index]
+        raise SpecError(Nondeterminism(callee.describe(labels), span=callee.method.span))
+
+    def _check_reverse_order(
+        self,
+        callee: Callee,
+        binding: Binding,
+        state: InternedState | None,
+        transitions: list[Transition],
+    ) -> None:
+        """Run a binding with sets in reverse order.  Which error is raised may differ."""
+        control, was_muted = self.control, self.output.is_muted
+        others: list[Transition] = []
+        control.is_reversed = self.output.is_muted = True
+        self._run_choices(callee, binding, state, others)
+        control.is_reversed, self.output.is_muted = False, was_muted
+        first, second = ({each[3] for each in run} for run in (transitions, others))
+        if first == second or any(isinstance(each, StepError) for each in first | second):
+            return
+        # A dict that is filled from a set may differ in its order alone.
+        if {*map(self.instances.to_values, first)} == {*map(self.instances.to_values, second)}:
+            return
+        again: list[Transition] = []
+        self._run_choices(callee, binding, state, again)
+        if self.instances.globals.changed():
+            self._reject_global_mutation(state)
+        if _fingerprint(again) != _fingerprint(transitions):
+            self._reject_nondeterminism(state, transitions)
+        control.saw_set_order = False
+        span = self.locator.first_line(
+            lambda: self._run_choices(callee, binding, state, []), lambda: control.saw_set_order
+        )
+        step = callee.describe(binding.labels)
+        raise SpecError(SetOrderDependence(step, span=span or callee.method.span))
+
+
+def _comparable(transition: Transition) -> tuple[object, ...]:
+    """Drop the choices, whose order may vary with addresses, and the text of an error."""
+    outcome = transition[3]
+    return transition[0], transition[1], () if type(outcome) is StepError else outcome
+
+
+def _fingerprint(transitions: list[Transition]) -> int:
+    return hash(frozenset(map(_comparable, transitions)))

@@ -1,0 +1,150 @@
+"""The `TransitionSystem` of a spec on the Python tier, through which all other code uses it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NoReturn
+
+from modelcheck.explicit.cpython.action_predicates import ActionPredicates
+from modelcheck.explicit.cpython.choice_enumeration import (
+    ChoiceEnumerator,
+    InstanceFactory,
+    InternedState,
+)
+from modelcheck.explicit.cpython.claims import BoundClaim
+from modelcheck.explicit.cpython.loaded_spec import Program
+from modelcheck.explicit.cpython.parameter_domains import Arguments
+from modelcheck.explicit.cpython.transition_system import (
+    NO_INITIAL_TRANSITION,
+    Transition,
+    TransitionSystem,
+)
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.python_tier.claims import (
+    GenericClaim,
+    guarded_formula,
+    guarded_mapping,
+    guarded_predicate,
+)
+from modelcheck.explicit.python_tier.steps import Callee, StepRunner
+from modelcheck.ir.module import Claim, Module
+from modelcheck.ir.values import Value, canonical_key
+from modelcheck.lang.intrinsics import OutsideRunError
+from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.structure import PyObject
+
+
+def python_tier(description: SpecDescription, module: Module) -> GenericRuntime:
+    """Return the one runtime of a spec, so that states mean the same to all its users."""
+    cache = description.engine_cache
+    if GenericRuntime not in cache:
+        cache[GenericRuntime] = GenericRuntime(description, module)
+    return cache[GenericRuntime]
+
+
+class GenericRuntime:
+    """Implements `Runtime`: what a `Program` without bodies and types needs instead."""
+
+    def __init__(self, description: SpecDescription, module: Module) -> None:
+        self.system_class: type[TransitionSystem] = GenericTransitionSystem
+        self.runner = runner = StepRunner(description)
+        self._methods = description.methods
+        guards = (
+            (module.temporal, guarded_formula),
+            (module.fair, guarded_predicate),
+            (module.refinements, guarded_mapping),
+        )
+        self._guarded: dict[str, Callable[..., PyObject]] = {
+            each.name: guard(runner, self._methods[each.name])
+            for declarations, guard in guards
+            for each in declarations
+        }
+        self._bindings: dict[str, list[Arguments]] = {}
+
+    def method(self, name: str) -> Callable[..., PyObject]:
+        """Return a temporal claim, fairness constraint or refinement mapping, with its checks."""
+        return self._guarded[name]
+
+    def bound_claim(self, claim: Claim) -> BoundClaim:
+        return GenericClaim(claim, self._methods[claim.name], self.runner)
+
+    def bindings(self, name: str) -> list[Arguments] | None:
+        """Return all bindings of a method, or `None` if it is an action with a guard's domain."""
+        if name not in self._bindings:
+            callee = Callee(self._methods[name], 0, self.runner.options)
+            if callee.fixed is None and name not in self._guarded:
+                return None
+            bindings = callee.bindings(self.runner.instances.stateless_instance())
+            for each in bindings:
+                if each.error is not None:
+                    raise self.runner.domain_error(callee, each.error)
+            self._bindings[name] = [each.labels for each in bindings]
+        return self._bindings[name]
+
+    def arguments(self, name: str, instance: PyObject, values: Sequence[Value]) -> Arguments:
+        """Return the objects of `instance` that are the arguments with these values."""
+        callee = Callee(self._methods[name], 0, self.runner.options)
+        bindings = (each.labels for each in callee.bindings(instance))
+        labels = next((each for each in bindings if _are_same(each, values)), ())
+        return callee.arguments(instance, labels)
+
+    def chosen(self, options: Sequence[PyObject], value: Value) -> PyObject:
+        """Return the option that a trace shows as `value`, or else the first."""
+        labels, _, objects = self.runner.options.ordered(options)
+        pairs = zip(labels, objects, strict=True)
+        return next((obj for label, obj in pairs if _are_same([label], [value])), objects[0])
+
+
+def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:
+    """Compare with the values of a trace, telling `True` from `1`."""
+    return len(labels) == len(values) and all(
+        (own := to_value(label)) == value and canonical_key(own) == canonical_key(value)
+        for label, value in zip(labels, values, strict=True)
+    )
+
+
+class _ClaimContext(ChoiceEnumerator):
+    def choose(self, options: Sequence[PyObject]) -> NoReturn:
+        message = "a claim cannot use oneof(...): use all(...) or any(...)"
+        raise OutsideRunError(message)
+
+
+class GenericTransitionSystem(TransitionSystem):
+    """Computes all transitions of a state at once, so enumerations may be interleaved.
+
+    Raises: `SpecError`, from any method that runs spec code, if the spec must be rejected.
+    """
+
+    def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:
+        runtime = program.runtime
+        if not isinstance(runtime, GenericRuntime):
+            raise TypeError(runtime)
+        self.program, self._runner = program, runtime.runner
+        self.instances = runtime.runner.instances
+        self.predicates = ActionPredicates(program, self.instances)
+        self.context = _ClaimContext(self.predicates)
+
+    def initial_transitions(self) -> Iterator[Transition]:
+        return iter(self._runner.transitions(None) or [NO_INITIAL_TRANSITION])
+
+    def successors(self, state: InternedState) -> Iterator[Transition]:
+        return iter(self._runner.transitions(state))
+
+    def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
+        return (each for each in self._runner.transitions(state) if each[0] == index)
+
+    def find_transition(
+        self,
+        index: int,
+        argument_values: tuple[Value, ...],
+        choices: tuple[Value, ...],
+        state: InternedState | None,
+    ) -> Transition | None:
+        matches = (
+            each
+            for each in self._runner.transitions(state)
+            if each[0] == index
+            and _are_same(each[1], argument_values)
+            and _are_same(each[2][: len(choices)], choices)
+        )
+        return next(matches, None)

@@ -1,0 +1,387 @@
+"""Build the declarations-only `Module` of a spec class, and its description for the engine."""
+
+from __future__ import annotations
+
+import ast
+import dis
+import inspect
+from collections.abc import Iterator
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import replace
+from enum import Enum
+from types import CodeType, FunctionType, ModuleType
+from typing import Final
+
+from modelcheck.frontend.errors.classes import (
+    NoActions,
+    NoInit,
+    ReservedMethod,
+    SeveralInits,
+    UnboundedParameter,
+    UnknownClaim,
+    WrongSignature,
+)
+from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
+from modelcheck.frontend.errors.refinements import InvalidRefinementTarget
+from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
+from modelcheck.frontend.loader.loader import LoadedFile, find_spec_classes
+from modelcheck.frontend.lowering.core.component_instances import Instance
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
+from modelcheck.frontend.lowering.expression_visitor import lower_expression
+from modelcheck.frontend.lowering.resolution.constants import (
+    convert_named_constants,
+    declared_constants,
+)
+from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.lowering.statement_visitor import lower_block
+from modelcheck.frontend.pipeline import LoadedSpec
+from modelcheck.frontend.python_tier.instrumentation import instrument, instrumentation
+from modelcheck.frontend.python_tier.members import MemberCollector, Method
+from modelcheck.frontend.python_tier.observations import find_observations
+from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
+from modelcheck.frontend.syntax.guard_domains import domain_hint, find_domains
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
+from modelcheck.ir.expr import Quantifier
+from modelcheck.ir.module import Action, Claim, Module, Refinement, Typed
+from modelcheck.ir.opaque import NO_BODY, OPAQUE
+from modelcheck.ir.stmt import Function, Parameter
+from modelcheck.ir.temporal import FairnessConstraint, Junction, Temporal
+from modelcheck.ir.types import SortType, Type
+from modelcheck.ir.values import Value
+from modelcheck.lang import Spec, Symmetric, happened, old
+from modelcheck.lang.marks import Role
+from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.control import StepControl
+from modelcheck.runtime.description import (
+    MethodDescription,
+    ParameterDomain,
+    SpecDescription,
+    TypeHint,
+)
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
+from modelcheck.source.spelling import did_you_mean
+
+_CLAIM_KINDS: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
+_PARAMETERLESS: Final = frozenset({Role.INIT, Role.FINAL, Role.ASSUME, Role.CONSTRAINT})
+_BREAKABLE: Final = frozenset({Role.INVARIANT, Role.STEP_INVARIANT, Role.TEMPORAL, Role.REFINES})
+_STATE_INDEPENDENT: Final = frozenset({Role.TEMPORAL, Role.FAIR})
+
+
+def declare(loaded: LoadedFile, name: str, reasons: tuple[Diagnostic, ...] = ()) -> LoadedSpec:
+    """Describe the spec class `name` for the Python tier; `reasons` say why it is not lowered.
+
+    The file is executed again, instrumented, so the result has its own classes.  No method runs.
+    Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
+    """
+    control = StepControl()
+    executed = loaded.executed.run_instrumented(instrumentation(control))
+    file = replace(
+        loaded,
+        namespace=executed.namespace,
+        specs=find_spec_classes(loaded.tree, loaded.source, executed.namespace, loaded.name),
+        imported=executed.imported,
+        executed=executed,
+    )
+    return _Declarer(file, name, control, reasons).declare(loaded, is_refined=False)
+
+
+class _Declarer:
+    def __init__(
+        self, loaded: LoadedFile, name: str, control: StepControl, reasons: tuple[Diagnostic, ...]
+    ) -> None:
+        self.loaded, self.control, self.reasons = loaded, control, reasons
+        self.spec = loaded.get_spec(name)
+        self.hints = HintAnalyser(
+            lambda module: getattr(
+                loaded.local_module(module) or loaded.user_module(module), "namespace", None
+            )
+        )
+        self.members = MemberCollector(loaded, self.hints)
+        self.root = self.members.collect(self.spec.cls, "", None, {}, self.spec.span)
+        self.diagnostics = self.members.diagnostics
+        self.descriptions: dict[str, MethodDescription] = {}
+        self.abstract: dict[str, LoadedSpec] = {}
+        self.modules = loaded.local_modules()
+
+    def declare(self, original: LoadedFile, *, is_refined: bool) -> LoadedSpec:
+        """Return the spec.  The values of the parameters are those in `original`."""
+        spec, methods = self.spec, self.members.methods
+        init = self._init()
+        actions = tuple(map(self._action, self._with_role(Role.ACTION)))
+        claims = tuple(self._claim(each) for each in methods if each.mark.role in _CLAIM_KINDS)
+        temporal = tuple(map(self._temporal, self._with_role(Role.TEMPORAL)))
+        fair = tuple(map(self._fairness, self._with_role(Role.FAIR)))
+        mappings = [] if is_refined else self._with_role(Role.REFINES)
+        refinements = tuple(filter(None, map(self._refinement, mappings)))
+        if not actions and not self.diagnostics:
+            self.diagnostics.append(NoActions(spec.name, span=spec.span))
+        self._check_breaks()
+        if self.diagnostics:
+            raise SpecError(*map(_as_error, dict.fromkeys(self.diagnostics)))
+        module = Module(
+            name=spec.name,
+            path=self.loaded.path,
+            doc=ast.get_docstring(spec.node) or "",
+            named=(),
+            constants=(),
+            parameters=(),
+            fields=tuple(self.members.fields),
+            init=init,
+            actions=actions,
+            claims=claims,
+            refinements=refinements,
+            temporal=temporal,
+            fair=fair,
+            span=spec.span,
+            has_bodies=False,
+        )
+        description = SpecDescription(
+            self.root,
+            self.descriptions[init.name],
+            tuple(self.descriptions[each.name] for each in actions),
+            self.descriptions,
+            find_observations([each.tree for each in self.modules]),
+            self.control,
+            (*(each.namespace for each in self.modules), *self.loaded.executed.external.values()),
+            {str(each.namespace.get("__file__")): each.source for each in self.modules},
+        )
+        return LoadedSpec(
+            Typed(_with_constants(module, original)),
+            spec.cls,
+            {each.__name__: each for each in _sorts_and_enums(self.loaded)},
+            {},
+            (),
+            {each.source.path: each.source for each in self.modules},
+            self.loaded.hash,
+            self.loaded,
+            self.abstract,
+            reasons=self.reasons,
+            description=description,
+        )
+
+    def _with_role(self, role: Role) -> list[Method]:
+        return [each for each in self.members.methods if each.mark.role is role]
+
+    def _init(self) -> Function:
+        spec, inits = self.spec, self._with_role(Role.INIT)
+        if len(inits) > 1:
+            names = ", ".join(f"`{each.qualified_name}`" for each in inits)
+            self.diagnostics.append(SeveralInits(spec.name, names, span=inits[1].span))
+        if inits:
+            return self._function(inits[0])
+        constructor = spec.cls.__init__
+        has_defaults = all(hasattr(spec.cls, each) for each in self.root.fields)
+        if constructor is object.__init__ and (self.root.components or not has_defaults):
+            self.diagnostics.append(NoInit(spec.name, span=spec.span))
+        name = "__defaults__"
+        self.descriptions[name] = MethodDescription(name, "", constructor, (), spec.span)
+        return Function(name, (), NO_BODY, None, span=spec.span)
+
+    def _action(self, method: Method) -> Action:
+        function, mark = self._function(method), method.mark
+        if mark.fair is not None:
+            self._check_fairness(method)
+        by = mark.by
+        is_actor = by is not None and by.split(".")[0] not in (p.name for p in function.parameters)
+        sorts = (each.name for each in function.parameters if isinstance(each.type, SortType))
+        parameter = None if is_actor else by or next(sorts, None)
+        return Action(
+            function, mark.fair, parameter, mark.fault, by if is_actor else None, mark.hears
+        )
+
+    def _claim(self, method: Method) -> Claim:
+        kind, mark = _CLAIM_KINDS[method.mark.role], method.mark
+        over_steps = kind is ClaimKind.STEP_INVARIANT or (
+            kind in {ClaimKind.COVER, ClaimKind.CONSTRAINT}
+            and _reads_step(method.function, method.site.cls, set())
+        )
+        return Claim(kind, self._function(method), over_steps, mark.lemma, mark.within)
+
+    def _temporal(self, method: Method) -> Temporal:
+        head, formula = self._function(method), Junction(Quantifier.ALL, NO_BODY)
+        return Temporal(head.name, head.parameters, formula, NO_BODY, doc=head.doc, span=head.span)
+
+    def _fairness(self, method: Method) -> FairnessConstraint:
+        self._check_fairness(method)
+        return FairnessConstraint(method.mark.fair or "weak", self._function(method))
+
+    def _check_fairness(self, method: Method) -> None:
+        if method.mark.fair not in {"weak", "strong"}:
+            problem, hint = f"unknown fairness `{method.mark.fair}`", 'write "weak" or "strong"'
+            self.diagnostics.append(InvalidDecoratorArguments(problem, hint, span=method.span))
+
+    def _refinement(self, method: Method) -> Refinement | None:
+        cls, names = method.mark.abstract, [each.arg for each in method.definition.args.args]
+        is_spec = isinstance(cls, type) and issubclass(cls, Spec)
+        module = self.loaded.local_module(cls.__module__) if is_spec else None
+        name = getattr(cls, "__name__", repr(cls))
+        if module is None:
+            problem = "not a spec in this folder"
+            self.diagnostics.append(InvalidRefinementTarget(name, problem, span=method.span))
+            return None
+        if len(names) != 2:  # noqa: PLR2004  # `self` and the abstract state
+            problem = f"`{method.name}` must take `self` and the abstract state"
+            hint = f"write `def {method.name}(self, abstract: {name}) -> None:`"
+            self.diagnostics.append(WrongSignature(problem, hint, span=method.span))
+            return None
+        file = load_abstract_module(self.loaded, module)
+        self.diagnostics += check_parameters_match(self.loaded, file, name, method.span)
+        declarer = _Declarer(file, name, self.control, self.reasons)
+        declarer.modules = self.modules
+        abstract = self.abstract[method.name] = declarer.declare(file, is_refined=True)
+        function = self._function(method)
+        return Refinement(function, abstract.module, names[1], method.mark.compares_fairness)
+
+    def _function(self, method: Method) -> Function:
+        """Return the header of a method, and record its description."""
+        name, role, definition = method.qualified_name, method.mark.role, method.definition
+        self._check_signature(method)
+        arguments = [] if role is Role.REFINES else definition.args.args[1:]
+        domains = tuple(self._domain(method, each) for each in arguments)
+        self.descriptions[name] = MethodDescription(
+            name, method.path, method.function, domains, method.span
+        )
+        parameters = tuple(
+            Parameter(each.arg, _parameter_type(domain.hint), span=method.module.source.span(each))
+            for each, domain in zip(arguments, domains, strict=True)
+        )
+        doc = ast.get_docstring(definition) or ""
+        return Function(name, parameters, NO_BODY, None, doc=doc, span=method.span)
+
+    def _check_signature(self, method: Method) -> None:
+        name, role, arguments = method.name, method.mark.role, method.definition.args
+        problem = None
+        if arguments.vararg or arguments.kwarg or arguments.kwonlyargs or arguments.posonlyargs:
+            problem = "has a parameter after `*`, `**` or before `/`", "write plain parameters"
+        elif not arguments.args or isinstance(method.function, staticmethod | classmethod):
+            problem = "does not take `self`", f"write `def {name}(self, ...)`"
+        elif role in _PARAMETERLESS and arguments.args[1:]:
+            inside = "`oneof(...)`" if role is Role.INIT else "`all(...)`"
+            problem = f"is marked @{role.value} and takes parameters", f"use {inside} in its body"
+        elif inspect.isgeneratorfunction(inspect.unwrap(method.function)):
+            problem = "is a generator, so its body never runs", "move the `yield` to a helper"
+        if problem is not None:
+            message = f"`{name}` {problem[0]}"
+            self.diagnostics.append(WrongSignature(message, problem[1], span=method.span))
+        if method.qualified_name in IMPLICIT_CLAIMS and role is not Role.ACTION:
+            what, hint = "the name of an implicit claim", "give the claim another name"
+            self.diagnostics.append(ReservedMethod(name, what, hint, span=method.span))
+
+    def _domain(self, method: Method, argument: ast.arg) -> ParameterDomain:
+        """Return the values of a scalar annotation, else of a guard, else of a finite record."""
+        role, definition = method.mark.role, method.definition
+        parameters = {p.__name__: p for p in getattr(method.site.owner, "__type_params__", ())}
+        namespace = {**method.module.namespace, **parameters}
+        text = "object" if argument.annotation is None else ast.unparse(argument.annotation)
+        hint = self.hints.analyse(text, namespace, method.variables)
+        values = None if is_compound(hint) else finite_values(hint)
+        if values is None:
+            guard = find_domains(definition, method.site, role).get(argument.arg)
+            if guard is not None and (guard.is_constant or role not in _STATE_INDEPENDENT):
+                return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
+            values = finite_values(hint)
+        if values is None and role not in _PARAMETERLESS:
+            help_ = domain_hint(definition, argument.arg, role)
+            span = method.module.source.span(argument)
+            self.diagnostics.append(UnboundedParameter(argument.arg, text, help_, span=span))
+        return ParameterDomain(tuple(values or ()), hint)
+
+    def _check_breaks(self) -> None:
+        names = [e.qualified_name for e in self.members.methods if e.mark.role in _BREAKABLE]
+        for name in self.spec.breaks:
+            if name not in names and name not in IMPLICIT_CLAIMS:
+                listed = ", ".join(f"`{each}`" for each in [*names, *IMPLICIT_CLAIMS])
+                hint = did_you_mean(name, names, any_case=False) or f"name one of {listed}"
+                self.diagnostics.append(
+                    UnknownClaim(name, self.spec.name, hint, span=self.spec.span)
+                )
+
+
+def _as_error(diagnostic: Diagnostic) -> Diagnostic:
+    """Make a diagnostic reject the spec: there is no further tier to fall back to."""
+    is_note = isinstance(diagnostic, NotCompilable)
+    return replace(diagnostic, is_mistake=True) if is_note else diagnostic
+
+
+def _parameter_type(hint: TypeHint) -> Type:
+    cls = hint.cls
+    is_sort = issubclass(cls, Sort) and len(cls) > 0
+    return SortType(cls.__name__, len(cls), issubclass(cls, Symmetric)) if is_sort else OPAQUE
+
+
+def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> PyObject:
+    """Compile a collection to a function of `self` and the arguments before `argument`."""
+    arguments = method.definition.args.args
+    earlier = [ast.arg(each.arg) for each in arguments[: arguments.index(argument)]]
+    function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), deepcopy(collection))
+    tree = ast.fix_missing_locations(ast.Expression(ast.copy_location(function, argument)))
+    namespace = dict(method.module.namespace)
+    if "__control__" in namespace:
+        instrument(tree)
+    code = compile(tree, str(namespace.get("__file__")), "eval")
+    return eval(code, namespace)  # noqa: S307  # the user's own expression
+
+
+def _reads_step(function: object, cls: type, seen: set[object]) -> bool:
+    """Return whether a function, or one that it names, uses `old` or `happened`."""
+    function = getattr(function, "fget", None) or getattr(function, "__func__", function)
+    if function is old or function is happened:
+        return True
+    function = inspect.unwrap(function) if callable(function) else None
+    if not isinstance(function, FunctionType) or function in seen:
+        return False
+    seen.add(function)
+    return any(_reads_step(each, cls, seen) for each in _named(function.__code__, function, cls))
+
+
+def _named(code: CodeType, function: FunctionType, cls: type) -> Iterator[object]:
+    """Yield the globals, their members if they are modules, and the methods that code names."""
+    previous: object = None
+    for each in dis.get_instructions(code):
+        if isinstance(each.argval, CodeType):
+            yield from _named(each.argval, function, cls)
+        elif each.opname == "LOAD_GLOBAL":
+            yield (previous := function.__globals__.get(each.argval))
+        elif each.opname in {"LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR"}:
+            owners = (previous,) if isinstance(previous, ModuleType) else cls.__mro__
+            yield from (vars(owner).get(each.argval) for owner in owners)
+            previous = None
+
+
+def _sorts_and_enums(loaded: LoadedFile) -> list[type]:
+    return [
+        each
+        for module in loaded.local_modules()
+        for each in module.namespace.values()
+        if isinstance(each, type) and issubclass(each, Sort | Enum) and len(each)
+    ]
+
+
+def _with_constants(module: Module, loaded: LoadedFile) -> Module:
+    """Add the sorts, enums, constants and parameters that the IR can represent."""
+    cls = loaded.get_spec(module.name).cls
+    context = LoweringContext(loaded, cls, Instance(cls), Visitors(lower_expression, lower_block))
+    for each in _sorts_and_enums(loaded):
+        with suppress(LoweringError):
+            analyse_annotation(each, context, module.span, bounded=False)
+
+    def convert(bindings: list[tuple[str, object]]) -> tuple[tuple[str, Value], ...]:
+        converted: list[tuple[str, Value]] = []
+        for binding in bindings:
+            with suppress(LoweringError):
+                converted += convert_named_constants([binding], context)
+        return tuple(converted)
+
+    with suppress(LoweringError):
+        module = replace(module, constants=declared_constants(context))
+    usage = analyse_parameter_usage(loaded, cls)
+    return replace(
+        module,
+        parameters=convert([(p.name, p.value) for p in (*loaded.parameters, *usage.imported)]),
+        unused_parameters=usage.unused,
+        fixed=convert([*usage.fixed]),
+        named=tuple(context.named_types.values()),
+    )

@@ -1,0 +1,276 @@
+"""Collect the fields, components and decorated methods of a spec class from its source."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cached_property
+from types import FunctionType
+from typing import ClassVar, Final, get_args, get_origin
+
+from modelcheck.frontend.errors.classes import (
+    SourceNotFound,
+    UndecoratedOverride,
+    UnknownDecorator,
+    WrongSignature,
+)
+from modelcheck.frontend.errors.components import UnsupportedComponent
+from modelcheck.frontend.loader.execution import UserModule
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    evaluate_annotation,
+    raw_annotations,
+)
+from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
+from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
+from modelcheck.frontend.syntax.language_imports import find_api_imports
+from modelcheck.frontend.syntax.leading_guards import MethodSite
+from modelcheck.ir.module import Field
+from modelcheck.ir.opaque import OPAQUE
+from modelcheck.lang import Component, Spec
+from modelcheck.lang.marks import MARK, Mark, Role
+from modelcheck.runtime.description import ObjectDescription, TypeHint
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import Span
+
+_ROLE_NAMES: Final = frozenset(each.value for each in Role)
+
+
+@dataclass(frozen=True)
+class Method:
+    """A decorated method of the spec or of the component at `path`."""
+
+    path: str
+    name: str
+    function: PyObject
+    mark: Mark
+    definition: ast.FunctionDef
+    module: UserModule
+    site: MethodSite
+    variables: Variables
+
+    @property
+    def qualified_name(self) -> str:
+        return _join(self.path, self.name)
+
+    @property
+    def span(self) -> Span:
+        return self.module.source.name_span(self.definition)
+
+
+@dataclass(frozen=True)
+class _Class:
+    """A class in the MRO whose source is known."""
+
+    cls: type[PyObject]
+    module: UserModule
+    node: ast.ClassDef
+
+
+@dataclass
+class MemberCollector:
+    """Collects members in the order of the compiled front end: base classes first, components last.
+
+    A field is an annotated attribute, or one that a method assigns through `self`.
+    """
+
+    loaded: LoadedFile
+    hints: HintAnalyser
+    fields: list[Field] = field(default_factory=list[Field])
+    methods: list[Method] = field(default_factory=list[Method])
+    diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
+
+    def collect(
+        self, cls: type[PyObject], path: str, annotation: object, given: Variables, span: Span
+    ) -> ObjectDescription:
+        """Describe an instance of `cls`, declared at `span`, whose owner binds `given`."""
+        classes = [*self._classes_with_source(cls, span)]
+        variables = self._type_variables(cls, annotation, given, classes)
+        attributes = _annotated_attributes(classes)
+        constructed: dict[str, type[PyObject]] = {}
+        for name, where, value in _assigned_attributes(classes):
+            if not hasattr(inspect.getattr_static(cls, name, None), "__set__"):
+                attributes.setdefault(name, where)
+            if isinstance(value, type) and issubclass(value, Component):
+                constructed[name] = value
+        arguments = inspect.signature(cls.__init__).parameters if path else ()
+        hidden = [name for name in attributes if name in arguments]
+        hidden += [n for n in dir(cls) if isinstance(getattr(cls, n, None), cached_property)]
+        fields: dict[str, TypeHint] = {}
+        nested: dict[str, tuple[type[PyObject], object, Span]] = {}
+        for name, (owner, declared, where) in attributes.items():
+            component = constructed.get(name) or get_origin(declared) or declared
+            if name in hidden:
+                continue
+            if isinstance(component, type) and issubclass(component, Component):
+                nested[name] = component, declared, where
+                continue
+            hint = self.hints.analyse(declared, owner.module.namespace, variables)
+            fields[name] = TypeHint() if declared is None else hint
+            self.fields.append(Field(_join(path, name), OPAQUE, is_ghost(declared), span=where))
+        self._collect_methods(cls, path, classes, variables)
+        components: dict[str, ObjectDescription] = {}
+        for name, (component, declared, where) in nested.items():
+            if path.split(".").count(name) > len(nested):
+                problem = f"the component `{component.__name__}` contains itself"
+                hint = "remove the field"
+                self._report(UnsupportedComponent(problem, hint, span=where))
+            else:
+                inner = _join(path, name)
+                components[name] = self.collect(component, inner, declared, variables, where)
+        return ObjectDescription(path, cls, fields, tuple(hidden), components)
+
+    def _report(self, diagnostic: Diagnostic) -> None:
+        self.diagnostics.append(diagnostic)
+
+    def _classes_with_source(self, cls: type[PyObject], span: Span) -> Iterator[_Class]:
+        for base in reversed(cls.__mro__):
+            module = self.loaded.local_module(base.__module__) or self.loaded.user_module(
+                base.__module__
+            )
+            nodes = [
+                each
+                for each in (ast.walk(module.tree) if module else ())
+                if isinstance(each, ast.ClassDef) and each.name == base.__name__
+            ]
+            if module and nodes:
+                yield _Class(base, module, nodes[-1])
+            elif issubclass(base, Spec | Component) and base not in {Spec, Component}:
+                self._report(SourceNotFound(base.__name__, span=span))
+
+    def _type_variables(
+        self, cls: type[PyObject], annotation: object, given: Variables, classes: list[_Class]
+    ) -> Variables:
+        """Bind the type variables of a generic component and of its bases."""
+        variables: dict[object, TypeHint] = {}
+        bases = (base for each in cls.__mro__ for base in vars(each).get("__orig_bases__", ()))
+        namespace = classes[-1].module.namespace if classes else {}
+        for alias, scope in ((annotation, given), *((base, variables) for base in bases)):
+            parameters = getattr(get_origin(alias), "__parameters__", ())
+            hints = [self.hints.analyse(each, namespace, scope) for each in get_args(alias)]
+            variables |= zip(parameters, hints, strict=False)
+        return variables
+
+    def _collect_methods(
+        self, cls: type[PyObject], path: str, classes: list[_Class], variables: Variables
+    ) -> None:
+        methods: dict[str, Method | None] = {}
+        for each in classes:
+            definitions = {
+                node.name: node
+                for node in each.node.body
+                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
+            }
+            for name, function in vars(each.cls).items():
+                mark, overridden = getattr(function, MARK, None), methods.get(name)
+                node = definitions.get(name) or _definition_of(function, each.module)
+                if node is None and not isinstance(mark, Mark) and overridden is None:
+                    continue
+                methods[name] = None
+                span = each.module.source.name_span(each.node)
+                if not isinstance(node, ast.FunctionDef):
+                    if mark or overridden:
+                        self._report(SourceNotFound(name, span=span))
+                elif self._is_marked(node, mark, overridden, each.module) and isinstance(
+                    mark, Mark
+                ):
+                    site = MethodSite(cls, each.cls, each.module.tree, each.module.namespace)
+                    methods[name] = Method(
+                        path, name, function, mark, node, each.module, site, variables
+                    )
+        self.methods += filter(None, methods.values())
+
+    def _is_marked(
+        self, node: ast.FunctionDef, mark: object, overridden: Method | None, module: UserModule
+    ) -> bool:
+        """Return whether a method has a role; report one whose role would be lost silently."""
+        api, span = find_api_imports(module.tree), module.source.name_span(node)
+        callees = [
+            each.func if isinstance(each, ast.Call) else each for each in node.decorator_list
+        ]
+        roles = [each for each in callees if api.resolve(each) in _ROLE_NAMES]
+        if len(roles) > 1:
+            problem = f"`{node.name}` has {len(roles)} roles"
+            self._report(WrongSignature(problem, "write one method for each", span=span))
+        elif roles and mark is None:
+            hint = f"put `@{ast.unparse(roles[0])}` above the other decorators"
+            self._report(UnknownDecorator(ast.unparse(callees[0]), hint, span=span))
+        elif mark is None and overridden is not None:
+            role, base = overridden.mark.role.value, overridden.site.owner.__name__
+            self._report(UndecoratedOverride(node.name, f"the @{role}", base, role, span=span))
+        return mark is not None
+
+
+def _join(path: str, name: str) -> str:
+    return f"{path}.{name}" if path else name
+
+
+def _definition_of(function: object, module: UserModule) -> ast.FunctionDef | None:
+    """Return the `def` of a function that a class takes from elsewhere in its module."""
+    site = MethodSite(object, object, module.tree, module.namespace)
+    found = site.definition_of(function) if isinstance(function, FunctionType) else None
+    return found and found[0]
+
+
+def _annotated_attributes(classes: list[_Class]) -> dict[str, tuple[_Class, object, Span]]:
+    attributes: dict[str, tuple[_Class, object, Span]] = {}
+    for each in classes:
+        spans = {
+            _mangled(node.target.id, each): each.module.source.span(node.target)
+            for node in each.node.body
+            if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
+        }
+        parameters = {p.__name__: p for p in getattr(each.cls, "__type_params__", ())}
+        for name, raw in raw_annotations(each.cls).items():
+            annotation = evaluate_annotation(raw, {**each.module.namespace, **parameters})
+            qualifier = get_origin(annotation) or annotation
+            if qualifier is not ClassVar and not (qualifier is Final and name in vars(each.cls)):
+                span = spans.get(name) or each.module.source.name_span(each.node)
+                attributes[name] = each, annotation, span
+    return attributes
+
+
+def _assigned_attributes(
+    classes: list[_Class],
+) -> Iterator[tuple[str, tuple[_Class, object, Span], object]]:
+    """Yield each `self.name = callee(...)`, as its name, declaration and callee if there is one."""
+    for each in classes:
+        site = MethodSite(each.cls, each.cls, each.module.tree, each.module.namespace)
+        for method in each.node.body:
+            if not isinstance(method, ast.FunctionDef) or not method.args.args:
+                continue
+            if isinstance(vars(each.cls).get(method.name), staticmethod | classmethod):
+                continue
+            nodes = [*ast.walk(method)]
+            statements = {
+                node.targets[0] if isinstance(node, ast.Assign) else node.target: node
+                for node in nodes
+                if isinstance(node, ast.Assign | ast.AnnAssign)
+            }
+            targets = [
+                node
+                for node in nodes
+                if isinstance(node, ast.Attribute)
+                and isinstance(node.ctx, ast.Store)
+                and getattr(node.value, "id", None) == method.args.args[0].arg
+            ]
+            for target in sorted(targets, key=lambda node: (node.lineno, node.col_offset)):
+                statement = statements.get(target)
+                annotation = None
+                if isinstance(statement, ast.AnnAssign):
+                    text = ast.unparse(statement.annotation)
+                    annotation = evaluate_annotation(text, each.module.namespace)
+                callee = getattr(statement and statement.value, "func", None)
+                if isinstance(callee, ast.Subscript):
+                    annotation = evaluate_annotation(ast.unparse(callee), each.module.namespace)
+                    callee = callee.value
+                declaration = each, annotation, each.module.source.span(target)
+                yield _mangled(target.attr, each), declaration, callee and site.resolve(callee)
+
+
+def _mangled(name: str, owner: _Class) -> str:
+    is_private = name.startswith("__") and not name.endswith("__")
+    return f"_{owner.cls.__name__.lstrip('_')}{name}" if is_private else name

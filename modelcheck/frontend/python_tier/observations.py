@@ -1,0 +1,435 @@
+"""Find which dict orders and object identities a spec can observe: a backward dataflow analysis.
+
+The analysis is flow-insensitive, needs no types, and identifies attributes and functions by name.
+Each variable and attribute has an order mask, whose bit `d` says that the insertion order of a dict
+at nesting depth `d` may be observed.  A use that is not known to ignore order sets every bit.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter, OrderedDict, defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Final, TypeAlias
+
+from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.runtime.description import Observations
+
+_ALL: Final = -1
+_MAX_DEPTH: Final = 6
+"""Deeper bits are merged, so that the fixpoint is reached."""
+
+_Variable: TypeAlias = tuple[object, str]
+"""A scope and a name.  The scope is an outermost `def`, or one of the following."""
+_ATTRIBUTE, _RESULT = "attribute", "result"
+
+_IGNORE_ARGUMENTS: Final = frozenset(
+    {"len", "bool", "int", "abs", "range", "isinstance", "type", "hash", "require", "super"}
+    | {"happened", "possible", "print", "fail"}
+)
+_IGNORE_ORDER: Final = frozenset(
+    {"all", "any", "set", "frozenset", "sorted", "min", "max", "sum", "oneof", "the", "subsets"}
+    | {"Map"}
+)
+_COPIES: Final = frozenset({"old", "deepcopy", "dict", "Counter", "replace"})
+_PURE_FUNCTIONS: Final = frozenset(
+    {"list", "tuple", "zip", "enumerate", "reversed", "str", "divmod", "round", "float"}
+    | {*_IGNORE_ARGUMENTS, *_IGNORE_ORDER, *_COPIES}
+)
+_LOOKUPS: Final = frozenset({"get", "pop", "setdefault", "popleft"})
+_QUERIES: Final = frozenset({"discard", "remove", "clear", "count", "index", "total"})
+_STORES: Final = frozenset({"add", "append", "appendleft", "insert", "extend", "update"})
+_DICT_METHODS: Final = frozenset({*dir(Counter), *dir(OrderedDict)})
+_TRANSPARENT_DECORATORS: Final = frozenset(
+    {"property", "staticmethod", "classmethod", "action", "init", "invariant", "step_invariant"}
+    | {"cover", "final", "constraint", "assume", "temporal", "fair", "refines"}
+)
+
+
+def find_observations(trees: Sequence[ast.Module]) -> Observations:
+    """Analyse the modules of a spec together."""
+    analysis = _OrderAnalysis(trees)
+    analysis.solve()
+    masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
+    return Observations(
+        masks, analysis.is_reflective(), any(map(_compares_identities, analysis.nodes))
+    )
+
+
+def _compares_identities(node: ast.AST) -> bool:
+    match node:
+        case ast.Compare(left, operators, others):
+            pairs = zip((left, *others), operators, others, strict=False)
+            return any(
+                isinstance(operator, ast.Is | ast.IsNot) and not any(map(_is_singleton, operands))
+                for *operands, operator in ((a, b, op) for a, op, b in pairs)
+            )
+        case _:
+            return isinstance(node, ast.Call) and _last_name(node) == "id"
+
+
+def _is_singleton(node: ast.AST) -> bool:
+    """Return whether an operand is a literal, a class or, like `Phase.DONE`, an enum member."""
+    match node:
+        case ast.Attribute(value=ast.Name(id=owner), attr=member):
+            return owner[0].isupper() and not owner.isupper() and member.isupper()
+        case _:
+            return isinstance(node, ast.Constant) or _last_name(node) == "type"
+
+
+def _last_name(node: ast.AST) -> str:
+    """Return `f` for `f`, `m.f` and a call of those."""
+    match node.func if isinstance(node, ast.Call) else node:
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            return name
+        case _:
+            return ""
+
+
+class _OrderAnalysis:
+    def __init__(self, trees: Sequence[ast.Module]) -> None:
+        self.trees = trees
+        self.nodes = [node for tree in trees for node in ast.walk(tree)]
+        self.masks: dict[_Variable, int] = {}
+        self.scope: ast.AST | None = None
+        self.scopes: dict[ast.FunctionDef, ast.AST] = {}
+        self.function = ""
+        self.functions: defaultdict[str, list[ast.FunctionDef]] = defaultdict(list)
+        self.classes = {each.name for each in self.nodes if isinstance(each, ast.ClassDef)}
+        self.rebound: set[str] = set()
+        """The names that something other than a `def` binds, so that a call of one is unknown."""
+        for node in self.nodes:
+            match node:
+                case ast.FunctionDef(name=name):
+                    self.functions[name].append(node)
+                    if not _TRANSPARENT_DECORATORS.issuperset(map(_last_name, node.decorator_list)):
+                        self.rebound.add(name)
+                case ast.Name(id=name, ctx=ast.Store()) | ast.arg(arg=name):
+                    self.rebound.add(name)
+                case ast.Attribute(attr=name, ctx=ast.Store()) | ast.alias(asname=str(name)):
+                    self.rebound.add(name)
+                case _:
+                    pass
+        self.has_floats = any(map(_suggests_floats, self.nodes))
+
+    def solve(self) -> None:
+        previous = None
+        while previous != self.masks:
+            previous = dict(self.masks)
+            for tree in self.trees:
+                self.visit(tree)
+
+    def is_reflective(self) -> bool:
+        """Return whether an object escapes as a whole, or Python passes one to a special method."""
+        for definition, scope in self.scopes.items():
+            names = [each.arg for each in definition.args.args]
+            is_special = definition.name.startswith("__") and "init__" not in definition.name
+            exposed = names if is_special else [each for each in names[:1] if each == "self"]
+            if any(self.masks.get((scope, each)) for each in exposed):
+                return True
+        return any(
+            isinstance(each, ast.Attribute)
+            and (each.attr == "__dict__" or isinstance(each.ctx, ast.Del))
+            for each in self.nodes
+        )
+
+    def add(self, variable: _Variable, mask: int) -> None:
+        if mask >> _MAX_DEPTH:
+            mask |= _ALL << _MAX_DEPTH
+        if mask:
+            self.masks[variable] = self.masks.get(variable, 0) | mask
+
+    def visit(self, node: ast.AST) -> None:
+        match node:
+            case ast.FunctionDef(name=name):
+                outer = self.scope, self.function
+                self.scope, self.function = self.scope or node, name
+                self.scopes[node] = self.scope
+                if name in self.rebound or name.startswith("__"):
+                    self.add((_RESULT, name), _ALL)
+                for each in node.body:
+                    self.visit(each)
+                self.scope, self.function = outer
+            case ast.Return(value=ast.expr() as value):
+                self.use(value, self.masks.get((_RESULT, self.function), 0))
+            case ast.Assign(targets=targets, value=value):
+                self.assign(targets, value)
+            case ast.AnnAssign(target=target, value=value):
+                if value is not None:
+                    self.assign([target], value)
+            case ast.AugAssign(target=target, op=operator, value=value):
+                self.use(value, self.target_mask(target) | isinstance(operator, ast.Add))
+            case ast.For(target=target, iter=iterable):
+                self.use(iterable, self.target_mask(target) << 1 | (not self.is_search(node)))
+                for each in (*node.body, *node.orelse):
+                    self.visit(each)
+            case ast.If(test=test) | ast.While(test=test):
+                self.use(test, 0)
+                for each in (*node.body, *node.orelse):
+                    self.visit(each)
+            case ast.Expr(value=value) | ast.Assert(test=value):
+                self.use(value, 0)
+            case ast.Delete(targets=targets):
+                for each in targets:
+                    self.use(each, 0)
+            case ast.expr():
+                self.use(node, _ALL)
+            case _:
+                for each in ast.iter_child_nodes(node):
+                    self.visit(each)
+
+    def assign(self, targets: list[ast.expr], value: ast.expr) -> None:
+        mask = 0
+        for each in targets:
+            mask |= self.target_mask(each)
+        self.use(value, mask)
+        # The targets and the value are aliases now: a store through one is read through another.
+        for each in targets:
+            if not isinstance(each, ast.Name | ast.Tuple | ast.List):
+                self.use(each, (mask | self.local_mask(value)) & ~1)
+
+    def local_mask(self, node: ast.expr) -> int:
+        return self.masks.get((self.scope, node.id), 0) if isinstance(node, ast.Name) else 0
+
+    def target_mask(self, target: ast.expr) -> int:
+        """Return the mask of what is stored in `target`."""
+        match target:
+            case ast.Name(id=name):
+                return self.masks.get((self.scope, name), 0)
+            case ast.Attribute(value=owner, attr=name):
+                self.use(owner, 0)
+                is_plain = _last_name(owner) == "self" and name not in self.functions
+                return self.masks.get((_ATTRIBUTE, name), 0) if is_plain else _ALL
+            case ast.Subscript(value=container, slice=index) if not isinstance(index, ast.Slice):
+                self.use(container, 0)
+                self.use(index, 0)
+                return _ALL if isinstance(container, ast.Name) else self.target_mask(container) >> 1
+            case ast.Tuple(elts=items) | ast.List(elts=items):
+                mask = 1
+                for each in items:
+                    mask |= self.target_mask(each) << 1
+                return mask
+            case _:
+                self.use(target, _ALL)
+                return _ALL
+
+    def use_all(self, nodes: Iterable[ast.expr | None], mask: int) -> None:
+        for each in nodes:
+            if each is not None:
+                self.use(each, mask)
+
+    def use(self, node: ast.expr, mask: int) -> None:
+        """Record that the value of `node` is used with this mask."""
+        match node:
+            case ast.Name(id=name):
+                self.add((self.scope, name), mask)
+                self.add((_RESULT, name), _ALL if name in self.functions else 0)
+            case ast.Attribute(value=owner, attr=name):
+                self.add((_ATTRIBUTE, name), mask)
+                definitions = self.functions.get(name, ())
+                is_property = all(
+                    "property" in map(_last_name, each.decorator_list) for each in definitions
+                )
+                self.add((_RESULT, name), mask if is_property else _ALL)
+                is_method = name in _DICT_METHODS and _last_name(owner) != "self"
+                self.use(owner, _ALL if is_method else 0)
+            case ast.Subscript(value=container, slice=index):
+                self.use(container, mask if isinstance(index, ast.Slice) else mask << 1)
+                self.use(index, 0)
+            case ast.Compare(left, operators, others):
+                # A guard may be where a parameter takes its value from.
+                bound = 0
+                for each in (left, *others):
+                    bound |= self.local_mask(each)
+                is_member = isinstance(operators[0], ast.In | ast.NotIn)
+                self.use(left, 0 if is_member else bound)
+                self.use_all(others, self.local_mask(left) << 1 if is_member else bound)
+            case ast.BoolOp(values=values):
+                self.use_all(values, mask)
+            case ast.IfExp(test, body, orelse):
+                self.use(test, 0)
+                self.use_all((body, orelse), mask)
+            case ast.UnaryOp(op=operator, operand=operand):
+                self.use(operand, 0 if isinstance(operator, ast.Not) else mask)
+            case ast.BinOp(left, operator, right):
+                self.use(left, mask)
+                self.use(right, _ALL if isinstance(operator, ast.Mod) else mask)
+            case ast.NamedExpr(target=target, value=value):
+                self.use(value, mask | self.target_mask(target))
+            case ast.List(elts=items) | ast.Tuple(elts=items) | ast.Set(elts=items):
+                for each in items:
+                    is_starred = isinstance(each, ast.Starred)
+                    self.use(
+                        each.value if is_starred else each, mask | 1 if is_starred else mask >> 1
+                    )
+            case ast.Dict(keys=keys, values=values):
+                for key, value in zip(keys, values, strict=True):
+                    self.use_all((key, value), mask if key is None else mask >> 1)
+            case ast.ListComp() | ast.GeneratorExp() | ast.SetComp() | ast.DictComp():
+                self.use_comprehension(node, mask, is_ordered=not isinstance(node, ast.SetComp))
+            case ast.Lambda(body=body):
+                self.use(body, _ALL)
+                self.visit(node.args)
+            case ast.Call():
+                self.use_call(node, mask)
+            case _:
+                for each in ast.iter_child_nodes(node):
+                    self.visit(each)
+
+    def use_comprehension(
+        self,
+        node: ast.ListComp | ast.GeneratorExp | ast.SetComp | ast.DictComp,
+        mask: int,
+        *,
+        is_ordered: bool,
+    ) -> None:
+        if isinstance(node, ast.DictComp):
+            is_ordered = bool(mask & 1) or not _has_distinct_keys(node)
+            self.use_all((node.key, node.value), mask >> 1)
+        else:
+            self.use(node.elt, mask >> 1)
+        is_ordered = is_ordered or self.has_effect(node, set())
+        for each in node.generators:
+            self.use(each.iter, self.target_mask(each.target) << 1 | is_ordered)
+            self.use_all(each.ifs, 0)
+
+    def use_call(self, call: ast.Call, mask: int) -> None:
+        name, function = _last_name(call), call.func
+        arguments = [*call.args, *(each.value for each in call.keywords)]
+        is_defined = name in self.functions
+        if is_defined:
+            self.use_user_call(call, mask)
+        if isinstance(function, ast.Attribute) and name not in {"deepcopy", "replace"}:
+            if _last_name(function.value) == "self" and isinstance(function.value, ast.Name):
+                self.use_all(arguments, 0 if is_defined else _ALL)
+            else:
+                self.use_method(function.value, name, arguments, mask)
+        elif name in self.rebound or name in self.classes or not name:
+            self.use_all((function, *arguments), _ALL)
+        elif is_defined and name not in _PURE_FUNCTIONS:
+            pass
+        elif name in _IGNORE_ARGUMENTS:
+            self.use_all((each for each in arguments if not isinstance(each, ast.JoinedStr)), 0)
+        elif name in _COPIES and len(call.args) == 1:
+            # `dict` of pairs moves the values up one level, and the last of equal keys wins.
+            is_pairs = name == "dict" and not isinstance(
+                call.args[0], ast.Attribute | ast.Subscript
+            )
+            self.use(call.args[0], _ALL if is_pairs else mask)
+            self.use_all(arguments[1:], _ALL)
+        elif self.ignores_order(call):
+            first, inner = call.args[0], mask << 1 if name in {"oneof", "the"} else mask & ~1
+            inner |= mask << 1 if name in {"min", "max"} else 0
+            if isinstance(first, ast.GeneratorExp | ast.ListComp):
+                self.use_comprehension(first, inner, is_ordered=False)
+            else:
+                self.use(first, inner)
+            self.use_all(arguments[1:], mask)
+        else:
+            self.use_all(arguments, _ALL)
+
+    def ignores_order(self, call: ast.Call) -> bool:
+        name = _last_name(call)
+        if name == "Map" and call.args and isinstance(call.args[0], ast.GeneratorExp | ast.Call):
+            return False
+        return (
+            name in _IGNORE_ORDER
+            and len(call.args) == 1
+            and not any(each.arg in {"key", None} for each in call.keywords)
+            and not (name == "sum" and self.has_floats)
+        )
+
+    def use_method(self, owner: ast.expr, name: str, arguments: list[ast.expr], mask: int) -> None:
+        if name in _LOOKUPS:
+            self.use(owner, mask << 1)
+            self.use_all(arguments[:1], 0)
+            self.use_all(arguments[1:], _ALL if name == "setdefault" else mask)
+        elif name in {"keys", "values", "copy"} and not arguments:
+            self.use(owner, mask)
+        elif name == "items":
+            self.use(owner, mask >> 2 << 1 | mask & 1)
+        else:
+            is_known = name in self.functions and name not in _DICT_METHODS
+            is_blind = name in _QUERIES or name in _STORES
+            self.use(owner, 0 if is_known or is_blind else _ALL)
+            is_modelled = name in _QUERIES or (is_known and name not in MUTATING_METHODS)
+            self.use_all(arguments, 0 if is_modelled else _ALL)
+
+    def use_user_call(self, call: ast.Call, mask: int) -> None:
+        """Pass masks from the parameters of every function of this name to the arguments."""
+        name = _last_name(call)
+        self.add((_RESULT, name), mask)
+        self.use_all((each.value for each in call.keywords), _ALL)
+        for definition in self.functions[name]:
+            scope = self.scopes.get(definition)
+            masks = [self.masks.get((scope, each.arg), 0) for each in definition.args.args]
+            is_plain = not (definition.args.vararg or definition.args.posonlyargs)
+            for index, each in enumerate(call.args):
+                # A method call may or may not pass `self`.
+                here = masks[index : index + 1 + isinstance(call.func, ast.Attribute)]
+                is_known = here and is_plain and name not in self.rebound
+                self.use(each, here[0] | here[-1] if is_known else _ALL)
+            if any(isinstance(each, ast.Starred) for each in call.args):
+                self.use_all(call.args, _ALL)
+
+    def is_search(self, loop: ast.For) -> bool:
+        """Return whether a loop only looks for an element, to return one fixed constant."""
+        results: set[str] = set()
+        for node in ast.walk(loop):
+            if isinstance(node, ast.Return) and isinstance(node.value, ast.Constant):
+                results.add(repr(node.value.value))
+            elif isinstance(node, ast.stmt) and not isinstance(
+                node, ast.For | ast.If | ast.Continue
+            ):
+                return False
+        targets = {each.id for each in ast.walk(loop.target) if isinstance(each, ast.Name)}
+        inside = set(ast.walk(loop))
+        is_read_later = any(
+            isinstance(each, ast.Name) and each.id in targets and each not in inside
+            for each in ast.walk(self.scope or loop)
+        )
+        return len(results) <= 1 and not (is_read_later or self.has_effect(loop, set()))
+
+    def has_effect(self, code: ast.AST, seen: set[str]) -> bool:
+        """Return whether `code` may write to anything but its own variables."""
+        for node in ast.walk(code):
+            match node:
+                case ast.NamedExpr() | ast.Nonlocal() | ast.AugAssign():
+                    return True
+                case ast.Attribute(ctx=context) | ast.Subscript(ctx=context):
+                    if not isinstance(context, ast.Load):
+                        return True
+                case ast.Call() if self.call_has_effect(node, seen):
+                    return True
+                case _:
+                    pass
+        return False
+
+    def call_has_effect(self, call: ast.Call, seen: set[str]) -> bool:
+        name = _last_name(call)
+        if name in MUTATING_METHODS or name in self.rebound:
+            return True
+        if name in self.functions:
+            is_new = name not in seen
+            seen.add(name)
+            return is_new and any(self.has_effect(each, seen) for each in self.functions[name])
+        is_builtin_method = isinstance(call.func, ast.Attribute) and any(
+            hasattr(each, name) for each in (Counter, set, list, str)
+        )
+        return not (name in _PURE_FUNCTIONS or name in self.classes or is_builtin_method)
+
+
+def _suggests_floats(node: ast.AST) -> bool:
+    """Return whether a node may produce a float, whose sums depend on the order."""
+    is_literal = isinstance(node, ast.Constant) and isinstance(node.value, float)
+    return is_literal or isinstance(node, ast.Div) or _last_name(node) in {"float", "math"}
+
+
+def _has_distinct_keys(node: ast.DictComp) -> bool:
+    match node.key, node.generators:
+        case ast.Name(id=key), [ast.comprehension(ast.Name(id=name), iterable)]:
+            return key == name and _last_name(iterable) != "values"
+        case ast.Name(id=key), [ast.comprehension(ast.Tuple([ast.Name(id=name), _]), iterable)]:
+            return key == name and _last_name(iterable) == "items"
+        case _:
+            return False

@@ -1,0 +1,166 @@
+"""The hooks that instrumented spec code calls: canonical set order, and a limit on loops.
+
+`frontend/python_tier/instrumentation.py` inserts the calls.  Sets are iterated in canonical order
+(decision 014), or in its reverse to test whether the order matters.  Dicts keep CPython's order.
+"""
+
+from __future__ import annotations
+
+import builtins
+import collections
+import functools
+import heapq
+import itertools
+from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView, ValuesView
+from types import BuiltinMethodType, MethodType
+from typing import Final
+
+from modelcheck.lang import Map
+from modelcheck.lang.order import Place, class_of, in_order, is_a
+from modelcheck.runtime.structure import PyObject, sort_key
+
+MAX_ITERATIONS: Final = 2_000_000
+"""The number of loop iterations after which a step is taken not to end."""
+
+_ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
+_CONSUMERS: Final[dict[PyObject, dict[str, slice]]] = {
+    builtins: {
+        **dict.fromkeys(("list", "tuple", "iter", "enumerate", "dict", "bytes"), _FIRST),
+        **dict.fromkeys(("sorted", "min", "max", "sum"), _FIRST),
+        "zip": _ALL,
+        "map": _REST,
+        "filter": _SECOND,
+    },
+    collections: dict.fromkeys(("deque", "Counter", "OrderedDict"), _FIRST),
+    functools: {"reduce": _SECOND},
+    heapq: {"nsmallest": _SECOND, "nlargest": _SECOND, "merge": _ALL},
+    itertools: {
+        **dict.fromkeys(("chain", "product", "zip_longest", "compress"), _ALL),
+        **dict.fromkeys(("accumulate", "combinations", "combinations_with_replacement"), _FIRST),
+        **dict.fromkeys(("permutations", "groupby", "islice", "pairwise", "batched"), _FIRST),
+        **dict.fromkeys(("tee", "cycle"), _FIRST),
+        **dict.fromkeys(("dropwhile", "takewhile", "filterfalse", "starmap"), _SECOND),
+        **dict.fromkeys(("count", "repeat"), slice(0)),
+    },
+}
+"""The functions that iterate over arguments, with the positions of those."""
+_METHODS: Final = ("extend", "extendleft", "join", "fromkeys", "update", "from_iterable", "pop")
+_COMPARING: Final = (sorted, min, max)
+_ENDLESS: Final = (itertools.count, itertools.cycle, itertools.repeat)
+
+CONSUMER_NAMES: Final = frozenset(_METHODS).union(*_CONSUMERS.values())
+"""The names of the functions and methods that `StepControl.callee` adapts."""
+
+
+class IterationLimit(BaseException):
+    """A step ran out of iterations; a spec's `except Exception` does not catch this."""
+
+
+class StepControl:
+    """The state of the hooks, for one execution of a spec's file."""
+
+    def __init__(self) -> None:
+        self.fuel = 1 << 62
+        """The loop iterations that remain."""
+        self.is_reversed = False
+        self.saw_set_order = False
+        """Whether code that may depend on the order has iterated over a set."""
+        self.keys: dict[int, Place] = {}
+        """The sort keys of immutable objects by `id`; whoever adds one keeps the object alive."""
+        self._adapters = {
+            id(function): self._adapter(function, positions)
+            for module, functions in _CONSUMERS.items()
+            for name, positions in functions.items()
+            if (function := getattr(module, name, None)) is not None
+        }
+
+    def tick(self) -> bool:
+        """Count an iteration.  Raises: `IterationLimit`."""
+        self.fuel -= 1
+        if self.fuel < 0:
+            raise IterationLimit
+        return True
+
+    def key(self, obj: PyObject) -> Place:
+        """Return the key of an object in the canonical order."""
+        return self.keys.get(id(obj)) or sort_key(obj, self.key)
+
+    def any_order(self, iterable: PyObject) -> PyObject:
+        """Order a set for code whose errors, but not whose results, may depend on the order."""
+        if isinstance(iterable, (set, frozenset)):
+            return sorted(iterable, key=self.key) if len(iterable) > 1 else iterable
+        if class_of(iterable) in _MAP_CLASSES and is_a(
+            getattr(iterable, "_mapping", iterable), Map
+        ):
+            return in_order(iterable)
+        return iterable
+
+    def in_order(self, iterable: PyObject) -> PyObject:
+        """Order a set for any code, and return other iterables as they are."""
+        ordered = self.any_order(iterable)
+        if ordered is not iterable and is_a(iterable, (set, frozenset)):
+            self.saw_set_order = True
+            if self.is_reversed:
+                ordered.reverse()
+        return ordered
+
+    def loop(self, iterable: PyObject) -> PyObject:
+        """Order a set for a `for` statement, which fails as in CPython if the set changes size."""
+        ordered = self.in_order(iterable)
+        if ordered is not iterable and is_a(iterable, set):
+            return _while_unchanged(ordered, iterable)
+        return ordered
+
+    def callee(self, function: PyObject) -> PyObject:
+        """Return `function`, adapted to see sets in order if it iterates over its arguments."""
+        adapter = self._adapters.get(id(function))
+        if adapter is not None:
+            return adapter
+        if class_of(function) is BuiltinMethodType:
+            owner, name = function.__self__, function.__name__
+            if is_a(owner, set):
+                return functools.partial(self._pop, owner) if name == "pop" else function
+            if name == "from_iterable":
+                return lambda outer: function(map(self.in_order, self.in_order(outer)))
+            if name != "pop" and name in _METHODS:
+                return self._adapter(function, _FIRST)
+        elif class_of(function) is MethodType and function.__func__ is collections.Counter.update:
+            return self._adapter(function, _FIRST)
+        return function
+
+    def _pop(self, members: set[PyObject]) -> PyObject:
+        if not members:
+            return members.pop()
+        first = next(iter(self.in_order(members)))
+        members.remove(first)
+        return first
+
+    def _adapter(self, function: PyObject, positions: slice) -> Callable[..., PyObject]:
+        is_comparing, is_endless = function in _COMPARING, function in _ENDLESS
+
+        def call(*arguments: PyObject, **keywords: PyObject) -> PyObject:
+            if is_comparing and len(arguments) > 1:
+                return function(*arguments, **keywords)
+            order = self.any_order if is_comparing and "key" not in keywords else self.in_order
+            ordered = [*arguments]
+            ordered[positions] = map(order, arguments[positions])
+            if function is map and arguments:
+                ordered[0] = self.callee(arguments[0])
+            result = function(*ordered, **keywords)
+            return self._counted(result) if is_endless else result
+
+        return call
+
+    def _counted(self, iterator: Iterable[PyObject]) -> Iterator[PyObject]:
+        return (each for each in iterator if self.tick())
+
+
+_MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
+
+
+def _while_unchanged(ordered: list[PyObject], members: set[PyObject]) -> Iterator[PyObject]:
+    for each in ordered:
+        yield each
+        if len(members) != len(ordered):
+            message = "Set changed size during iteration"
+            raise RuntimeError(message)

@@ -1,0 +1,102 @@
+"""What the front end tells the engine about a spec class that was not lowered."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+
+from modelcheck.runtime.control import StepControl
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.span import SourceFile, Span
+
+
+@dataclass(eq=False)
+class TypeHint:
+    """An annotation in normal form.  The default admits every object."""
+
+    cls: type[PyObject] = object
+    options: tuple[TypeHint, ...] = ()
+    """The members of a union."""
+    literals: tuple[PyObject, ...] | None = None
+    arguments: tuple[TypeHint, ...] = ()
+    """The type arguments; for a tuple of fixed length, its items are in `attributes`."""
+    attributes: dict[str, TypeHint] = field(default_factory=dict[str, "TypeHint"])
+    """The annotated attributes of a class, which may refer back to this hint."""
+    limits: tuple[tuple[str, PyObject], ...] = ()
+    """The declared bounds: `ge`, `gt`, `le`, `lt`, `min_length` or `max_length`, and a number."""
+
+    def admits_class_of(self, obj: PyObject) -> bool:
+        """Return whether `obj` is an instance, whatever its contents and bounds."""
+        if self.options:
+            return any(each.admits_class_of(obj) for each in self.options)
+        if self.literals is not None:
+            return any(type(each) is type(obj) for each in self.literals)
+        return isinstance(obj, (int, float) if self.cls is float else self.cls)
+
+
+@dataclass(frozen=True, eq=False)
+class ObjectDescription:
+    """The spec, or the component at the dotted `path`, and the attributes of its instance.
+
+    `hidden` attributes, such as a component's callbacks, are state too, but traces omit them.
+    """
+
+    path: str
+    cls: type[PyObject]
+    fields: Mapping[str, TypeHint]
+    hidden: tuple[str, ...]
+    components: Mapping[str, ObjectDescription]
+
+
+@dataclass(frozen=True, eq=False)
+class ParameterDomain:
+    """The values of a parameter: a fixed tuple, or a function of `self` and earlier arguments."""
+
+    values: tuple[PyObject, ...] | Callable[..., Iterable[PyObject]]
+    hint: TypeHint
+
+
+@dataclass(frozen=True, eq=False)
+class MethodDescription:
+    """A decorated method of the object at `path`."""
+
+    name: str
+    path: str
+    function: Callable[..., PyObject]
+    domains: tuple[ParameterDomain, ...]
+    span: Span
+
+
+@dataclass(frozen=True)
+class Observations:
+    """What the spec's code may observe besides values.
+
+    Bit `d` of an order mask is set if the insertion order of a dict at nesting depth `d` matters.
+    """
+
+    order_masks: Mapping[str, int]
+    """By attribute name; a missing mask is 0."""
+    is_reflective: bool
+    """Whether an object is used as a whole, as in `vars(self)`, which may reveal any order."""
+    compares_identities: bool
+
+    def order_mask(self, attribute: str) -> int:
+        return -1 if self.is_reflective else self.order_masks.get(attribute, 0)
+
+
+@dataclass(frozen=True, eq=False)
+class SpecDescription:
+    """A spec on the Python tier.  `methods` includes `init`, and is keyed by qualified name."""
+
+    root: ObjectDescription
+    init: MethodDescription
+    actions: tuple[MethodDescription, ...]
+    methods: Mapping[str, MethodDescription]
+    observations: Observations
+    control: StepControl
+    namespaces: tuple[Mapping[str, object], ...]
+    """The globals of the user's modules."""
+    sources: Mapping[str, SourceFile]
+    """The user's source files, by the file name of their code objects."""
+    engine_cache: dict[type, PyObject] = field(default_factory=dict[type, PyObject], repr=False)
+    """Keeps the engine's tables, so that all its users agree on the ids of values."""

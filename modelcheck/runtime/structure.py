@@ -1,0 +1,313 @@
+"""Take arbitrary Python objects apart, rebuild them, and order them canonically.
+
+An object is a leaf, or a `Shape` with children.  Unlike `pickle`, this calls no user code and
+keeps exact classes, so equal shapes with equal children cannot be told apart.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass
+from enum import Enum
+from functools import cached_property, lru_cache, partial
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodDescriptorType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any, Final, TypeAlias
+
+from modelcheck.lang import Map
+from modelcheck.lang.order import Place, class_of, is_a, place_of
+from modelcheck.lang.sorts import Sort
+
+PyObject: TypeAlias = Any
+
+_SCALARS: Final = frozenset({type(None), bool, int, str, bytes})
+_VALUE_CLASSES: Final = frozenset(
+    {
+        *("builtins.float", "builtins.complex", "builtins.range", "fractions.Fraction"),
+        *("decimal.Decimal", "uuid.UUID", "re.Pattern", "operator.itemgetter"),
+        *("datetime.date", "datetime.time", "datetime.datetime", "datetime.timedelta"),
+        "operator.attrgetter",
+    }
+)
+"""The immutable classes whose `repr` determines the value; it tells `0.0` from `-0.0`."""
+_SINGLETONS: Final = (Sort, Enum, type, ModuleType, MethodDescriptorType)
+_SETS: Final = (set, frozenset)
+_MAPPINGS: Final = (dict, defaultdict, Counter, OrderedDict, Map)
+_PRIMITIVES: Final = (int, float, str, bytes)
+_BASES: Final = frozenset(
+    {*_SETS, *_MAPPINGS, *_PRIMITIVES, list, tuple, deque, bytearray, SimpleNamespace, object}
+    | {FunctionType, MethodType, CellType, partial, BaseException}
+)
+
+
+class UnsupportedObject(Exception):
+    """The argument has state that is not visible from Python, like a generator or a file."""
+
+
+@dataclass(frozen=True, eq=False)
+class Shape:
+    """All that describes an object besides its children.  Equal shapes are identical.
+
+    The children are the contents, followed by the attributes in `names`.  A mapping's contents are
+    its keys and then its values.  `detail` is a deque's `maxlen`, or a function's code.
+    """
+
+    cls: type[PyObject]
+    base: type[PyObject]
+    names: tuple[str, ...]
+    detail: PyObject
+
+    @cached_property
+    def is_set(self) -> bool:
+        return self.base in _SETS
+
+    @cached_property
+    def is_mapping(self) -> bool:
+        return self.base in _MAPPINGS
+
+    @cached_property
+    def is_always_ordered(self) -> bool:
+        """Whether it is a mapping whose own methods may read the insertion order."""
+        return self.is_mapping and (self.base is OrderedDict or self.cls is not self.base)
+
+    @cached_property
+    def is_frozen(self) -> bool:
+        """Whether the object itself cannot change; its children may."""
+        if self.base in (tuple, frozenset, Map, MethodType, *_PRIMITIVES):
+            return not self.names and not self.cls.__dictoffset__
+        return _is_frozen_dataclass(self.cls) and not self.has_identity
+
+    @cached_property
+    def has_identity(self) -> bool:
+        """Whether `==` compares identities."""
+        return self.cls.__eq__ is object.__eq__
+
+
+def leaf_key(obj: PyObject) -> Hashable | None:
+    """Return a key that is equal for indistinguishable leaves, or `None` if `obj` is no leaf."""
+    cls = class_of(obj)
+    if cls in _SCALARS:
+        return cls, obj
+    if is_a(obj, _SINGLETONS):
+        return id(obj)
+    if cls is BuiltinFunctionType:
+        is_bound_to_value = not is_a(obj.__self__, (ModuleType, type, type(None)))
+        return None if is_bound_to_value else (cls, obj)
+    if cls is FunctionType:
+        return None if "<" in obj.__qualname__ else id(obj)
+    return (cls, repr(obj)) if _is_value_class(cls) else None
+
+
+def leaf_text(obj: PyObject) -> str:
+    """Return the text of a leaf, which contains no address."""
+    is_named = is_a(obj, (type, ModuleType, FunctionType, BuiltinFunctionType))
+    return obj.__name__ if is_named else repr(obj)
+
+
+def leaf_rank(obj: PyObject) -> int:
+    """Return an integer that orders the leaves of one class: floats by value, others by text."""
+    if class_of(obj) is float:
+        (bits,) = struct.unpack(">q", struct.pack(">d", obj))
+        return bits if bits >= 0 else -1 - (bits & (1 << 63) - 1)
+    return int.from_bytes(leaf_text(obj).encode(errors="backslashreplace"))
+
+
+def decompose(obj: PyObject) -> tuple[Shape, list[PyObject]]:
+    """Return the shape and the children of an object that is not a leaf.
+
+    A `Counter` loses its zero counts (decision 003).
+    Raises: `UnsupportedObject`.
+    """
+    cls = class_of(obj)
+    base, slots = _class_layout(cls)
+    if base is None:
+        raise UnsupportedObject(obj)
+    children, detail = _contents(obj, base)
+    attributes: dict[str, PyObject] = {}
+    if base is not MethodType and cls.__dictoffset__:
+        attributes = obj.__dict__
+    if slots:
+        attributes = attributes | _slot_values(obj, slots)
+    if base is defaultdict:
+        attributes = attributes | {"default_factory": obj.default_factory}
+    shape = _shape(cls, tuple(attributes), detail)
+    children += map(attributes.__getitem__, shape.names)
+    return shape, children
+
+
+def compose(shape: Shape, children: Sequence[PyObject]) -> PyObject:
+    """Return a new object with this shape and these children."""
+    count = len(children) - len(shape.names)
+    obj = _with_contents(shape, children[:count])
+    set_attribute = setattr if shape.base is FunctionType else object.__setattr__
+    for name, value in zip(shape.names, children[count:], strict=True):
+        set_attribute(obj, name, value)
+    return obj
+
+
+def sort_key(obj: PyObject, child_key: Callable[[PyObject], Place]) -> Place:
+    """Return the key of any object in the canonical order, which extends `place_of`."""
+    cls = class_of(obj)
+    if obj is None or cls in (bool, int, str) or is_a(obj, (Sort, Enum)):
+        return place_of(obj)
+    if leaf_key(obj) is not None:
+        return (3, cls.__name__, leaf_rank(obj))
+    try:
+        shape, children = decompose(obj)
+    except UnsupportedObject:
+        return (9, cls.__name__)
+    return shape_key(shape, [*map(child_key, children)])
+
+
+def shape_key(shape: Shape, keys: list[Place]) -> Place:
+    """Return the sort key of an object, given those of its children."""
+    count = len(keys) - len(shape.names)
+    if shape.is_set:
+        return (6, count, *sorted(keys[:count]))
+    if shape.is_mapping:
+        pairs = sorted(zip(keys[: count // 2], keys[count // 2 : count], strict=True))
+        return (8 if shape.base is Counter else 7, len(pairs), *pairs)
+    if shape.base in (list, deque):
+        return (5, *keys)
+    return (4, f"({',' * (count - 1)})" if shape.cls is tuple else shape.cls.__name__, *keys)
+
+
+def _contents(obj: PyObject, base: type[PyObject]) -> tuple[list[PyObject], Hashable]:
+    if base is object or base is SimpleNamespace:
+        return [], None
+    if base is Counter:
+        counts = {key: n for key, n in dict.items(obj) if n != 0}
+        return [*counts, *counts.values()], None
+    if base in _MAPPINGS:
+        return [*base.keys(obj), *base.values(obj)], None
+    if base in _PRIMITIVES:
+        return [*base.__getnewargs__(obj)], None
+    if base is bytearray:
+        return [bytes(obj)], None
+    if base is MethodType:
+        return [obj.__func__, obj.__self__], None
+    if base is FunctionType:
+        cells = obj.__closure__ or ()
+        return [obj.__defaults__, obj.__kwdefaults__, *cells], _Code(obj)
+    if base is CellType:
+        return ([] if obj == CellType() else [obj.cell_contents]), None
+    if base is partial:
+        return [obj.func, (*obj.args,), obj.keywords], None
+    if base is BaseException:
+        return [*obj.args], None
+    return [*base.__iter__(obj)], obj.maxlen if base is deque else None
+
+
+def _with_contents(shape: Shape, contents: Sequence[PyObject]) -> PyObject:
+    cls, base = shape.cls, shape.base
+    if base is object or base is SimpleNamespace:
+        return base.__new__(cls)
+    if base is tuple or base is frozenset:
+        return base.__new__(cls, contents)
+    if base in _PRIMITIVES:
+        return base.__new__(cls, *contents)
+    if base is MethodType or base is CellType:
+        return base(*contents)
+    if base is BaseException:
+        return _builtin_exception(cls).__new__(cls, *contents)
+    if base is partial:
+        return base.__new__(cls, contents[0], *contents[1], **contents[2])
+    if base is FunctionType:
+        code, (defaults, keyword_defaults, *cells) = shape.detail, contents
+        function = FunctionType(code.code, code.namespace, None, defaults, tuple(cells))
+        function.__kwdefaults__ = keyword_defaults
+        return function
+    obj = base.__new__(cls)
+    if shape.is_mapping:
+        half = len(contents) // 2
+        pairs = zip(contents[:half], contents[half:], strict=True)
+        if base is Map:
+            Map.__init__(obj, pairs)
+        else:
+            set_item = OrderedDict.__setitem__ if base is OrderedDict else dict.__setitem__
+            for key, value in pairs:
+                set_item(obj, key, value)
+    elif base is deque:
+        deque.__init__(obj, contents, shape.detail)
+    else:
+        base.__init__(obj, contents[0] if base is bytearray else contents)
+    return obj
+
+
+class _Code:
+    """What the closures of one `def` or `lambda` have in common."""
+
+    def __init__(self, function: FunctionType) -> None:
+        self.code, self.namespace = function.__code__, function.__globals__
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Code) and self.code is other.code
+
+    def __hash__(self) -> int:
+        return id(self.code)
+
+
+def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
+    return next(each for each in cls.__mro__ if each.__module__ == "builtins")
+
+
+def _is_frozen_dataclass(cls: type[PyObject]) -> bool:
+    options = vars(cls).get("__dataclass_params__")
+    return options is not None and options.frozen
+
+
+def _slot_values(obj: PyObject, slots: tuple[str, ...]) -> dict[str, PyObject]:
+    values: dict[str, PyObject] = {}
+    for name in slots:
+        try:
+            values[name] = object.__getattribute__(obj, name)
+        except AttributeError:
+            continue
+    return values
+
+
+# These caches are unbounded because equal shapes must stay identical.
+@lru_cache(maxsize=None)  # noqa: UP033
+def _is_value_class(cls: type[PyObject]) -> bool:
+    module = cls.__module__.partition(".")[0]
+    return module == "pathlib" or f"{module}.{cls.__name__}" in _VALUE_CLASSES
+
+
+@lru_cache(maxsize=None)  # noqa: UP033
+def _class_layout(cls: type[PyObject]) -> tuple[type[PyObject] | None, tuple[str, ...]]:
+    """Return the built-in base of a class, or `None` if that is unsupported, and its slots."""
+    base = next(each for each in cls.__mro__ if each in _BASES)
+    try:
+        if base is object:
+            object.__new__(cls)  # refuses a class that is implemented in C
+    except TypeError:
+        return None, ()
+    slots = [
+        name
+        for each in cls.__mro__[: cls.__mro__.index(base)]
+        for name, member in vars(each).items()
+        if is_a(member, MemberDescriptorType) and "__slots__" in vars(each)
+    ]
+    return base, tuple(slots)
+
+
+@lru_cache(maxsize=None)  # noqa: UP033
+def _shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Shape:
+    """Return the shape, with a dataclass's fields first and the other attributes sorted."""
+    declared = [each for each in getattr(cls, "__dataclass_fields__", ()) if each in names]
+    others = sorted(set(names).difference(declared, ["__orig_class__"]))
+    if _is_frozen_dataclass(cls):  # a cached value follows from the fields
+        others = [each for each in others if not is_a(getattr(cls, each, None), cached_property)]
+    if (*declared, *others) != names:
+        return _shape(cls, (*declared, *others), detail)
+    return Shape(cls, _class_layout(cls)[0] or object, names, detail)
