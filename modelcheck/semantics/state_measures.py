@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, NamedTuple, TypeAlias, assert_never
 
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Module
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
@@ -22,6 +23,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     Type,
+    UnionType,
 )
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_selector, is_tuple
 
@@ -32,7 +34,9 @@ class Part(Enum):
     MEMBER = "member"
     """An element of a set, list or bag, or a key of a map."""
     VALUE = "value"
-    """A value of a map, or a count of a bag."""
+    """A value of a map."""
+    COUNT = "count"
+    """A count of a bag."""
 
 
 class Attribute(NamedTuple):
@@ -63,6 +67,9 @@ class Measure(NamedTuple):
 
 Classes: TypeAlias = dict[tuple[str, Path], set[str]]
 """The classes of the values at each path of each field."""
+
+DEFAULT_MAX_COUNT: Final = 255
+"""The bound of a plain `Counter`, which a search is unlikely to reach."""
 
 _COLLECTION: Final = "collection"
 _VARIABLES: Final = "xyzuvw"
@@ -99,12 +106,30 @@ def measure_value(field: str, value: Value, classes: Classes) -> dict[Measure, i
         classes.setdefault((field, path), set()).add(name)
         if name == _COLLECTION:
             record(path, Quantity.SIZE, len(members))
-            for part, inner in ((Part.MEMBER, members), (Part.VALUE, values)):
+            for part, inner in (
+                (Part.MEMBER, members),
+                (Part.COUNT if isinstance(value, BagValue) else Part.VALUE, values),
+            ):
                 for each in inner:
                     visit(each, (*path, part))
 
     visit(value, ())
     return {Measure(field, *key): amount for key, amount in amounts.items()}
+
+
+def may_grow(type_: Type) -> bool:
+    """Return whether a type has a part without a bound that the user has declared."""
+    match type_:
+        case BagType(max_count=int() as count) if count >= DEFAULT_MAX_COUNT:
+            return True
+        case RecordType(fields=fields):
+            return any(may_grow(part) for _, part in fields)
+        case UnionType(options=options):
+            return any(map(may_grow, options))
+        case MapType(value=inner) | ListType(element=inner) if may_grow(inner):
+            return True
+        case _:
+            return not is_bounded(type_)
 
 
 def declared_limit(type_: Type, measure: Measure) -> int | None:
@@ -138,7 +163,7 @@ def _types_at(type_: Type, path: Path) -> Iterator[Type]:
                 pass
             case MapType(value=inner), Part.VALUE:
                 pass
-            case BagType(max_count=count), Part.VALUE:
+            case BagType(max_count=count), Part.COUNT:
                 inner = IntType(None, count)  # a negative count is not a matter of bounds
             case _:
                 inner = None

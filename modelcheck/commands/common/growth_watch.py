@@ -6,8 +6,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.bit_width import is_bounded
 from modelcheck.semantics.results.verdict import Limits, Reason, Result
+from modelcheck.semantics.state_measures import may_grow
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
@@ -31,7 +31,7 @@ class GrowthWatch:
         quarter = _MAX_PROBE_S if limits.seconds is None else limits.seconds / 4
         self._budget_s = max(_MIN_PROBE_S, min(_MAX_PROBE_S, quarter))
         self._due_s = min(PROBE_AFTER_S, 2 * quarter)
-        self._is_pending = not all(is_bounded(each.type) for each in spec.loaded.module.fields)
+        self._is_pending = any(may_grow(each.type) for each in spec.loaded.module.fields)
         self._growth: Growth | None = None
 
     def observe(self, progress: Progress) -> None:

@@ -23,14 +23,16 @@ from modelcheck.explicit.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.explicit.model import Model, ModelState, StepError, Transition
-from modelcheck.ir.bit_width import is_bounded
 from modelcheck.semantics.results.growth import Growth
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.state_measures import (
+    DEFAULT_MAX_COUNT,
     Classes,
     Measure,
+    Part,
     Quantity,
     declared_limit,
+    may_grow,
     measure_value,
     suggest_constraint,
 )
@@ -48,7 +50,7 @@ _PATIENCE: Final = 120
 _MIN_RECORDS: Final = 16
 """The records that a measure must set; one of them in the last quarter of the walk."""
 
-_EXPLOSIVE: Final = {Quantity.SIZE: 128, Quantity.MAXIMUM: 1 << 128, Quantity.MINIMUM: 1 << 128}
+_EXPLOSIVE_SIZE, _EXPLOSIVE_INT = 128, 1 << 128
 """Beyond these amounts the steps become slow, so the walk ends."""
 
 _SUGGESTED_RECORDS: Final = 3
@@ -118,7 +120,7 @@ class _Records:
         return [
             each
             for each, amounts in self.history.items()
-            if amounts[-1] > _EXPLOSIVE[each.quantity] and len(amounts) > _SUGGESTED_RECORDS
+            if amounts[-1] > _explosive_amount(each) and len(amounts) > _SUGGESTED_RECORDS
         ]
 
     def growing(self, steps: int) -> list[Measure]:
@@ -134,7 +136,7 @@ class _Probe:
         self._model, self._fields, self.monitor = model, module.fields, monitor
         self._claims = model.claims(frozenset())
         self._random = Random(0)  # noqa: S311  # to be repeatable, not secret
-        self._is_open = [not is_bounded(each.type) for each in module.fields]
+        self._is_open = [may_grow(each.type) for each in module.fields]
         self._has_no_limit: dict[Measure, bool] = {}
         self.limits: _Amounts = {}
         self.classes: Classes = {}
@@ -232,5 +234,17 @@ class _Probe:
         declared = self._fields[index]
         amounts = measure_value(declared.name, value, self.classes)
         for each in amounts.keys() - self._has_no_limit.keys():
-            self._has_no_limit[each] = declared_limit(declared.type, each) is None
+            limit = declared_limit(declared.type, each)
+            self._has_no_limit[each] = limit is None or (
+                _is_count(each) and limit == DEFAULT_MAX_COUNT
+            )
         return {each: amount for each, amount in amounts.items() if self._has_no_limit[each]}
+
+
+def _is_count(measure: Measure) -> bool:
+    return measure.path[-1:] == (Part.COUNT,)
+
+
+def _explosive_amount(measure: Measure) -> int:
+    is_size = measure.quantity is Quantity.SIZE or _is_count(measure)
+    return _EXPLOSIVE_SIZE if is_size else _EXPLOSIVE_INT

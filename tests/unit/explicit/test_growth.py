@@ -39,6 +39,7 @@ def with_constraint(name: str, constraint: ConstraintSuggestion, folder: Path) -
     [
         ("Queues", {"inbox", "debt"}),
         ("Rounds", {"wire"}),
+        ("Duplicates", {"copies"}),
         ("History", {"seen"}),
         ("Linked", {"links.queues"}),
     ],
@@ -67,11 +68,11 @@ def test_growth_is_reported_during_the_search_and_in_json(monkeypatch: pytest.Mo
     monkeypatch.setattr("modelcheck.explicit.limits.is_memory_low", lambda: False)
     reports: list[Progress] = []
     request = CheckRequest(
-        f"{INFINITE}::Counter", limits=Limits(states=9), engine_options=EngineOptions(Engine.PYTHON)
+        f"{INFINITE}::Ticker", limits=Limits(states=9), engine_options=EngineOptions(Engine.PYTHON)
     )
     (outcome,) = check(request, reports.append)
     (note,) = [each.note for each in reports if each.note]
-    assert note.startswith("Counter: `n` keeps growing")
+    assert note.startswith("Ticker: `n` keeps growing")
     assert isinstance(outcome, Outcome)
     assert outcome.result.statistics.distinct == 9
     assert json.loads(json_report(outcome))["growth"] == {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -24,7 +25,7 @@ class Stop:
     by: Node
 
 
-class Counter(Spec):
+class Ticker(Spec):
     n: int
 
     @init
@@ -83,6 +84,18 @@ class Rounds(Spec):
         require(m in self.wire)
         self.wire.remove(m)
         self.wire.add(Ping(m.round + 1))
+
+
+class Duplicates(Spec):
+    copies: Counter[Node]
+
+    @init
+    def start(self) -> None:
+        self.copies = Counter()
+
+    @action
+    def resend(self, n: Node) -> None:
+        self.copies[n] += 1
 
 
 class History(Spec):
