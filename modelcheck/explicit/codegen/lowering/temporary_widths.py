@@ -3,48 +3,14 @@
 from __future__ import annotations
 
 from modelcheck.explicit.codegen.lowering.context import Scope
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations.accessors import string_types
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
-    BagType,
-    BoolType,
-    EnumType,
-    IntType,
-    ListType,
-    MapType,
-    NeverType,
-    NoneType,
-    RecordType,
-    SetType,
-    SortType,
     Type,
-    UnionType,
 )
 from modelcheck.passes.range_analysis import infer_bounds
-
-
-def is_bounded(type_: Type) -> bool:
-    """Return whether the type has a fixed-width encoding."""
-    match type_:
-        case IntType(low, high):
-            return low is not None and high is not None
-        case BoolType() | EnumType() | SortType() | NoneType():
-            return True
-        case RecordType(fields=fields):
-            return all(is_bounded(part) for _, part in fields)
-        case UnionType(options=options):
-            return all(map(is_bounded, options))
-        case SetType(element=element):
-            return is_bounded(element)
-        case MapType(key=key, value=value):
-            return is_bounded(key) and is_bounded(value)
-        case ListType(element=element, max_length=capacity):
-            return capacity is not None and is_bounded(element)
-        case BagType(element=element, max_count=capacity):
-            return capacity is not None and is_bounded(element)
-        case _:
-            return isinstance(type_, NeverType)
 
 
 def inferred_type(expr: Expr, scope: Scope) -> Type:
