@@ -14,7 +14,7 @@ from typing import Final
 
 from modelcheck.explicit.abi.state_layout import state_layout
 from modelcheck.explicit.capacities.extents import Extents, record_place
-from modelcheck.explicit.capacities.retyping import with_field_types
+from modelcheck.explicit.capacities.type_propagation import with_field_types
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Field, Module, Typed
 from modelcheck.ir.sparse import has_boxed_part, sparsify

@@ -98,7 +98,7 @@ class Resumption:
         source.release()
 
     def _compile(self) -> Callable[[int, int, int, int], int]:
-        from modelcheck.explicit.codegen.reencoding import compile_reencoding  # seldom needed
+        from modelcheck.explicit.codegen.state_conversion import compile_reencoding  # seldom needed
 
         is_large = self.search.arrays.stored_count >= _OPTIMISED_STATES
         text = str(compile_reencoding(self.old, self.compiled))

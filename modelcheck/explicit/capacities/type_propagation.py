@@ -101,7 +101,7 @@ class _Retyper:
 
 
 def _built_as(expr: Expr, target: Type) -> Expr:
-    """Give a collection the type of the place that receives every one of its elements."""
+    """Return a collection with the type of the place that receives all its elements."""
     if isinstance(target, SetType):
         if isinstance(expr, SetBinary) and expr.op is SetOp.UNION:
             left, right = _built_as(expr.left, target), _built_as(expr.right, target)
