@@ -6,6 +6,7 @@ all(x.seq <= 3 for x in self.wire)
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
@@ -25,7 +26,7 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_selector, is_tuple
+from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format_selector, is_tuple
 
 
 class Part(Enum):
@@ -91,6 +92,10 @@ def measure_value(field: str, value: Value, classes: Classes) -> dict[Measure, i
                 name = "int"
                 record(path, Quantity.MAXIMUM, value)
                 record(path, Quantity.MINIMUM, -value)
+            case Atom(type_name="float", name=text) if math.isfinite(float(text)):
+                name = "int"  # a number, like the integer that it may start as
+                record(path, Quantity.MAXIMUM, math.ceil(float(text)))
+                record(path, Quantity.MINIMUM, math.ceil(-float(text)))
             case str():
                 name = "str"
                 record(path, Quantity.SIZE, len(value))

@@ -12,11 +12,14 @@ from support.engines import load_program
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.growth_probe import find_growth
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.limits import Progress
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.python_tier.declare import declare
 from modelcheck.report.explanations.bounds import exceeded_bound_advice
 from modelcheck.report.json_report import json_report
 from modelcheck.report.results.outcome import Outcome
@@ -59,6 +62,13 @@ def test_the_suggested_constraint_makes_the_search_finite(
 def test_a_large_finite_state_space_has_no_growing_field() -> None:
     program = load_program(INFINITE, "Large")
     assert find_growth(spec_model(program), program.module, seconds=600) is None
+
+
+def test_growth_is_found_on_the_python_tier() -> None:
+    program = build_program(declare(load_spec_file(INFINITE, {}), "Timer", ()))
+    growth = find_growth(spec_model(program), program.module, seconds=600)
+    assert growth is not None
+    assert growth.constraint.method[-1] == "    return self.elapsed <= 3"
 
 
 def test_growth_is_reported_during_the_search_and_in_json(monkeypatch: pytest.MonkeyPatch) -> None:

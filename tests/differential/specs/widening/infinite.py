@@ -162,3 +162,17 @@ class Bounded(Spec):
     @action
     def tick(self, n: Node) -> None:
         self.clock[n] += 2
+
+
+class Timer(Spec):
+    """Only the Python tier has floats."""
+
+    elapsed: float
+
+    @init
+    def start(self) -> None:
+        self.elapsed = 0
+
+    @action
+    def wait(self) -> None:
+        self.elapsed += 0.5
