@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from modelcheck.frontend.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.frontend.checks.driver import run_checks
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
@@ -39,6 +40,8 @@ from modelcheck.frontend.lowering.resolution.constants import (
     declared_constants,
 )
 from modelcheck.frontend.lowering.statement_visitor import lower_block
+from modelcheck.frontend.references.functions import writes_in_expressions
+from modelcheck.frontend.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 from modelcheck.ir.string_pool import resolve_strings, string_pool
@@ -140,8 +143,9 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
             span=spec.span,
         )
     )
-    if violations := (*run_checks(_with_all_claim_bodies(module)), *uncalled):
-        raise SpecError(*violations)
+    module, violations = _check(module)
+    if violations or uncalled:
+        raise SpecError(*violations, *uncalled)
     pool = string_pool([module])
     context.inference.observe_pool(pool)
     module = resolve_strings(module, pool)
@@ -156,6 +160,21 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         loaded,
         {refinement.name: abstract for refinement, abstract in refined},
     )
+
+
+def _check(module: Typed) -> tuple[Typed, tuple[Diagnostic, ...]]:
+    """Run the static checks; return the module with value semantics, and their diagnostics."""
+    violations = run_checks(_with_all_claim_bodies(module))
+    if any(isinstance(each, ALIAS_DIAGNOSTICS) for each in violations):
+        # Imported here to keep start-up fast.
+        from modelcheck.frontend.references.propagation import resolve_references
+
+        resolved = resolve_references(module)
+        if not writes_in_expressions(_with_all_claim_bodies(resolved)):
+            module, violations = resolved, run_checks(_with_all_claim_bodies(resolved))
+    if has_record_places(_with_all_claim_bodies(module)):
+        module = eliminate_record_places(module)
+    return module, violations
 
 
 def _with_all_claim_bodies(module: Typed) -> Typed:

@@ -51,12 +51,14 @@ class Assign:
     """`place = value`; the value is evaluated before the keys of the place.
 
     `in_place` means that CPython mutates the object at `place` (`add`, `append`, `|=`) instead of
-    rebinding it.  This matters only if the object is aliased.
+    rebinding it.  This matters only if the object is aliased.  So does `is_move`: the object that
+    `value` reads from a container is about to leave it.
     """
 
     place: Place
     value: Expr
     in_place: bool = field(default=False, kw_only=True)
+    is_move: bool = field(default=False, kw_only=True, compare=False, repr=False)
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
@@ -70,10 +72,14 @@ class Require:
 
 @dataclass(frozen=True, slots=True)
 class Fail:
-    """`fail(why)`: raises an evaluation error.  `asserted` if it comes from an `assert`."""
+    """`fail(why)`: raises an evaluation error.  `asserted` if it comes from an `assert`.
+
+    With `is_limit`, CPython does not raise: a `while` loop goes on beyond its iteration limit.
+    """
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
+    is_limit: bool = field(default=False, kw_only=True, compare=False, repr=False)
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 

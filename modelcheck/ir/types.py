@@ -87,7 +87,7 @@ class SortType:
 
 @dataclass(frozen=True, slots=True)
 class RecordType:
-    """A `NamedTuple`, a tuple or a frozen dataclass; every field's type is immutable."""
+    """A `NamedTuple`, a tuple or a dataclass."""
 
     name: str
     fields: tuple[tuple[str, Type], ...]
@@ -95,6 +95,8 @@ class RecordType:
     """True for a dataclass, which equals only instances of its class and cannot be unpacked."""
     ordered: bool = True
     """Whether `<` compares the fields."""
+    mutable: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """True for a dataclass that is not frozen or has mutable fields; back ends ignore it."""
 
     def field_type(self, name: str) -> Type | None:
         """Return the type of the field `name`, or `None` if there is no such field."""
@@ -220,6 +222,8 @@ def is_text(type_: Type) -> bool:
 def is_mutable(type_: Type) -> bool:
     """Return whether values of the type are mutable in CPython."""
     match type_:
+        case RecordType(mutable=mutable):
+            return mutable
         case SetType(frozen=frozen) | MapType(frozen=frozen):
             return not frozen
         case ListType(kind=kind):

@@ -96,7 +96,7 @@ class Codecs:
             case EnumType(name) | SortType(name):
                 cls = self.classes[name]
                 return _immutable_codec(cls, value_interning.leaf_freezer(cls, type_))
-            case RecordType(name, fields):
+            case RecordType(name, fields, mutable=False):
                 cls = tuple if is_tuple(name) else self.classes[name]
                 field_freezers = tuple(self.for_type(each).freeze for _, each in fields)
                 return _immutable_codec(
@@ -145,6 +145,13 @@ class Codecs:
             case BagType(element, bound):
                 freeze = value_interning.bag_freezer(self.for_type(element).freeze, bound, type_)
                 return Codec((Counter,), is_mutable=True, freeze=freeze, thaw=_thaw_counter)
+            case RecordType(name, fields):
+                cls, parts = self.classes[name], {each: self.for_type(t) for each, t in fields}
+                freezers = {each: codec.freeze for each, codec in parts.items()}
+                freeze = value_interning.mutable_record_freezer(cls, freezers, type_)
+                return Codec(
+                    (cls,), is_mutable=True, freeze=freeze, thaw=_record_thawer(cls, parts)
+                )
             case UnionType(members):
                 return self._build_union_codec(type_, tuple(map(self.for_type, members)))
             case _:
@@ -219,6 +226,15 @@ def _dict_thawer(items: Codec) -> Thaw:
         return dict(zip(frozen[0], map(thaw, frozen[1]), strict=True))
 
     return thaw_nested if items.is_mutable else thaw_flat
+
+
+def _record_thawer(cls: type, parts: Mapping[str, Codec]) -> Thaw:
+    thawers = [(name, codec.thaw) for name, codec in parts.items()]
+
+    def thaw_value(frozen: PyObject) -> PyObject:
+        return cls(**{name: thaw(part) for (name, thaw), part in zip(thawers, frozen, strict=True)})
+
+    return thaw_value
 
 
 def _union_thawer(thawers: list[Thaw]) -> Thaw:

@@ -7,7 +7,7 @@ objects that it creates.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from modelcheck.explicit.cpython.value_conversion import PyObject, StoredText
@@ -85,9 +85,23 @@ def record_freezer(cls: type, parts: tuple[Freezer, ...], type_: Type) -> Freeze
     def rebuild(obj: PyObject) -> PyObject:
         values = obj if names is None else [getattr(obj, name) for name in names]
         frozen = (freeze(part) for freeze, part in zip(parts, values, strict=True))
+        if names is not None:  # some may be keyword-only
+            return cls(**dict(zip(names, frozen, strict=True)))
         return tuple(frozen) if cls is tuple else cls(*frozen)
 
     return _interning_freezer(cls, rebuild, type_)
+
+
+def mutable_record_freezer(cls: type, parts: Mapping[str, Freezer], type_: Type) -> Freezer:
+    """Return a freezer from a mutable dataclass to the tuple of its frozen fields."""
+    fields = tuple(parts.items())
+
+    def freeze(obj: PyObject) -> Frozen:
+        if class_of(obj) is not cls:
+            raise TypeMismatch(obj, type_)
+        return tuple([freeze_part(getattr(obj, name)) for name, freeze_part in fields])
+
+    return freeze
 
 
 def frozen_set_freezer(element: Freezer, type_: Type) -> Freezer:

@@ -2,11 +2,13 @@
 
 Mutable containers nest linearly: a `dict[P, list[set[Q]]]` has a dict at level 0, lists at level 1
 and sets at level 2.  A `Shape` is the points-to set of each level.  A `Region` summarises the
-objects at one level of a field, or those allocated at one site.
+objects at one level of a field, or those allocated at one site.  The fields of a mutable record
+share the level below it.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from itertools import combinations, zip_longest
@@ -17,6 +19,7 @@ from modelcheck.ir.types import (
     IterableType,
     ListType,
     MapType,
+    RecordType,
     SetType,
     TupleType,
     Type,
@@ -64,6 +67,8 @@ def mutable_depth(type_: Type) -> int:
             return 1 + mutable_depth(element)
         case MapType(value=value, frozen=frozen):
             return 0 if frozen else 1 + mutable_depth(value)
+        case RecordType(fields=fields, mutable=True):
+            return 1 + max((mutable_depth(each) for _, each in fields), default=0)
         case UnionType(options):
             return max(map(mutable_depth, options))
         case TupleType(items):
@@ -103,6 +108,15 @@ def join_siblings(*shapes: Shape) -> Shape:
         is_shared = any(left.objects & right.objects for left, right in combinations(levels, 2))
         merged.append(replace(level, repeated=level.repeated or is_shared))
     return tuple(merged)
+
+
+def mark_repeats_across_levels(shape: Shape) -> Shape:
+    """Mark the levels that share objects with another, as the fields of a record can."""
+    counts = Counter(region for level in shape for region in level.objects)
+    return tuple(
+        replace(level, repeated=True) if any(counts[each] > 1 for each in level.objects) else level
+        for level in shape
+    )
 
 
 def element_shape(shape: Shape) -> Shape:

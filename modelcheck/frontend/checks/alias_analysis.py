@@ -21,11 +21,13 @@ from modelcheck.frontend.checks.abstract_heap import (
     Region,
     Shape,
     age_allocations,
+    allocated_at,
     element_shape,
     entry_shape,
     first_shared_level,
     is_repeated_up_to,
     join,
+    mark_repeats_across_levels,
     mutable_depth,
     shape_after_insert,
     shape_after_update,
@@ -41,6 +43,14 @@ from modelcheck.frontend.errors.checks import (
     SharedFields,
     SharedObjectChanged,
     StaleAlias,
+)
+from modelcheck.frontend.lowering.core.access_paths import (
+    as_place,
+    may_overlap,
+    selected_field,
+    source_place,
+    steps,
+    writes,
 )
 from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.expr import Call, Expr, FieldRead, Index, Items, Keys, ListComprehension, Local
@@ -91,6 +101,14 @@ class PointsTo:
 
 AliasState: TypeAlias = Mapping[Root, PointsTo]
 
+ALIAS_DIAGNOSTICS = (
+    ChangedWhileIterated,
+    SharedEntries,
+    SharedFields,
+    SharedObjectChanged,
+    StaleAlias,
+)
+
 _RESULT = Root("result", "return")
 """Holds the current helper's return values on the paths that have returned."""
 
@@ -116,6 +134,7 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
             exit_states.append(end)
     for claim in module.claims:
         analysis.analyse_function_body(claim.function.body, entry_state)
+    _propagate_mutations(exit_states, analysis.mutations)
     reported = {_aliased_names(each) for each in analysis.diagnostics}
     for end in exit_states:
         at_exit = _check_field_aliases(end, analysis.mutations)
@@ -123,6 +142,36 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
             each for each in at_exit if _aliased_names(each) not in reported
         )
     return tuple(dict.fromkeys(analysis.diagnostics))
+
+
+def _propagate_mutations(exit_states: list[AliasState], mutations: _FieldMutations) -> None:
+    """Charge a field's mutations to the fields from which a step can hand it the objects."""
+    transfers = [
+        (root.name, level, region)
+        for end in exit_states
+        for root, points_to in end.items()
+        if root.kind == "field"
+        for level, each in enumerate(points_to.shape)
+        for region in each.objects
+        if region.owner not in {"", root.name}
+    ]
+    is_changed = True
+    while is_changed:
+        is_changed = False
+        for name, level, region in transfers:
+            span = mutations.get(name, {}).get(level)
+            if span is not None and region.level not in mutations.setdefault(region.owner, {}):
+                mutations[region.owner][region.level] = span
+                is_changed = True
+
+
+def _untouched_iterable(loop: For) -> Place | None:
+    """Return the record field that a loop iterates over, if its body writes no part of it."""
+    iterable = loop.iterable
+    place = as_place(iterable.operand if isinstance(iterable, Keys | Items) else iterable)
+    if place is None or not any(map(selected_field, steps(place))):
+        return None
+    return None if any(may_overlap(each.place, place) for each in writes(loop.body)) else place
 
 
 def _aliased_names(diagnostic: Diagnostic) -> frozenset[str]:
@@ -148,6 +197,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         self.frame: tuple[int, ...] = ()
         self.keys: dict[Root, tuple[str, ...]] = {}
         """The variables that hold the current key of each loop over a dict or bag."""
+        self.untouched: dict[Root, Root] = {}
+        """For a loop over a record's field, its variable, if the loop writes only other fields."""
 
     def join(self, left: AliasState, right: AliasState) -> AliasState:
         joined = dict(left)
@@ -157,7 +208,47 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
     def visit_assign(self, statement: Assign, state: AliasState) -> AliasState:
         shape = self._evaluate_shape(statement.value, state)
+        if statement.is_move:
+            shape, state = self._move(statement, shape, state)
         return self._store(statement, statement.place, shape, state)
+
+    def _move(self, statement: Assign, shape: Shape, state: AliasState) -> tuple[Shape, AliasState]:
+        """Give an object that leaves its container regions of its own, as if it were new."""
+        source = source_place(statement.value)
+        root = source and self._place_root(source)
+        regions = _all_regions(shape)
+        if root not in state or any(each.repeated for each in state[root].shape):
+            return shape, state
+        if _read_only_roots(regions):
+            return shape, state
+        # Its origin is forgotten, so the origin must not share it with another field.
+        self._record_mutation(regions, statement.span)
+        site = (*self.frame, id(statement))
+        moved = allocated_at(statement.value.type, site)
+
+        def with_moved(other: Shape) -> Shape:
+            return tuple(
+                replace(
+                    level,
+                    objects=level.objects.union(
+                        *(
+                            new.objects
+                            for old, new in zip(shape, moved, strict=False)
+                            if old.objects & level.objects
+                        )
+                    ),
+                )
+                for level in other
+            )
+
+        return moved, {
+            other: each if other == root else replace(each, shape=with_moved(each.shape))
+            for other, each in state.items()
+        }
+
+    def _record_mutation(self, objects: frozenset[Region], span: Span) -> None:
+        for each in objects:
+            self.mutations.setdefault(each.owner, {}).setdefault(each.level, span)
 
     def visit_expr(self, expr: Expr, state: AliasState) -> AliasState:
         self._evaluate_shape(expr, state)
@@ -178,6 +269,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
     def enter_loop(self, loop: For, state: AliasState) -> AliasState:
         self._check_lazy_generator(loop)
+        if (place := _untouched_iterable(loop)) is not None:
+            self.untouched[self._loop_root(loop)] = self._place_root(place)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
             self.keys[self._loop_root(loop)] = distinct_loop_variables(loop)
         return {
@@ -235,7 +328,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             state = self._apply_mutation(root, nesting - 1, statement.span, state, keys[-1])
             after = shape_after_insert(points_to.shape, nesting, shape)
         else:
-            return {**state, root: PointsTo(shape, statement.span)}
+            return {**state, root: PointsTo(mark_repeats_across_levels(shape), statement.span)}
+        after = mark_repeats_across_levels(after)
         shared = any(
             first_shared_level(other.shape, _all_regions(shape) - _all_regions(points_to.shape))
             is not None
@@ -264,10 +358,11 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         if is_repeated_up_to(points_to.shape, level):
             self.diagnostics.append(SharedEntries(root.name, span=span))
         objects = points_to.shape[level].objects
+        self._record_mutation(objects, span)
         sharing = {
             other: at
             for other, each in state.items()
-            if other != root
+            if root not in {other, self.untouched.get(other)}
             and (at := first_shared_level(each.shape, objects)) is not None
             and not (at == 0 and self._is_current_loop_key(other, key))
         }

@@ -16,6 +16,7 @@ from modelcheck.frontend.errors.checks import ZeroCountObserved
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
+    Attribute,
     BagBinary,
     BagOp,
     Call,
@@ -214,7 +215,9 @@ def _expr_root_name(container: Expr) -> str | None:
             return f"self.{name}"
         case Local(name):
             return name
-        case Narrow(operand) | Lookup(operand) | Index(operand) | GetOr(operand):
+        case (
+            Narrow(operand) | Lookup(operand) | Index(operand) | GetOr(operand) | Attribute(operand)
+        ):
             return _expr_root_name(operand)
         case _:
             return None

@@ -84,7 +84,7 @@ from modelcheck.ir.expr import (
     UniqueElement,
 )
 from modelcheck.ir.traversal import children, is_expr, walk
-from modelcheck.ir.types import SetType
+from modelcheck.ir.types import RecordType, SetType
 
 
 @dataclass(frozen=True)
@@ -161,7 +161,17 @@ def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
             return _comprehension_shape(expr, env)
         case MakeTuple(items):
             return join_siblings(*(points_to_shape(each, env) for each in items))
-        case MakeRecord() | Attribute() | TupleItem() | Let() | Fold() | CoverageProbe():
+        case MakeRecord(values, RecordType(mutable=True)):
+            fresh = allocated_at(expr.type, (*env.frame, id(expr)))
+            return fresh[:1] + join_siblings(*(points_to_shape(each, env) for each in values))
+        case Attribute(operand):
+            return element_shape(points_to_shape(operand, env))
+        case Compare(_, Local(), Literal(None)) | IsInstance(Local()):
+            return EMPTY_SHAPE  # no mutation changes the class of an object
+        case Let(name, value, body):
+            bound = {**env.bound, name: points_to_shape(value, env)}
+            return points_to_shape(body, replace(env, bound=bound))
+        case MakeRecord() | TupleItem() | Fold() | CoverageProbe():
             return _immutable_shape(expr, env)
         case Not() | And() | Or() | Compare() | Membership() | IsInstance() | Quantified():
             return _immutable_shape(expr, env)
@@ -298,7 +308,13 @@ def _is_distinct_per_iteration(element: Expr, generators: tuple[Generator, ...])
             return not _uses_any_local(key, generator.targets) and _is_distinct_per_iteration(
                 operand, generators
             )
-        case Convert(operand) | Slice(operand) | Sorted(operand) | Narrow(operand):
+        case (
+            Convert(operand)
+            | Slice(operand)
+            | Sorted(operand)
+            | Narrow(operand)
+            | Attribute(operand)
+        ):
             return _is_distinct_per_iteration(operand, generators)
         case Conditional(_, then, otherwise):
             return _is_distinct_per_iteration(then, generators) and _is_distinct_per_iteration(

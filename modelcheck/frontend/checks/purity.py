@@ -91,6 +91,8 @@ def _check_claim_node(claim: Claim, node: Node, location: Node) -> Iterator[Diag
                 yield ClaimChangesState(claim.name, root.name, span=span)
         case Require():
             yield ActionIntrinsicInClaim("require", claim.name, _HINTS["require"], span=span)
+        case Fail(is_limit=True):
+            pass
         case Fail(asserted=True):
             yield AssertStatement(claim.name, span=span)
         case Fail():

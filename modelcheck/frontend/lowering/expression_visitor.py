@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.expressions import (
 )
 from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.lowering.calls.call_expressions import lower_call
+from modelcheck.frontend.lowering.calls.record_methods import lower_record_property
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.dispatch import (
     apply_narrowing,
@@ -22,6 +23,7 @@ from modelcheck.frontend.lowering.core.dispatch import (
     lower_condition,
     lower_expr,
 )
+from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions import strings
@@ -67,7 +69,7 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
                 raise LoweringError(SelfAsValue(node.id, span=span))
             return apply_narrowing(lower_name(node, scope, expected), scope)
         case ast.Attribute():
-            return apply_narrowing(lower_attribute(node, scope), scope)
+            return apply_narrowing(lower_attribute(node, scope, lower_record_property), scope)
         case ast.Subscript():
             return apply_narrowing(lower_subscript(node, scope), scope)
         case ast.BoolOp():
@@ -93,7 +95,7 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
         case ast.Lambda():
             raise LoweringError(LambdaExpression(span=span))
         case ast.NamedExpr():
-            raise LoweringError(WalrusExpression(span=span))
+            raise NeedsStatement(WalrusExpression(span=span), node)
         case ast.JoinedStr():
             return strings.lower_fstring(node, scope)
         case ast.Starred():

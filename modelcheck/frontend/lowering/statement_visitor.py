@@ -25,7 +25,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.assigned_names import assigned_names
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import has_effect
+from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.lvalues import (
@@ -39,7 +39,9 @@ from modelcheck.frontend.lowering.statements.assignments import (
     lower_assignment,
     lower_augmented_assignment,
 )
-from modelcheck.frontend.lowering.statements.control_flow import lower_for, lower_if
+from modelcheck.frontend.lowering.statements.control_flow import lower_if
+from modelcheck.frontend.lowering.statements.hoisting import assignment, hoist
+from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
 from modelcheck.frontend.lowering.statements.messages import lower_failure, lower_print, lower_raise
 from modelcheck.frontend.lowering.statements.mutating_calls import (
     is_mutating_call,
@@ -103,6 +105,18 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
 
     Raises: `LoweringError` if it is unsupported.
     """
+    narrowed, assigned = scope.narrowed, set(scope.assigned)
+    try:
+        return _lower_without_hoisting(node, scope)
+    except NeedsStatement as request:
+        statements = hoist(node, request.node, scope)
+        if statements is None:
+            raise
+    scope.narrowed, scope.assigned = narrowed, assigned
+    return lower_block(statements, scope)
+
+
+def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
     span = scope.span(node)
     match node:
         case ast.Assign():
@@ -116,7 +130,7 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.If():
             return lower_if(node, scope)
         case ast.For():
-            return lower_for(node, scope)
+            return lower_for_statement(node, scope)
         case ast.While():
             return lower_while(node, scope)
         case ast.Match():
@@ -136,6 +150,7 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
         case ast.Pass():
             return (), True
         case ast.Break():
+            scope.breaks.append(set(scope.assigned))
             return (Break(span=span),), False
         case ast.Continue():
             return (Continue(span=span),), False
@@ -170,6 +185,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
     span = scope.span(value)
     if isinstance(value, ast.Constant) and isinstance(value.value, str | type(...)):
         return (), True
+    if isinstance(value, ast.NamedExpr):
+        return lower_statement(assignment(value.target.id, value.value), scope)
     if not isinstance(value, ast.Call):
         dispatch.lower_expr(value, scope)
         raise _unused_value_error(value, scope)
@@ -204,6 +221,8 @@ def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:
         return lower_call_allowing_effects(value, scope, None)
     except LoweringError as error:
         callee = value.func
+        if isinstance(error, NeedsStatement) and error.node is not value:
+            raise
         if not isinstance(error.diagnostic, MutationInExpression) or not (
             isinstance(callee, ast.Attribute)
             and error.diagnostic.span == scope.attribute_span(callee)

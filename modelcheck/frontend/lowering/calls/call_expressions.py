@@ -18,7 +18,7 @@ from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import has_effect, may_mutate
+from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect, may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.expressions import strings
@@ -62,8 +62,8 @@ def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         check_returns_value(result, node, scope)
         if has_effect(result.function):
             effect = "changes the state" if may_mutate(result.function) else "has a `require`"
-            raise LoweringError(
-                ImpureCallInExpression(ast.unparse(node.func), effect, span=scope.span(node))
+            raise NeedsStatement(
+                ImpureCallInExpression(ast.unparse(node.func), effect, span=scope.span(node)), node
             )
     return result
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.errors.statements import MissingReturn
+from modelcheck.frontend.lowering.calls.parameter_copies import copy_assigned_parameters
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.scope import Scope
@@ -48,7 +49,8 @@ def lower_function(
     scope.statements = definition.body
     for name, type_ in parameters:
         scope.declare(name, type_)
-    body, falls_through = dispatch.lower_block(definition.body, scope)
+    scope.statements = statements = copy_assigned_parameters(definition, scope)
+    body, falls_through = dispatch.lower_block(statements, scope)
     if result is not None and falls_through and not _has_diagnostic(definition.body[-1], scope):
         span = scope.unit.source.name_span(definition)
         scope.report(MissingReturn(definition.name, span=span))

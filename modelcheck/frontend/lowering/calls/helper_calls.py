@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from inspect import Parameter, signature
 from types import FunctionType
 from typing import Never, NoReturn, TypeVar
@@ -18,6 +18,7 @@ from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.calls.component_preconditions import violated_precondition
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
+from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
@@ -30,6 +31,7 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
 )
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.frontend.lowering.resolution.record_classes import find_member
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     annotation_spans,
     check_positional_parameters,
@@ -38,10 +40,10 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.resolution.type_variables import is_abstract_collection, unify
-from modelcheck.ir.expr import Call, Expr, Literal
+from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.stmt import CallStmt, Function, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.types import NONE, Type
+from modelcheck.ir.types import NONE, RecordType, Type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.formulas import Formula
 from modelcheck.source.span import Span
@@ -71,6 +73,8 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
         case ast.Attribute(value=value, attr=name) if resolved := resolve_instance(value, scope):
             return _resolve_method(name, *resolved)
         case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=super_args), attr=name):
+            if not super_args and (helper := _resolve_record_super(name, node, scope)):
+                return helper
             mro = scope.instance.cls.__mro__
             bases = mro[mro.index(scope.owner) + 1 :] if scope.owner in mro else ()
             owner = _defining_class(name, bases)
@@ -120,12 +124,18 @@ def _bad_super_diagnostic(name: str, node: ast.Call, scope: Scope) -> Unsupporte
     return UnsupportedSuper(problem, hint, span=scope.span(node))
 
 
-def resolve_record_method(operand: Expr, cls: type, name: str, scope: Scope) -> Helper | None:
-    """Return the user-defined method `name` of a record class, or `None`."""
-    function = vars(cls).get(name)
+def _resolve_record_super(name: str, node: ast.Call, scope: Scope) -> Helper | None:
+    """Resolve `super().name` in a method of a record; return `None` anywhere else."""
+    receiver = scope.receiver
+    if receiver is None or not isinstance(receiver.type, RecordType) or scope.owner is None:
+        return None
+    mro = scope.context.classes[receiver.type.name].__mro__
+    owner, function = find_member(name, mro[mro.index(scope.owner) + 1 :]) or (None, None)
     if not isinstance(function, FunctionType):
         return None
-    return Helper(function, cls, scope.instance, receiver=operand)
+    return Helper(
+        function, owner, scope.instance, receiver=replace(receiver, span=scope.span(node))
+    )
 
 
 def _defining_class(name: str, mro: tuple[type, ...]) -> type | None:
@@ -358,6 +368,9 @@ def _specialise_helper(
         )
         if helper.receiver is not None:
             callee_scope.self_name = None
+            name, type_ = _receiver_parameter(helper.receiver, definition)
+            if name not in function_locals(definition):
+                callee_scope.receiver = Local(name, type_)
         function = functions.lower_function(definition, receiver + parameters, result, callee_scope)
         scope.context.functions[key] = function
     return function

@@ -8,9 +8,10 @@ from typing import Final
 
 from modelcheck.frontend.errors.calls import MutationInExpression, UnknownMethod
 from modelcheck.frontend.errors.typing import NotNarrowed
-from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.calls.record_methods import lower_record_method
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
@@ -35,6 +36,8 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 
+_VALUE_RETURNING_METHODS: Final = frozenset({"pop", "popleft", "setdefault"})
+
 
 def lower_method_call(
     node: ast.Call, function: ast.Attribute, scope: Scope, expected: Type | None
@@ -48,13 +51,15 @@ def lower_method_call(
     name = function.attr
     if (string := strings.lower_string_method(operand, name, node, scope)) is not None:
         return string
-    if isinstance(operand.type, RecordType) and not is_tuple(operand.type.name):
-        if name == "_replace" and not operand.type.by_class:
-            return lower_record_update(operand, operand.type, node, scope)
-        cls = scope.context.classes[operand.type.name]
-        helper = helper_calls.resolve_record_method(operand, cls, name, scope)
-        if helper is not None:
-            return helper_calls.lower_helper_call(helper, node, scope)
+    type_ = operand.type
+    if (
+        name == "_replace"
+        and isinstance(type_, RecordType)
+        and not (type_.by_class or is_tuple(type_.name))
+    ):
+        return lower_record_update(operand, type_, node, scope)
+    if (call := lower_record_method(operand, name, node, scope)) is not None:
+        return call
     value = _lower_pure_method(name, operand, node, scope)
     if value is not None:
         return value
@@ -75,7 +80,15 @@ def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
         hint = f"write `{text}` as a statement of its own before, and then read the key"
     receiver = ast.unparse(function.value)
     span = scope.attribute_span(function)
-    return LoweringError(MutationInExpression(function.attr, receiver, hint, span=span))
+    diagnostic = MutationInExpression(function.attr, receiver, hint, span=span)
+    base = function.value
+    while isinstance(base, ast.Attribute | ast.Subscript):
+        base = base.value
+    if not isinstance(base, ast.Name):  # as in `d.get(k).add(x)`: the receiver needs a name first
+        return NeedsStatement(diagnostic, base)
+    if function.attr in _VALUE_RETURNING_METHODS:
+        return NeedsStatement(diagnostic, node)
+    return LoweringError(diagnostic)
 
 
 def mutating_method_names(type_: Type) -> tuple[str, ...]:

@@ -2,21 +2,46 @@
 
 from __future__ import annotations
 
-from modelcheck.ir.expr import Call, Expr, OneOf
+import ast
+
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.ir.expr import (
+    Attribute,
+    Call,
+    Conditional,
+    Expr,
+    FieldRead,
+    GetOr,
+    Index,
+    Local,
+    Lookup,
+    Narrow,
+    OneOf,
+)
 from modelcheck.ir.stmt import (
     Assign,
     CallStmt,
     FieldPlace,
     For,
     Function,
-    If,
     KeyPlace,
     LocalPlace,
     Place,
     Require,
+    Return,
     Stmt,
 )
 from modelcheck.ir.traversal import walk
+from modelcheck.ir.types import IterableType, RecordType, TupleType, Type, UnionType, is_mutable
+from modelcheck.source.diagnostic import Diagnostic
+
+
+class NeedsStatement(LoweringError):
+    """Asks for `node` to be hoisted into an assignment; the diagnostic applies if it cannot be."""
+
+    def __init__(self, diagnostic: Diagnostic | None, node: ast.expr) -> None:
+        super().__init__(diagnostic)
+        self.node = node
 
 
 def is_nondeterministic(node: Expr | Stmt) -> bool:
@@ -28,6 +53,19 @@ def is_nondeterministic(node: Expr | Stmt) -> bool:
         ):
             return True
     return False
+
+
+def is_mutable_inside(type_: Type) -> bool:
+    """Return whether a value of the type may be, or contain, a mutable object."""
+    match type_:
+        case UnionType(parts) | TupleType(parts):
+            return any(map(is_mutable_inside, parts))
+        case RecordType(fields=fields):
+            return is_mutable(type_) or any(is_mutable_inside(each) for _, each in fields)
+        case IterableType():
+            return True
+        case _:
+            return is_mutable(type_)
 
 
 def root_place(place: Place) -> FieldPlace | LocalPlace:
@@ -45,32 +83,69 @@ def may_mutate(function: Function) -> bool:
     return _body_has_effect(function, count_guards=False)
 
 
-def _body_has_effect(function: Function, *, count_guards: bool) -> bool:
-    parameters = {parameter.name for parameter in function.parameters}
+def may_return_alias(function: Function) -> bool:
+    """Return whether a helper may return a mutable object of the state or of its arguments."""
+    if function.result is None or not is_mutable_inside(function.result):
+        return False
+    borrowed = _borrowed_locals(function)
+    returns = (x for each in function.body for x in walk(each) if isinstance(x, Return))
+    return any(each.value is not None and _is_borrowed(each.value, borrowed) for each in returns)
+
+
+def _borrowed_locals(function: Function) -> set[str]:
+    """Return the locals that may refer to an object of the state or of an argument."""
+    borrowed = {parameter.name for parameter in function.parameters}
+    nodes = [node for each in function.body for node in walk(each)]
+    count = -1
+    while count < len(borrowed):
+        count = len(borrowed)
+        for node in nodes:
+            match node:
+                case Assign(LocalPlace(name), value, in_place=False) | CallStmt(
+                    value, LocalPlace(name)
+                ) if _is_borrowed(value, borrowed):
+                    borrowed.add(name)
+                case For(targets, _, iterable) if _reads_borrowed(iterable, borrowed):
+                    borrowed.update(targets)
+                case _:
+                    pass
+    return borrowed
+
+
+def _is_borrowed(value: Expr, borrowed: set[str]) -> bool:
+    match value:
+        case _ if not is_mutable_inside(value.type):
+            return False
+        case Conditional(_, then, otherwise) | GetOr(then, _, otherwise):
+            return _is_borrowed(then, borrowed) or _is_borrowed(otherwise, borrowed)
+        case Lookup(operand) | Index(operand) | Attribute(operand) | Narrow(operand):
+            return _is_borrowed(operand, borrowed)
+        case Call(function):
+            return may_return_alias(function)
+        case _:
+            return isinstance(value, FieldRead | Local) and _reads_borrowed(value, borrowed)
+
+
+def _reads_borrowed(value: Expr, borrowed: set[str]) -> bool:
     return any(
-        _statement_has_effect(statement, parameters, count_guards=count_guards)
-        for statement in function.body
+        isinstance(each, FieldRead) or (isinstance(each, Local) and each.name in borrowed)
+        for each in walk(value)
     )
 
 
-def _statement_has_effect(statement: Stmt, parameters: set[str], *, count_guards: bool) -> bool:
-    match statement:
-        case Assign(place=place, in_place=in_place):
-            root = root_place(place)
-            changed = in_place or isinstance(place, KeyPlace)
-            return isinstance(root, FieldPlace) or (changed and root.name in parameters)
-        case Require():
-            return count_guards
-        case CallStmt(call=call):
-            return count_guards or may_mutate(call.function)
-        case If(then=then, otherwise=otherwise):
-            return any(
-                _statement_has_effect(each, parameters, count_guards=count_guards)
-                for each in (*then, *otherwise)
-            )
-        case For(body=body):
-            return any(
-                _statement_has_effect(each, parameters, count_guards=count_guards) for each in body
-            )
-        case _:
-            return False
+def _body_has_effect(function: Function, *, count_guards: bool) -> bool:
+    mutated: set[str] = set()
+    for node in (each for statement in function.body for each in walk(statement)):
+        match node:
+            case Assign(place=place, in_place=in_place):
+                if isinstance(root_place(place), FieldPlace):
+                    return True
+                if in_place or isinstance(place, KeyPlace):
+                    mutated.add(root_place(place).name)
+            case Require() if count_guards:
+                return True
+            case CallStmt(call=call) if count_guards or may_mutate(call.function):
+                return True
+            case _:
+                pass
+    return bool(mutated and mutated & _borrowed_locals(function))

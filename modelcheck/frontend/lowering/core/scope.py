@@ -8,10 +8,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import Enum
 
+from modelcheck.frontend.lowering.core.access_paths import may_read_item
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, SourceUnit
 from modelcheck.frontend.lowering.core.narrowing import TypeMap, referenced_variables
-from modelcheck.ir.expr import Expr
+from modelcheck.ir.expr import Expr, Local
+from modelcheck.ir.stmt import Place
 from modelcheck.ir.types import Type
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import HasLocation, Span
@@ -70,6 +72,12 @@ class Scope:
     """The unnarrowed type of each local initialised from a narrowed value. Type checkers may not
     track the narrowing and require the test again.
     """
+    receiver: Local | None = None
+    """In a method of a record, its `self`."""
+    overwritten: set[Expr] = field(default_factory=set[Expr])
+    """The references whose narrowed types a mutation has invalidated so far."""
+    breaks: list[set[str]] = field(default_factory=list[set[str]])
+    """The locals that are assigned at each `break` of the innermost loop so far."""
     call_stack: tuple[str, ...] = ()
     """The helpers being lowered, outermost first."""
     init_arguments: Mapping[str, object] = field(default_factory=dict[str, object])
@@ -118,8 +126,18 @@ class Scope:
         }
         self.narrowed = still_valid
 
+    def invalidate_contents(self, container: Place | None, name: str | None = None) -> None:
+        """Discard the narrowed types of a container's items, also as seen through an alias.
+
+        `name` selects one field of a record.  Without a `container`, any may have changed.
+        """
+        lost = {each for each in self.narrowed if may_read_item(each, container, name)}
+        self.overwritten |= lost
+        self.narrowed = {each: type_ for each, type_ in self.narrowed.items() if each not in lost}
+
     def invalidate_field_narrowing(self) -> None:
         """Discard narrowed types that depend on the state, which a helper may have mutated."""
+        self.invalidate_contents(None)
         self.narrowed = {
             place: type_
             for place, type_ in self.narrowed.items()

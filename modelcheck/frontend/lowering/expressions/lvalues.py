@@ -11,11 +11,18 @@ from modelcheck.frontend.errors.components import EncapsulationViolation
 from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, ParameterReassigned
+from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field, selector
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
+from modelcheck.frontend.lowering.core.effects import (
+    NeedsStatement,
+    is_nondeterministic,
+    root_place,
+)
+from modelcheck.frontend.lowering.core.narrowing import is_narrowable
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import not_indexable_error
+from modelcheck.frontend.lowering.core.type_error_messages import format_type, not_indexable_error
 from modelcheck.frontend.lowering.expressions.member_access import field_type
 from modelcheck.frontend.lowering.expressions.record_update_hints import record_update_hint
 from modelcheck.frontend.lowering.resolution.name_resolution import (
@@ -24,7 +31,8 @@ from modelcheck.frontend.lowering.resolution.name_resolution import (
     spelling_hint,
     undefined_local_error,
 )
-from modelcheck.ir.expr import CountOf, Expr, FieldRead, Index, Local, Lookup
+from modelcheck.frontend.lowering.resolution.record_classes import is_frozen
+from modelcheck.ir.expr import Expr, Local
 from modelcheck.ir.stmt import (
     Assign,
     FieldPlace,
@@ -33,6 +41,7 @@ from modelcheck.ir.stmt import (
     Place,
     Stmt,
 )
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import INT, BagType, ListType, MapType, RecordType, Type, UnionType
 
@@ -67,12 +76,39 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
                 )
             path = scope.instance.qualified_name(name)
             return FieldPlace(path, field_type(node, scope.instance, scope), span=span)
+        case ast.Attribute(value=value) if place := _lower_record_place(node, scope, verb):
+            return place
+        case ast.Call() | ast.IfExp() | ast.BoolOp() | ast.NamedExpr():
+            raise NeedsStatement(InvalidAssignmentTarget(verb, span=span), node)
         case ast.Subscript(value=value, slice=key) if not isinstance(key, ast.Slice):
             base = lower_place(value, scope, verb)
             key_type, item = _key_and_item_types(base, scope, value)
             return KeyPlace(base, dispatch.lower_as(key, scope, key_type), item, span=span)
         case _:
             raise _invalid_target_error(node, scope, verb)
+
+
+def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> Place | None:
+    """Lower a field of a mutable record; return `None` if `node` is something else."""
+    try:
+        base = lower_place(node.value, scope, verb)
+    except NeedsStatement:
+        raise
+    except LoweringError:
+        return None
+    members = union_members(place_type(base, scope))
+    records = [each for each in members if isinstance(each, RecordType) and each.mutable]
+    types = [each.field_type(node.attr) for each in records]
+    if not types or types[0] is None or any(each != types[0] for each in types):
+        return None
+    if isinstance(node.ctx, ast.Store) and any(
+        is_frozen(scope.context.classes[each.name]) for each in records
+    ):
+        return None
+    if len(records) < len(members):
+        found, span = format_type(place_type(base, scope)), scope.span(node.value)
+        raise LoweringError(NotNarrowed(found, f"a field `{node.attr}`", span=span))
+    return KeyPlace(base, selector(node.attr), types[0], span=scope.span(node))
 
 
 def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:
@@ -168,26 +204,6 @@ def place_type(place: Place, scope: Scope) -> Type:
     return scope.narrowed.get(read_place(place), place.type)
 
 
-def read_place(place: Place) -> Expr:
-    """Return the expression that reads a place.
-
-    Requires: its keys are deterministic (see `hoist_choices`).
-    """
-    match place:
-        case FieldPlace(name=name, type=type_):
-            return FieldRead(name, old=False, type=type_, span=place.span)
-        case LocalPlace(name=name, type=type_):
-            return Local(name, type_, span=place.span)
-        case KeyPlace(base=base, key=key, type=type_):
-            match base.type:
-                case ListType():
-                    return Index(read_place(base), key, type_, span=place.span)
-                case BagType():
-                    return CountOf(read_place(base), key, span=place.span)
-                case _:
-                    return Lookup(read_place(base), key, type_, span=place.span)
-
-
 def hoist_choices(place: Place, scope: Scope) -> tuple[list[Stmt], Place]:
     """Move the choices in a place's keys into temporaries; return the assignments and new place.
 
@@ -252,8 +268,13 @@ def _is_load(node: ast.AST) -> bool:
 def narrow_after_assignment(place: Place, value: Expr, scope: Scope) -> None:
     """Update the narrowed types after an assignment to `place`."""
     root = root_place(place)
-    scope.invalidate_narrowing("field" if isinstance(root, FieldPlace) else "local", root.name)
-    if isinstance(place.type, UnionType) and not isinstance(place, KeyPlace):
+    if isinstance(place, KeyPlace):
+        scope.invalidate_contents(place.base, selected_field(place))
+    else:
+        scope.invalidate_narrowing("field" if isinstance(root, FieldPlace) else "local", root.name)
+    is_variable = not isinstance(place, KeyPlace)
+    is_field = selected_field(place) is not None and is_narrowable(read_place(place))
+    if isinstance(place.type, UnionType) and (is_variable or is_field):
         scope.narrowed = {**scope.narrowed, read_place(place): value.type}
 
 
@@ -261,10 +282,7 @@ def invalidate_mutated(mutations: Iterable[Stmt], scope: Scope) -> None:
     """Discard the narrowed types that in-place mutations invalidate."""
     for mutation in mutations:
         if isinstance(mutation, Assign):
-            root = root_place(mutation.place)
-            scope.invalidate_narrowing(
-                "field" if isinstance(root, FieldPlace) else "local", root.name
-            )
+            scope.invalidate_contents(mutation.place)
 
 
 def check_assignable_name(name: str, scope: Scope, node: ast.expr | ast.pattern) -> None:

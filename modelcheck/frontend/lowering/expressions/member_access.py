@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from modelcheck.frontend.errors.calls import InvalidOldArgument, OldOutsideStep
@@ -70,8 +70,12 @@ _LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
 """Other languages' attribute names for `len`."""
 
 
-def lower_attribute(node: ast.Attribute, scope: Scope) -> Expr:
-    """Lower `operand.name`.
+def lower_attribute(
+    node: ast.Attribute,
+    scope: Scope,
+    lower_property: Callable[[Expr, ast.Attribute, Scope], Expr | None],
+) -> Expr:
+    """Lower `operand.name`; `lower_property` handles the properties of records.
 
     Raises: `LoweringError` if the operand has no such field.
     """
@@ -84,7 +88,8 @@ def lower_attribute(node: ast.Attribute, scope: Scope) -> Expr:
     value = lookup_qualified(node, scope)
     if value is not MISSING:
         return lower_global(node, ast.unparse(node), value, scope)
-    return _lower_record_attribute(dispatch.lower_expr(node.value, scope), node, scope)
+    operand = dispatch.lower_expr(node.value, scope)
+    return lower_property(operand, node, scope) or _lower_record_attribute(operand, node, scope)
 
 
 def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | None:

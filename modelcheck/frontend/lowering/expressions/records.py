@@ -12,9 +12,10 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
+from modelcheck.frontend.lowering.resolution.record_classes import find_default_factory
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_record_class,
     is_untyped_namedtuple,
@@ -37,6 +38,15 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     for name, field_type in type_.fields:
         if name in arguments:
             values[name] = _lower_field_value(cls, name, arguments[name], field_type, scope)
+            continue
+        if (factory := find_default_factory(cls, name, scope.context)) is not None:
+            source, unit = factory
+            outer = Scope(scope.context, scope.instance, unit, FunctionKind.HELPER, None, None)
+            values[name] = dispatch.lower_as(source, outer, field_type)
+            if is_nondeterministic(values[name]):
+                problem = f"the default of `{name}` makes a choice"
+                usage = _signature_text(type_)
+                raise LoweringError(WrongArguments(problem, usage, span=span, is_mistake=False))
             continue
         defaults = _field_defaults(cls)
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
@@ -82,7 +92,9 @@ def _field_defaults(cls: type) -> Mapping[str, object]:
     record_class: Any = cls
     declared = fields(record_class) if is_dataclass(record_class) else ()
     return getattr(cls, "_field_defaults", {}) or {
-        each.name: each.default for each in declared if each.default is not MISSING
+        each.name: each.default
+        for each in declared
+        if each.default is not MISSING or each.default_factory is not MISSING
     }
 
 

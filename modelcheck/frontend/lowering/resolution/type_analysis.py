@@ -35,6 +35,7 @@ from modelcheck.frontend.errors.typing import (
     UnsupportedType,
 )
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.core.type_error_messages import overlap_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
@@ -47,6 +48,7 @@ from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
     suggest_annotation,
     suggest_immutable_type,
 )
+from modelcheck.frontend.lowering.resolution.record_classes import concrete_classes, is_property
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.joins import interval_join
@@ -126,11 +128,11 @@ def is_ghost(annotation: object) -> bool:
 
 
 def is_record_class(obj: object) -> TypeGuard[type]:
-    """Return whether `obj` is a `NamedTuple` class or a frozen dataclass."""
+    """Return whether `obj` is a `NamedTuple` class, or a dataclass that compares by its fields."""
     if not isinstance(obj, type):
         return False
     if (options := _dataclass_options(obj)) is not None:
-        return options.frozen and options.eq
+        return options.eq and options.init
     contents: Mapping[str, object] = vars(cast("type[object]", obj))
     return tuple in obj.__mro__ and "_fields" in contents
 
@@ -147,7 +149,7 @@ def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no publi
 
 _FORBIDDEN_SPECIAL_METHODS: Final = (
     *("__eq__", "__ne__", "__hash__", "__lt__", "__le__", "__gt__", "__ge__"),
-    *("__iter__", "__getattribute__", "__bool__", "__len__"),
+    *("__iter__", "__getattribute__", "__bool__", "__len__", "__setattr__"),
 )
 """Special methods that would change comparison, unpacking or truthiness."""
 
@@ -340,6 +342,8 @@ class _TypeAnalyser:
         return members[0] if len(members) == 1 else UnionType(members)
 
     def _analyse_class(self, cls: type) -> Type:
+        if is_record_class(cls) and (classes := concrete_classes(cls, self.context)):
+            return self._make_union([self.analyse_record(each) for each in classes])
         declaration = self.context.named_types.get(cls.__name__)
         if declaration is not None and self.context.classes[cls.__name__] is cls:
             return declaration.type
@@ -387,10 +391,12 @@ class _TypeAnalyser:
                 )
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 
-    def analyse_field(self, annotation: object, record: str) -> Type | None:
+    def analyse_field(self, annotation: object, record: type) -> Type | None:
         """Return a record field's type; on error, report it and return `None` to go on."""
         try:
-            return self._analyse_immutable(annotation, f"a field of the record `{record}`")
+            if is_dataclass(record):
+                return self.analyse(annotation)
+            return self._analyse_immutable(annotation, f"a field of the record `{record.__name__}`")
         except LoweringError as error:
             self.context.report_error(error)
             return None
@@ -422,7 +428,12 @@ class _TypeAnalyser:
         outer = self.context.records_in_progress
         self.context.records_in_progress = (*outer, cls)
         try:
-            hints = evaluated_annotations(cls, self.context)
+            owners = [each for each in reversed(cls.__mro__) if each is cls or is_dataclass(each)]
+            hints = {
+                name: annotation
+                for each in owners
+                for name, annotation in evaluated_annotations(each, self.context).items()
+            }
             spans = self._field_annotation_spans(cls)
             inferred = self.context.inference.record_fields
             analysed = [
@@ -430,9 +441,7 @@ class _TypeAnalyser:
                     name,
                     inferred.get((cls, name), NEVER)
                     if is_untyped_namedtuple(cls)
-                    else self._with_span(spans.get(name)).analyse_field(
-                        hints.get(name), cls.__name__
-                    ),
+                    else self._with_span(spans.get(name)).analyse_field(hints.get(name), cls),
                 )
                 for name in vars(cls).get("_fields") or field_names(cls) or ()
             ]
@@ -443,7 +452,9 @@ class _TypeAnalyser:
             raise LoweringError(None)
         result = RecordType(cls.__name__, field_types)
         if (options := _dataclass_options(cls)) is not None:
-            result = replace(result, by_class=True, ordered=options.order)
+            holds_objects = any(is_mutable_inside(each) for _, each in field_types)
+            mutable = holds_objects or not options.frozen
+            result = replace(result, by_class=True, ordered=options.order, mutable=mutable)
         self._register_type(cls, result)
         return result
 
@@ -465,8 +476,12 @@ def _unsupported_dataclass_hint(cls: type) -> str | None:
     """Return a hint if a dataclass is more than a plain record, else `None`."""
     if not is_dataclass(cls):
         return None
-    if any(is_dataclass(base) for base in cls.__mro__[1:]):
-        return "list all fields in the class: `isinstance` would be true of two classes"
+    if not is_record_class(cls):
+        return "leave out `eq=False` and `init=False`"
+    if _is_user_defined(cls.__init__) or _is_user_defined(cls.__new__):
+        return "leave out `__init__` and `__new__`: give the fields defaults"
+    if any(is_property(cls, each.name) for each in fields(cls)):
+        return "give the property a name that no field has"
     if hasattr(cls, "__post_init__"):
         return "leave out `__post_init__`: a record is what its fields are"
     if any(not each.init or not each.compare for each in fields(cls)):

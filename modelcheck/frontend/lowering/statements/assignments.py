@@ -5,9 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 
-from modelcheck.frontend.errors.calls import StarredArgument
 from modelcheck.frontend.errors.statements import (
-    ChainedAssignment,
     InvalidAssignmentTarget,
     UnpackMismatch,
 )
@@ -19,8 +17,9 @@ from modelcheck.frontend.lowering.calls.call_expressions import (
 )
 from modelcheck.frontend.lowering.calls.method_calls import mutation_in_expression_error
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.access_paths import read_place
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import has_effect
+from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import (
@@ -28,6 +27,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     missing_annotation_error,
     redefinition_error,
 )
+from modelcheck.frontend.lowering.expressions.collection_literals import infer_element_type
 from modelcheck.frontend.lowering.expressions.lvalues import (
     abstract_field_place,
     check_assignable_name,
@@ -37,27 +37,43 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     local_name_for,
     lower_place,
     narrow_after_assignment,
-    read_place,
 )
 from modelcheck.frontend.lowering.expressions.operators import build_binary_op, strip_narrowing
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
-from modelcheck.frontend.lowering.statements.mutating_calls import is_mutating_call, lower_pop
+from modelcheck.frontend.lowering.statements.mutating_calls import (
+    is_mutating_call,
+    lower_mutation,
+    lower_pop,
+)
 from modelcheck.ir.expr import (
     Attribute,
     Call,
+    Compare,
     Conditional,
     Expr,
+    Index,
     ListComprehension,
+    ListLiteral,
+    Literal,
     Local,
+    Relation,
     Reversed,
+    Size,
+    Slice,
 )
-from modelcheck.ir.stmt import Assign, CallStmt, LocalPlace, Place, Stmt
-from modelcheck.ir.type_relations.accessors import is_partial_type, item_types, try_element_type
+from modelcheck.ir.stmt import Assign, CallStmt, If, LocalPlace, Place, Stmt
+from modelcheck.ir.type_relations.accessors import (
+    element_type,
+    is_partial_type,
+    item_types,
+    try_element_type,
+)
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     NEVER,
+    IntType,
     IterableType,
     ListType,
     RecordType,
@@ -70,14 +86,40 @@ from modelcheck.ir.types import (
 def lower_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
     """Lower `target = value`.
 
-    Raises: `LoweringError` for a chained assignment or a type mismatch.
+    Raises: `LoweringError` for a type mismatch.
     """
     if len(node.targets) > 1:
-        raise LoweringError(ChainedAssignment(span=scope.span(node)))
+        return _lower_chained_assignment(node, scope)
     target = node.targets[0]
     if isinstance(target, ast.Tuple | ast.List):
         return _lower_unpacking_assignment(target, node.value, scope, node)
     return _lower_single_assignment(target, node.value, scope, node)
+
+
+def _lower_chained_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
+    """Lower `a = b = value`, which assigns one object to the targets from left to right."""
+    result: list[Stmt] = []
+    if isinstance(node.value, ast.Constant):
+        for target in node.targets:
+            result += _lower_single_assignment(target, node.value, scope, node)
+        return result
+    expected = next(filter(None, (_target_type(each, scope) for each in node.targets)), None)
+    saved = _save(dispatch.lower_expr(node.value, scope, expected), result, scope)
+    for target in node.targets:
+        result += _assign_item(target, saved, scope, node)
+    return result
+
+
+def _save(value: Expr, statements: list[Stmt], scope: Scope, name: str = "name") -> Local:
+    """Append an assignment of `value` to a new temporary, and return a read of it."""
+    _check_not_iterator(reject_tuple_constant(value))
+    type_ = erase_bounds(value.type)
+    if is_mutable(type_) and is_partial_type(type_):
+        raise LoweringError(missing_annotation_error(type_, name, value.span))
+    temporary = fresh_local_name("taken", scope)
+    scope.declare(temporary, type_)
+    statements.append(Assign(LocalPlace(temporary, type_, span=value.span), value, span=value.span))
+    return Local(temporary, type_, span=value.span)
 
 
 def _lower_single_assignment(
@@ -115,7 +157,7 @@ def _target_type(target: ast.expr, scope: Scope) -> Type | None:
             if name in scope.instance.poisoned:
                 raise LoweringError(None)
             return scope.instance.fields.get(name)
-        case ast.Subscript():
+        case ast.Subscript() | ast.Attribute():
             return lower_place(target, scope).type
         case _:
             return None
@@ -173,7 +215,9 @@ def _lower_pop_assignment(
     target: ast.expr, value: ast.Call, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     function = value.func
-    if not (isinstance(function, ast.Attribute) and function.attr == "pop"):
+    if isinstance(function, ast.Attribute) and function.attr == "setdefault":
+        return _lower_setdefault_assignment(target, value, function, scope, node)
+    if not (isinstance(function, ast.Attribute) and function.attr in {"pop", "popleft"}):
         raise mutation_in_expression_error(value, scope)
     prelude, popped, removal = lower_pop(value, function, scope)
     place = _resolve_target(target, popped, scope)
@@ -194,12 +238,35 @@ def _lower_pop_assignment(
     ]
 
 
+def _lower_setdefault_assignment(
+    target: ast.expr, value: ast.Call, function: ast.Attribute, scope: Scope, node: ast.stmt
+) -> list[Stmt]:
+    """Lower `x = d.setdefault(k, v)` to `d.setdefault(k, v)` and `x = d[k]`."""
+    for operand in (*_keys_in(function.value), *value.args[:1]):
+        # Both statements evaluate these, and the first may change them.
+        if not isinstance(operand, ast.Name | ast.Constant):
+            raise NeedsStatement(mutation_in_expression_error(value, scope).diagnostic, operand)
+    mutations = lower_mutation(value, function, scope)
+    invalidate_mutated(mutations, scope)
+    entry = ast.copy_location(ast.Subscript(function.value, value.args[0], ast.Load()), value)
+    return [*mutations, *_lower_single_assignment(target, entry, scope, node)]
+
+
+def _keys_in(place: ast.expr) -> list[ast.expr]:
+    match place:
+        case ast.Subscript(value=base, slice=key):
+            return [*_keys_in(base), key]
+        case ast.Attribute(value=base):
+            return _keys_in(base)
+        case _:
+            return []
+
+
 def _lower_unpacking_assignment(
     target: ast.Tuple | ast.List, value: ast.expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    _reject_starred_targets(targets, scope)
-    if isinstance(value, ast.Tuple | ast.List):
+    if isinstance(value, ast.Tuple | ast.List) and _star_index([*targets, *value.elts]) is None:
         if len(value.elts) != len(targets):
             description = f"{len(value.elts)} values"
             raise LoweringError(
@@ -214,30 +281,73 @@ def _destructure(
     target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    _reject_starred_targets(targets, scope)
-    if not isinstance(value.type, RecordType) or len(item_types(value.type) or ()) != len(targets):
+    if isinstance(value.type, ListType):
+        return _unpack_list(target, value, scope, node)
+    star = _star_index(targets)
+    count = len(item_types(value.type) or ())
+    fits = count == len(targets) if star is None else count >= max(1, len(targets) - 1)
+    if not isinstance(value.type, RecordType) or not fits:
         description = f"a value of type {format_type(value.type)}"
         raise LoweringError(UnpackMismatch(str(len(targets)), description, span=scope.span(target)))
     name = fresh_local_name("taken", scope)
     scope.declare(name, value.type)
     temporary = LocalPlace(name, value.type, span=value.span)
     result: list[Stmt] = [Assign(temporary, value, span=value.span)]
-    for subtarget, (attribute, type_) in zip(targets, value.type.fields, strict=True):
-        item = Attribute(
-            Local(name, value.type, span=value.span), attribute, type_, span=value.span
-        )
+    record = Local(name, value.type, span=value.span)
+    items: list[Expr] = [
+        Attribute(record, attribute, type_, span=value.span)
+        for attribute, type_ in value.type.fields
+    ]
+    if star is not None:
+        rest = slice(star, star + count - len(targets) + 1)
+        element = infer_element_type(tuple(items[rest]), None)
+        items[rest] = [ListLiteral(tuple(items[rest]), ListType(element), span=value.span)]
+    for subtarget, item in zip(targets, items, strict=True):
         result += _assign_item(subtarget, item, scope, node)
     return result
 
 
-def _reject_starred_targets(targets: Sequence[ast.expr], scope: Scope) -> None:
-    for each in targets:
-        if isinstance(each, ast.Starred):
-            raise LoweringError(StarredArgument(span=scope.span(each)))
+def _unpack_list(
+    target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
+) -> list[Stmt]:
+    """Lower `a, b = items` or `a, *rest = items`, reading every item before assigning any."""
+    span, count, star = value.span, len(target.elts), _star_index(target.elts)
+
+    def number(n: int) -> Literal:
+        return Literal(n, IntType(n, n), span=span)
+
+    result: list[Stmt] = []
+    whole = _save(value, result, scope)
+    element, size = element_type(whole.type), Size(whole, span=span)
+    if star is None:
+        is_wrong = Compare(Relation.NE, size, number(count), span=span)
+    else:
+        is_wrong = Compare(Relation.LT, size, number(count - 1), span=span)
+    error: list[Stmt] = []
+    _save(Index(whole, size, element, span=span), error, scope)  # raises, as CPython does
+    result.append(If(is_wrong, tuple(error), (), span=span))
+    items: list[Expr] = []
+    for index in range(count):
+        if index == star:
+            stop = number(index + 1 - count) if index + 1 < count else None
+            part = Slice(whole, number(index), stop, ListType(element), span=span)
+        else:
+            position = index if star is None or index < star else index - count
+            part = Index(whole, number(position), element, span=span)
+        items.append(_save(part, result, scope))
+    for subtarget, item in zip(target.elts, items, strict=True):
+        result += _assign_item(subtarget, item, scope, node)
+    return result
+
+
+def _star_index(nodes: Sequence[ast.expr]) -> int | None:
+    return next((index for index, each in enumerate(nodes) if isinstance(each, ast.Starred)), None)
 
 
 def _assign_item(target: ast.expr, item: Expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
     """Assign one unpacked item, destructuring further for a nested target."""
+    if isinstance(target, ast.Starred):
+        target = target.value
     if isinstance(target, ast.Tuple | ast.List):
         return _destructure(target, item, scope, node)
     place = _resolve_target(target, item, scope)
@@ -259,21 +369,8 @@ def _lower_parallel_assignment(
     lowered: list[tuple[ast.expr, Expr]] = []
     for target, value in zip(targets, values, strict=True):
         lowered_value = dispatch.lower_expr(value, scope, _target_type(target, scope))
-        _check_not_iterator(reject_tuple_constant(lowered_value))
-        name = fresh_local_name("taken", scope)
-        type_ = erase_bounds(lowered_value.type)
-        if is_mutable(type_) and is_partial_type(type_):
-            name = target.id if isinstance(target, ast.Name) else "name"
-            raise LoweringError(missing_annotation_error(type_, name, lowered_value.span))
-        scope.declare(name, type_)
-        prelude.append(
-            Assign(
-                LocalPlace(name, type_, span=lowered_value.span),
-                lowered_value,
-                span=lowered_value.span,
-            )
-        )
-        lowered.append((target, Local(name, type_, span=lowered_value.span)))
+        name = target.id if isinstance(target, ast.Name) else "name"
+        lowered.append((target, _save(lowered_value, prelude, scope, name)))
     for target, saved in lowered:
         assignments += _assign_item(target, saved, scope, node)
     return [*prelude, *assignments]
@@ -338,4 +435,6 @@ def lower_augmented_assignment(node: ast.AugAssign, scope: Scope) -> list[Stmt]:
     result = dispatch.check_type(build_binary_op(current, node.op, value, node, scope), place.type)
     narrow_after_assignment(place, result, scope)
     in_place = is_mutable(current.type)
+    if in_place:
+        scope.invalidate_contents(place)
     return [*prelude, Assign(place, result, in_place=in_place, span=scope.span(node))]

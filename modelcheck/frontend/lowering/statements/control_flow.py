@@ -6,7 +6,7 @@ import ast
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from modelcheck.frontend.errors.statements import LoopElse, LoopOverUnordered
+from modelcheck.frontend.errors.statements import LoopOverUnordered
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
@@ -29,7 +29,6 @@ from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.ordering import has_iteration_order
 from modelcheck.ir.types import Type
-from modelcheck.source.span import Span
 
 
 @dataclass(frozen=True)
@@ -95,13 +94,11 @@ def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     return (lowered,), then_falls_through or else_falls_through
 
 
-def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Lower a `for`, which is always assumed to fall through.
+def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
+    """Lower a `for` without its `else`; also return the locals that are assigned at each `break`.
 
-    Raises: `LoweringError` for an `else`, or for an unordered iterable that may have duplicates.
+    Raises: `LoweringError` for an unordered iterable that may have duplicates.
     """
-    if node.orelse:
-        raise LoweringError(LoopElse("for", span=else_span(node, scope)))
     iterable = lower_iterable(node.iter, scope)
     if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
         raise LoweringError(LoopOverUnordered(_describe_iterable(iterable), span=iterable.span))
@@ -117,11 +114,27 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
         )
         for subtarget, name in nested
     ]
-    body, _ = dispatch.lower_block([*unpacking, *node.body], scope)
+    outer_breaks, outer_overwritten = scope.breaks, scope.overwritten
+    entry = save_flow_state(scope)
+    while True:  # a mutation in the body also invalidates narrowing in the next iteration
+        scope.breaks, scope.overwritten = list[set[str]](), set[Expr]()
+        body, _ = dispatch.lower_block([*unpacking, *node.body], scope)
+        if scope.overwritten.isdisjoint(entry.narrowed):
+            break
+        entry, before = (_without(each, scope.overwritten) for each in (entry, before))
+        outer_overwritten |= scope.overwritten
+        restore_flow_state(scope, entry)
+    breaks, scope.breaks = scope.breaks, outer_breaks
+    scope.overwritten |= outer_overwritten
     restore_flow_state(scope, before)
     _invalidate_narrowing(node, scope)
     unpack = isinstance(node.target, ast.Tuple | ast.List)
-    return (For(tuple(names), unpack, iterable, body, span=scope.span(node)),), True
+    return For(tuple(names), unpack, iterable, body, span=scope.span(node)), breaks
+
+
+def _without(state: FlowState, references: set[Expr]) -> FlowState:
+    narrowed = {each: type_ for each, type_ in state.narrowed.items() if each not in references}
+    return FlowState(state.assigned, narrowed, state.types)
 
 
 def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> None:
@@ -143,18 +156,6 @@ def _describe_iterable(iterable: Expr) -> str:
             return "the items of a dict"
         case _:
             return format_type_with_article(iterable.type)
-
-
-def else_span(node: ast.For | ast.While, scope: Scope) -> Span:
-    """Return the span of the `else` keyword, which Python's AST omits."""
-    source = scope.unit.source
-    last = node.body[-1].end_lineno or node.body[-1].lineno
-    for line_number in range(node.orelse[0].lineno, last, -1):
-        text = source.line(line_number)
-        if text.lstrip().startswith("else"):
-            start = text.index("else") + 1
-            return Span(source.path, line_number, start, line_number, start + len("else"))
-    return scope.span(node.orelse[0])
 
 
 def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:

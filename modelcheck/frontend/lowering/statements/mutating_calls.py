@@ -12,6 +12,7 @@ from modelcheck.frontend.lowering.calls.method_calls import (
     unknown_method_error,
 )
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
@@ -22,7 +23,6 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     hoist_choices,
     lower_place,
     place_type,
-    read_place,
 )
 from modelcheck.frontend.lowering.primitives.lists import lower_pop_index
 from modelcheck.ir.expr import (
@@ -163,7 +163,7 @@ def lower_delete(place: Place, scope: Scope, node: ast.stmt) -> tuple[Stmt, ...]
     Raises: `LoweringError` if the place is not an item of a dict, list or Counter.
     """
     prelude, hoisted_place = hoist_choices(place, scope)
-    if not isinstance(hoisted_place, KeyPlace):
+    if not isinstance(hoisted_place, KeyPlace) or selected_field(hoisted_place) is not None:
         hint = "leave it out: a field always has a value, and locals end with the body"
         raise LoweringError(InvalidAssignmentTarget("deleted", hint, span=place.span))
     base, key = hoisted_place.base, hoisted_place.key

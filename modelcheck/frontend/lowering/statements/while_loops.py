@@ -1,4 +1,4 @@
-"""Desugar a `while` loop with a ranking function to a bounded `for` loop.
+"""Desugar a `while` loop to a bounded `for` loop.
 
     while len(queue) > 0:            for _ in range(len(queue)):
         job = queue.pop(0)     ->        if not len(queue) > 0:
@@ -6,38 +6,46 @@
                                          job = queue.pop(0)
                                          done.add(job)
 
-One conjunct of the condition must compare a term that approaches its bound in every iteration; see
-`termination`.
+The bound is exact if a conjunct of the condition compares a term that approaches its bound in every
+iteration; see `termination`.  Any other bound is an estimate, and a loop that exhausts it ends in a
+`Fail` with `is_limit`, never in the statement after it.
 """
 
 from __future__ import annotations
 
 import ast
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.frontend.errors.statements import LoopElse, WhileLoop
+from modelcheck.frontend.errors.statements import LoopElse
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.statements.control_flow import (
-    else_span,
     lower_for,
+    restore_flow_state,
+    save_flow_state,
     written_fields,
 )
+from modelcheck.frontend.lowering.statements.hoisting import locate
+from modelcheck.frontend.lowering.statements.loop_exits import Block, add_else
 from modelcheck.frontend.lowering.statements.termination import (
     LengthFacts,
     may_mutate_in_place,
     monotonic_direction,
 )
-from modelcheck.ir.types import BagType, IntType
+from modelcheck.ir.expr import Local
+from modelcheck.ir.stmt import CallStmt, Fail, For, KeyPlace, LocalPlace
+from modelcheck.ir.traversal import walk
+from modelcheck.ir.types import BagType, IntType, ListType, MapType
 from modelcheck.passes.expr_properties import is_total
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.frontend.lowering.core.scope import Scope
-    from modelcheck.ir.stmt import Stmt
 
 _SWAPPED_RELATION: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
     ast.Lt: ast.Gt,
@@ -48,32 +56,100 @@ _SWAPPED_RELATION: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
 }
 
 
-def lower_while(node: ast.While, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
-    """Lower a `while` as a bounded `for`, which is always assumed to fall through.
+_GROWING_METHODS: Final = frozenset({"add", "append", "appendleft", "extend", "insert", "update"})
 
-    Raises: `LoweringError` if termination cannot be shown, or for an `else`.
+_DEFAULT_LIMIT: Final = 64
+"""The iteration limit of a loop without an estimate.  Solvers unroll this many iterations."""
+
+
+def lower_while(node: ast.While, scope: Scope) -> Block:
+    """Lower a `while` as a bounded `for`.
+
+    Raises: `LoweringError` for an `else` that leaves an enclosing loop.
     """
-    if node.orelse:
-        raise LoweringError(LoopElse("while", span=else_span(node, scope)))
-    trip_count = next(_trip_count_bounds(node, scope), None)
-    if trip_count is None:
-        dispatch.lower_condition(node.test, scope)
-        raise LoweringError(WhileLoop(span=scope.span(node)))
-    exit_test = ast.If(ast.UnaryOp(ast.Not(), node.test), [ast.Break()], [])
-    iterations = ast.Call(ast.Name("range", ast.Load()), [trip_count], [])
+    jumps = (each for statement in node.orelse for each in ast.walk(statement))
+    if jump := next((each for each in jumps if isinstance(each, ast.Break | ast.Continue)), None):
+        raise LoweringError(LoopElse("while", span=scope.span(jump)))
+    trip_count = _trip_count(node, scope)
+    if trip_count is not None and not node.orelse:
+        before, names = save_flow_state(scope), scope.local_names
+        loop, _ = _lower_bounded(node, trip_count, scope)
+        if scope.local_names == names and not _may_have_aliases(loop):  # nothing was hoisted
+            return (loop,), True
+        restore_flow_state(scope, before)
+    estimate = trip_count or _shrinking_size(node, scope) or ast.Constant(_DEFAULT_LIMIT)
+    at_least_zero = ast.IfExp(
+        ast.Compare(estimate, [ast.Gt()], [ast.Constant(0)]), estimate, ast.Constant(0)
+    )
+    is_size = isinstance(estimate, ast.Call | ast.Constant)
+    limit = ast.BinOp(estimate if is_size else at_least_zero, ast.Add(), ast.Constant(1))
+    loop, breaks = _lower_bounded(node, limit, scope)
+    why = f"the `while` in line {node.lineno} exceeds its iteration limit"
+    exceeded = Fail(why, is_limit=True, span=scope.span(node.test))
+    return add_else(loop, node, breaks, lambda: ((exceeded,), False), scope)
+
+
+def _lower_bounded(node: ast.While, limit: ast.expr, scope: Scope) -> tuple[For, list[set[str]]]:
+    leave = [*node.orelse] if _always_leaves(node.orelse) else [*node.orelse, ast.Break()]
+    exit_test = locate(ast.If(ast.UnaryOp(ast.Not(), node.test), leave, []), node.test)
+    is_endless = isinstance(node.test, ast.Constant) and bool(node.test.value)
+    iterations = locate(ast.Call(ast.Name("range", ast.Load()), [limit], []), node.test)
     target = ast.Name(fresh_local_name("round_", scope), ast.Store())
-    loop = ast.For(target, iterations, [exit_test, *node.body], [])
-    _fill_missing_locations(exit_test, node.test)
-    _fill_missing_locations(iterations, node.test)
-    _fill_missing_locations(loop, node)
-    return lower_for(loop, scope)
+    body = node.body if is_endless else [exit_test, *node.body]
+    return lower_for(locate(ast.For(target, iterations, body, []), node), scope)
 
 
-def _fill_missing_locations(tree: ast.AST, source: ast.AST) -> None:
-    """Set the location of every generated node in `tree` to that of `source`."""
-    for each in ast.walk(tree):
-        if isinstance(each, ast.expr | ast.stmt) and not hasattr(each, "lineno"):
-            ast.copy_location(each, source)
+def _always_leaves(block: list[ast.stmt]) -> bool:
+    return bool(block) and isinstance(block[-1], ast.Return | ast.Raise)
+
+
+def _may_have_aliases(loop: For) -> bool:
+    """Return whether the loop may change its ranking term under another name."""
+    for each in walk(loop):
+        match each:
+            case Local() | LocalPlace() if is_mutable_inside(each.type):
+                return True
+            case KeyPlace(base) if not isinstance(base.type, MapType | ListType | BagType):
+                return True
+            case CallStmt(call) if any(is_mutable_inside(x.type) for x in call.arguments):
+                return True
+            case _:
+                pass
+    return False
+
+
+def _trip_count(node: ast.While, scope: Scope) -> ast.expr | None:
+    try:
+        return next(_trip_count_bounds(node, scope), None)
+    except LoweringError:  # lowering the condition reports it again, or hoists an effect
+        return None
+
+
+def _shrinking_size(node: ast.While, scope: Scope) -> ast.expr | None:
+    """Return the size of a collection in the condition from which each iteration removes."""
+    grown = {
+        ast.unparse(each.func.value)
+        for each in ast.walk(node)
+        if isinstance(each, ast.Call)
+        and isinstance(each.func, ast.Attribute)
+        and each.func.attr in _GROWING_METHODS
+    }
+    first = node.test.values[0] if isinstance(node.test, ast.BoolOp) else node.test
+    tested = {ast.unparse(each) for each in ast.walk(first) if isinstance(each, ast.expr)} - grown
+    simple = (each for each in node.body if not hasattr(each, "body"))
+    for each in chain.from_iterable(map(ast.walk, simple)):
+        match each:
+            case (
+                ast.Call(
+                    func=ast.Attribute(value=place, attr="pop" | "popleft" | "remove" | "discard")
+                )
+                | ast.Subscript(value=place, ctx=ast.Del())
+            ) if ast.unparse(place) in tested and not _has_varying_key(place, node, scope):
+                is_bound = not isinstance(place, ast.Name) or place.id in scope.assigned
+                return ast.Call(ast.Name("len", ast.Load()), [place], []) if is_bound else None
+            case _:
+                pass
+    return None
 
 
 def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
@@ -86,8 +162,8 @@ def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
             case ast.Name() | ast.Attribute() | ast.Subscript():
                 size = ast.Call(ast.Name("len", ast.Load()), [condition], [])
                 zero = ast.Constant(0)
-                _fill_missing_locations(size, condition)
-                _fill_missing_locations(zero, condition)
+                locate(size, condition)
+                locate(zero, condition)
                 candidates = (
                     each for each in (_ranking_function(size, ast.Gt, zero, node, scope),)
                 )
@@ -101,7 +177,7 @@ def _trip_count_bounds(node: ast.While, scope: Scope) -> Iterator[ast.expr]:
         for trip_count in candidates:
             if trip_count is None:
                 continue
-            _fill_missing_locations(trip_count, condition)
+            locate(trip_count, condition)
             # Only the first conjunct is always evaluated; a later bound must be unable to fail.
             if index == 0 or is_total(dispatch.lower_int(trip_count, scope)):
                 yield trip_count

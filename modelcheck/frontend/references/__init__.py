@@ -1,0 +1,1 @@
+"""Compile Python's references to mutable objects to updates of values."""

@@ -1,0 +1,185 @@
+"""Compiled specs follow CPython on aliases, mutable records and side effects in expressions.
+
+The oracle runs the class on deep copies of one instance, so objects keep their identity from step
+to step.  The Python engine cannot serve: it rebuilds each field from its value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from copy import deepcopy
+from pathlib import Path
+from random import Random
+from typing import Any, Final
+
+import pytest
+from fuzz.source.aliases import random_bodies, spec_source
+from fuzz.source.draw import RandomSource, seeded_randint
+from support.engines import explore_native
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
+from support.thoroughness import IS_FULL, fuzz_spec_count
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.ir.verifier import verify_module
+from modelcheck.lang import Disabled
+from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.interpreter.transition_system import successors
+from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
+
+COMPILED: Final = {
+    "records": [
+        "self.jobs[k].runs += 1",
+        "self.node.job.tags.add(k)\nself.node.seen.clear()",
+        "self.n = self.queue[k].run() if self.node.job.is_new else 0",
+        "self.node.spare = Job(tags={k})\nself.node.spare.runs = 2",
+        "self.timer.tick()",
+        "self.timer = Periodic(left=k) if isinstance(self.timer, Timer) else Timer()",
+        "self.timer.left = 3",
+        "for key in self.node.seen:\n    self.node.job.tags.add(key)",
+    ],
+    "aliases": [
+        "job = self.jobs[self.key]\nself.key = 1 - self.key\njob.run()\nself.n = job.runs",
+        "marks, seen = self.marks, self.node.seen\nmarks.add(k)\nseen -= marks",
+        "job = self.jobs[k]\njob.tags.add(k)\nself.jobs[k] = job",
+        "self.sets.setdefault(k, set()).add(self.key)",
+        "job = self.jobs.get(k)\nif job is None:\n    job = self.jobs[k] = Job()\njob.run()",
+        "tags = self.marks if k else self.node.seen\ntags.discard(k)",
+        "job = Job()\nself.queue.append(job)\njob.runs = k",
+    ],
+    "moves": [
+        "job = self.queue.pop(0)\njob.run()\nself.jobs[k] = job",
+        "self.queue.append(self.jobs.pop(k))",
+        "job = self.jobs[k]\njob.run()\nself.current = job\ndel self.jobs[k]",
+        "if self.current is not None:\n    self.queue.append(self.current)\n    self.current = None",
+        "self.node.spare = self.node.swap(Job(k))",
+        "self.current, self.node.spare = self.node.spare, None",
+    ],
+    "helpers": [
+        "if tag(self.jobs[k].tags, 0) and tag(self.marks, k):\n    self.n = 1",
+        "self.job(k).runs = self.run_job(1 - k)",
+        "if (job := self.find(k)) is not None:\n    job.run()",
+        "job = Job()\njob.run()\nself.current = job",
+    ],
+    "loops": [
+        "for job in self.jobs.values():\n    job.run()",
+        "for key, job in self.jobs.items():\n    job.tags.add(key)",
+        "for i, job in enumerate(self.queue):\n    job.runs = i",
+        "for job in self.queue:\n    if job.runs == k:\n        break\nelse:\n    return\njob.run()",
+        "while (job := self.jobs[k]).runs > 0:\n    job.runs -= 1\nself.n = len(job.tags)",
+        "while True:\n    n = self.advance()\n    if n == k:\n        break\nself.n = n",
+        "log = self.log\nwhile self.log:\n    if self.log.pop() == 1:\n        log.append(0)",
+    ],
+    "effects": [
+        "self.n = self.key + self.advance() + self.key",
+        "self.key += self.advance() - self.key",
+        "self.log[self.advance()] = self.key",
+        "self.log.append(self.log.pop(0))",
+        "if k or self.log.pop() == 0 < self.advance():\n    self.n = 1",
+        "self.n = self.key = k = 1 - k",
+        "first, *rest = self.log\nself.log = rest + [first]",
+        "self.log[1], self.log[0] = self.log",
+    ],
+}
+
+SHARING: Final = [
+    ["self.current = self.jobs[k]", "self.jobs[k].run()"],
+    ["self.node.spare = self.node.job", "self.node.job.run()"],
+    ["self.node.seen = self.node.job.tags", "self.node.seen.add(k)"],
+    ["self.current = replace(self.jobs[k], runs=1)", "self.jobs[k].tags.add(k)"],
+    ["self.marks = self.node.seen = {k}", "self.marks.clear()"],
+    ["job = self.jobs[k]\nself.jobs[0] = Job()\njob.run()"],
+    ["self.queue.append(self.node.job)", "job = self.queue.pop()\njob.run()"],
+    # The object is shared in one step, handed on in another, and mutated in a third.
+    [
+        "self.marks = self.sets[0]",
+        "self.node.seen = self.marks\nself.marks = set()",
+        "self.node.seen.add(k)",
+    ],
+]
+
+
+def load(bodies: Sequence[str], folder: Path) -> LoadedSpec:
+    path = folder / "made.py"
+    path.write_text(spec_source(bodies), encoding="utf-8")
+    return lower(load_spec_file(path, {}), "Made")
+
+
+def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
+    """Check every step from the states of random walks against the interpreter."""
+    module, random = spec.module, Random(0)
+    assert verify_module(module) == ()
+
+    def state_of(instance: object) -> tuple[Any, ...]:
+        return tuple(to_value(getattr(instance, each.name)) for each in module.fields)
+
+    for _ in range(walks):
+        instance: Any = object.__new__(spec.spec_class)
+        instance.start()
+        for _ in range(5):
+            steps = {
+                (x.action, x.arguments[0][1]): x for x in successors(module, state_of(instance))
+            }
+            reached: list[object] = []
+            for name, k in ((each.name, k) for each in module.actions for k in (0, 1)):
+                after, step = deepcopy(instance), steps.get((name, k))
+                try:
+                    getattr(after, name)(k)
+                except Disabled:
+                    assert step is None
+                except (LookupError, ValueError, AttributeError):
+                    assert step is not None
+                    assert step.error
+                else:
+                    assert step is not None
+                    assert step.state == state_of(after), (name, k, step.error)
+                    reached += [] if step.error else [after]
+            instance = random.choice(reached or [instance])
+
+
+@pytest.mark.parametrize("group", COMPILED)
+def test_every_back_end_follows_cpython(group: str, tmp_path: Path) -> None:
+    spec = load(COMPILED[group], tmp_path)
+    compare_with_cpython(spec, walks=20 if IS_FULL else 3)
+    SemanticsComparison(LazyStateSpace(spec)).compare_states(5)
+    program, options = build_program(spec), Options(keep_going=True, limits=Limits(depth=2))
+    assert explore_native(program, options, 1, (OptLevel.NONE,)) == explore(program, options)
+    if IS_FULL or group in {"records", "effects"}:
+        system = encode_system(normalise(spec.module), UnboundedIntEncoding())
+        SmtComparison(system).compare_states(first_states_with_steps(spec.module, 1))
+
+
+@pytest.mark.parametrize("bodies", SHARING)
+def test_an_object_that_is_shared_and_mutated_is_not_compiled(
+    bodies: list[str], tmp_path: Path
+) -> None:
+    with pytest.raises(SpecError) as caught:
+        load(bodies, tmp_path)
+    assert {each.code for each in caught.value.diagnostics} <= {f"MC18{n}" for n in range(5)}
+
+
+def test_generated_actions_follow_cpython_or_are_not_compiled(tmp_path: Path) -> None:
+    count, compiled = fuzz_spec_count(30), 0
+    for number in range(count):
+        bodies = random_bodies(RandomSource(seeded_randint(0, number)))
+        try:
+            spec = load(bodies, tmp_path)
+        except SpecError:
+            continue
+        compiled += 1
+        try:
+            compare_with_cpython(spec, walks=2)
+            SemanticsComparison(LazyStateSpace(spec)).compare_states(2)
+        except AssertionError as error:
+            error.add_note("\n\n".join(bodies))
+            raise
+    assert compiled >= count // 4
