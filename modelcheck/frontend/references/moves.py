@@ -33,7 +33,7 @@ from modelcheck.ir.traversal import Node, walk
 
 def releases(write: Assign, place: Place) -> bool:
     """Return whether an assignment certainly takes the object at `place` out of its container."""
-    if not isinstance(place, KeyPlace):
+    if isinstance(place, LocalPlace):
         return False
     if not write.in_place:
         return is_same_place(write.place, place) and not _reads_objects_of(write.value, place)

@@ -30,7 +30,6 @@ from modelcheck.frontend.lowering.core.access_paths import (
 from modelcheck.frontend.lowering.core.effects import (
     is_mutable_inside,
     is_nondeterministic,
-    root_place,
 )
 from modelcheck.frontend.lowering.statements.loop_exits import replace_breaks
 from modelcheck.frontend.references.element_loops import keeps_elements, loop_over_keys
@@ -385,15 +384,7 @@ def _invalidate(write: Assign, env: Env, out: list[Stmt], *, may_move: bool = Tr
         and (may_rebind(write, fact.place) or name in local_names([fact.place]))
     }
     kept = {key: fact for key, fact in env.items() if key != name and key not in lost}
-    owner = next(
-        (
-            fact
-            for fact in lost.values()
-            if (may_move and releases(write, fact.place))
-            or (not write.in_place and name is None and root_place(write.place) == fact.place)
-        ),
-        None,
-    )
+    owner = next((x for x in lost.values() if may_move and releases(write, x.place)), None)
     if owner is not None and owner.local.name not in local_names([write]):
         del lost[owner.local.name]
         for key, fact in [*lost.items()]:
@@ -401,7 +392,7 @@ def _invalidate(write: Assign, env: Env, out: list[Stmt], *, may_move: bool = Tr
                 kept[key] = replace(lost.pop(key), place=place)
         out += [
             *map(_refresh, lost.values()),
-            _refresh(owner, is_move=releases(write, owner.place)),
+            _refresh(owner, is_move=True),
         ]
     else:
         out += map(_refresh, lost.values())

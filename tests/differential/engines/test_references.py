@@ -45,7 +45,7 @@ COMPILED: Final = {
         "self.timer.tick()",
         "self.timer = Periodic(left=k) if isinstance(self.timer, Timer) else Timer()",
         "self.timer.left = 3",
-        "for key in self.node.seen:\n    self.node.job.tags.add(key)",
+        "for key in sorted(self.node.seen):\n    self.node.job.tags.add(key)",
     ],
     "aliases": [
         "job = self.jobs[self.key]\nself.key = 1 - self.key\njob.run()\nself.n = job.runs",
@@ -60,7 +60,7 @@ COMPILED: Final = {
         "job = self.queue.pop(0)\njob.run()\nself.jobs[k] = job",
         "self.queue.append(self.jobs.pop(k))",
         "job = self.jobs[k]\njob.run()\nself.current = job\ndel self.jobs[k]",
-        "if self.current is not None:\n    self.queue.append(self.current)\n    self.current = None",
+        "if self.current:\n    self.queue.append(self.current)\n    self.current = None",
         "self.node.spare = self.node.swap(Job(k))",
         "self.current, self.node.spare = self.node.spare, None",
     ],
@@ -74,7 +74,7 @@ COMPILED: Final = {
         "for job in self.jobs.values():\n    job.run()",
         "for key, job in self.jobs.items():\n    job.tags.add(key)",
         "for i, job in enumerate(self.queue):\n    job.runs = i",
-        "for job in self.queue:\n    if job.runs == k:\n        break\nelse:\n    return\njob.run()",
+        "for job in self.queue:\n    if job.runs > k:\n        break\nelse:\n    return\njob.run()",
         "while (job := self.jobs[k]).runs > 0:\n    job.runs -= 1\nself.n = len(job.tags)",
         "while True:\n    n = self.advance()\n    if n == k:\n        break\nself.n = n",
         "log = self.log\nwhile self.log:\n    if self.log.pop() == 1:\n        log.append(0)",
@@ -116,7 +116,7 @@ def load(bodies: Sequence[str], folder: Path) -> LoadedSpec:
 
 def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
     """Check every step from the states of random walks against the interpreter."""
-    module, random = spec.module, Random(0)
+    module, random = spec.module, Random(0)  # noqa: S311
     assert verify_module(module) == ()
 
     def state_of(instance: object) -> tuple[Any, ...]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
-from dataclasses import dataclass
+from copy import copy
+from dataclasses import dataclass, replace
 
 from modelcheck.frontend.errors.statements import LoopOverUnordered
 from modelcheck.frontend.lowering.core import dispatch
@@ -22,13 +23,17 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     redefinition_error,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
-from modelcheck.frontend.lowering.expressions.lvalues import check_assignable_name, local_name_for
+from modelcheck.frontend.lowering.expressions.lvalues import (
+    check_assignable_name,
+    fresh_local_name,
+    local_name_for,
+)
 from modelcheck.ir.expr import Expr, Items, Keys, MapValues
 from modelcheck.ir.stmt import For, If, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.ordering import has_iteration_order
-from modelcheck.ir.types import Type
+from modelcheck.ir.types import MapType, TupleType, Type
 
 
 @dataclass(frozen=True)
@@ -100,6 +105,13 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     Raises: `LoweringError` for an unordered iterable that may have duplicates.
     """
     iterable = lower_iterable(node.iter, scope)
+    if isinstance(iterable, MapValues) and isinstance(table := iterable.operand.type, MapType):
+        # The keys tell the iterations apart.
+        pairs = replace(iterable.type, element=TupleType((table.key, table.value)))
+        iterable = Items(iterable.operand, pairs, span=iterable.span)
+        key = ast.copy_location(ast.Name(fresh_local_name("key", scope), ast.Store()), node.target)
+        node = copy(node)
+        node.target = ast.copy_location(ast.Tuple([key, node.target], ast.Store()), node.target)
     if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
         raise LoweringError(LoopOverUnordered(_describe_iterable(iterable), span=iterable.span))
     names, nested = loop_targets(node.target, iterable, scope)
