@@ -35,6 +35,9 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import State
 
+_MAX_ELEMENTS: Final = 1 << 12
+"""A few copies of a larger collection would fill the arena of compiled code."""
+
 _MAX_INIT_RUNS: Final = 1000
 """The outcomes of `@init` that are searched for an intermediate value that does not fit."""
 
@@ -67,9 +70,8 @@ class Capacities:
         Raises: `Unsupported` if no layout holds the values.
         """
         for field, value in overflow.values:
-            if extents_of([(field, value)]).exceeds(MAX_MAGNITUDE):
-                bits = MAX_MAGNITUDE.bit_length()
-                error = Unsupported(f"`{field.name}` holds an integer of more than {bits} bits")
+            if (excess := _describe_excess(extents_of([(field, value)]))) is not None:
+                error = Unsupported(f"`{field.name}` holds {excess}")
                 error.set_span(field.span)
                 raise error
         self._extents.add_values(overflow.values)
@@ -78,6 +80,14 @@ class Capacities:
             starts = [system.instances.intern_values(each) for each in states]
             sample_walks(system, self._extents, starts)
         self.module = with_capacities(self._program.module, self._extents)
+
+
+def _describe_excess(extents: Extents) -> str | None:
+    if extents.exceeds(MAX_MAGNITUDE):
+        return f"an integer of more than {MAX_MAGNITUDE.bit_length()} bits"
+    if extents.exceeds(MAX_MAGNITUDE, _MAX_ELEMENTS):
+        return f"a collection of more than {_MAX_ELEMENTS:,} elements"
+    return None
 
 
 def _exceeds_bounds(declared: Field, compiled: Field, value: Value) -> bool:

@@ -84,11 +84,18 @@ def test_a_limit_during_widening_keeps_the_states_so_far() -> None:
     assert result.statistics.distinct > 48
 
 
-def test_a_huge_integer_is_left_to_the_python_engine() -> None:
+@pytest.mark.parametrize(
+    ("name", "reason", "line"),
+    [
+        ("Squares", "`value` holds an integer of more than 60 bits", "value: int"),
+        ("Explodes", "`log` holds a collection of more than 4,096 elements", "log: list[bool]"),
+    ],
+)
+def test_a_huge_value_is_left_to_the_python_engine(name: str, reason: str, line: str) -> None:
     with pytest.raises(Unsupported) as raised:
-        explore_natively(load_program(UNBOUNDED, "Squares"), Options(), native_options())
-    assert raised.value.reason == "`value` holds an integer of more than 60 bits"
-    assert UNBOUNDED.read_text().splitlines()[raised.value.span.line - 1] == "    value: int"
+        explore_natively(load_program(UNBOUNDED, name), Options(), native_options())
+    assert raised.value.reason == reason
+    assert UNBOUNDED.read_text().splitlines()[raised.value.span.line - 1].strip() == line
 
 
 def test_simulation_and_reachable_states_widen_too() -> None:

@@ -198,3 +198,15 @@ class Squares(Spec):
     @invariant
     def small(self) -> bool:
         return self.value % 5 != 3
+
+
+class Explodes(Spec):
+    log: list[bool]
+
+    @init
+    def start(self) -> None:
+        self.log = [True]
+
+    @action
+    def repeat(self) -> None:
+        self.log = [each for each in self.log for _ in range(70)]
