@@ -28,7 +28,6 @@ from modelcheck.frontend.lowering.core.access_paths import (
     writes,
 )
 from modelcheck.frontend.lowering.core.effects import (
-    is_mutable_inside,
     is_nondeterministic,
 )
 from modelcheck.frontend.lowering.statements.loop_exits import replace_breaks
@@ -61,6 +60,7 @@ from modelcheck.ir.stmt import (
     CallStmt,
     Continue,
     Fail,
+    FieldPlace,
     For,
     Function,
     If,
@@ -85,7 +85,16 @@ _MAX_DUPLICATIONS: Final = 64
 
 class _Fact(Enum):
     IS_NONE = "the local is `None`"
+    IS_TRUE = "it is `True`"
+    IS_FALSE = "it is `False`"
     AMBIGUOUS = "its place depends on the path"
+
+
+_CONSTANTS: Final[Mapping[Expr, _Fact]] = {
+    Literal(None, NONE): _Fact.IS_NONE,
+    TRUE: _Fact.IS_TRUE,
+    FALSE: _Fact.IS_FALSE,
+}
 
 
 @dataclass(frozen=True)
@@ -114,12 +123,8 @@ def resolve_references(module: Typed) -> Typed:
 
 def _propagate(function: Function) -> Function:
     """Return `function` with its aliases replaced by places, where those are known."""
-    has_objects = any(
-        isinstance(each, CallStmt) or (isinstance(each, Local) and is_mutable_inside(each.type))
-        for statement in function.body
-        for each in walk(statement)
-    )
-    if not has_objects or not _mutates(function.body):
+    assigns_field = any(isinstance(each.place, FieldPlace) for each in writes(function.body))
+    if not assigns_field and not _mutates(function.body):
         return function
     tail = (Return(None, span=function.span),) if function.result is None else ()
     body, _ = _Propagator(function).block(function.body, {}, tail)
@@ -221,8 +226,8 @@ class _Propagator:
                 return {**env, place.name: _Reference(source, value.type, place)}
             env = _invalidate(write, env, out)
             out.append(write)
-            is_none = value.type == NONE and isinstance(value, Literal)
-            return {**env, place.name: _Fact.IS_NONE} if is_none else env
+            constant = _CONSTANTS.get(value) if isinstance(value, Literal) else None
+            return env if constant is None else {**env, place.name: constant}
         stored = _stored_local(write, env)
         if stored is not None and not is_nondeterministic(write):
             write = replace(write, place=self._capture_keys(place, out))
@@ -423,7 +428,7 @@ def _join(ends: list[Env | None]) -> Env | None:
         first, *others = (each.get(name) for each in reached)
         if first is not None and all(_is_same_fact(first, each) for each in others):
             joined[name] = first
-        elif any(each not in {None, _Fact.IS_NONE} for each in (first, *others)):
+        elif any(each not in {None, *_CONSTANTS.values()} for each in (first, *others)):
             joined[name] = _Fact.AMBIGUOUS
     return joined if reached else None
 
@@ -459,6 +464,9 @@ def _substitute(node: _N, env: Env) -> _N:
                 if shadowed & {name, *local_names([fact.place])}:
                     return each
                 return replace(_read(fact.place, fact.type), span=each.span)
+            case Local(name) if env.get(name) in {_Fact.IS_TRUE, _Fact.IS_FALSE}:
+                is_true = env[name] is _Fact.IS_TRUE
+                return each if name in shadowed else Literal(is_true, BOOL, span=each.span)
             case Narrow(operand, type_) if each is not original and is_assignable(
                 operand.type, type_
             ):

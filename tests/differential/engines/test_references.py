@@ -39,7 +39,7 @@ from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
 COMPILED: Final = {
     "records": [
         "self.jobs[k].runs += 1",
-        "self.node.job.tags.add(k)\nself.node.seen.clear()",
+        "self.node.job.tags.add(k)\nself.node.seen.discard(0)",
         "self.n = self.queue[k].run() if self.node.job.is_new else 0",
         "self.node.spare = Job(tags={k})\nself.node.spare.runs = 2",
         "self.timer.tick()",

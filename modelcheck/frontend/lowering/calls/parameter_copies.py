@@ -13,7 +13,7 @@ from copy import deepcopy
 
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.statements.hoisting import assignment, new_temporary
+from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.ir.type_relations.bounds import erase_bounds
 
 
@@ -25,11 +25,13 @@ def copy_assigned_parameters(definition: ast.FunctionDef, scope: Scope) -> list[
     body = definition.body
     for name in sorted(scope.parameters.intersection(block_locals(body))):
         start = next(index for index, each in enumerate(body) if name in block_locals([each]))
-        local = new_temporary(name, scope)
+        local = fresh_local_name(name, scope)
+        scope.local_names |= {local}
         scope.locals[local] = erase_bounds(scope.locals[name])
-        original = ast.copy_location(ast.Name(name, ast.Load()), body[start])
+        copy = ast.Assign([ast.Name(local, ast.Store())], ast.Name(name, ast.Load()))
+        ast.fix_missing_locations(ast.copy_location(copy, body[start]))
         rest = [_renamed(each, name, local) for each in body[start:]]
-        body = [*body[:start], assignment(local, original), *rest]
+        body = [*body[:start], copy, *rest]
     return body
 
 

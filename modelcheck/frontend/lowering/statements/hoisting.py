@@ -286,8 +286,7 @@ def _operands(node: ast.AST) -> Iterator[ast.expr]:
             for key, value in zip(keys, values, strict=True):
                 if key is None:  # `**table` is read at once, which a temporary would delay
                     return
-                yield key
-                yield value
+                yield from filter(None, (key, value))
         case _ if isinstance(node, _COMPREHENSIONS):
             yield node.generators[0].iter
         case _:
