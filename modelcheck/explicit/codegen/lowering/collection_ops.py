@@ -34,8 +34,9 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     load_variable,
     store_variable,
 )
-from modelcheck.ir.expr import BagBinary, BagOp, Expr, SetBinary, SetOp, Slice, Store
+from modelcheck.ir.expr import BagBinary, BagOp, Expr, SetBinary, SetLiteral, SetOp, Slice, Store
 from modelcheck.ir.sparse import is_boxed
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
@@ -51,7 +52,16 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
     """Emit the union, intersection or (symmetric) difference of two sets."""
     emitter = context.emitter
     builder = emitter.builder
-    left, right = context.emit_value(expr.left, scope), context.emit_value(expr.right, scope)
+    left = context.emit_value(expr.left, scope)
+    match expr.right:
+        case SetLiteral(elements=(element,)) if is_boxed(left.type):
+            if expr.op is SetOp.UNION:
+                return _add_member(emitter, left, context.emit_value(element, scope))
+            if expr.op is SetOp.DIFFERENCE:
+                return _discard_member(emitter, left, context.emit_value(element, scope))
+        case _:
+            pass
+    right = context.emit_value(expr.right, scope)
     type_ = left.type if left.type == right.type else interval_join(left.type, right.type)
     wanted = storage_type(expr, scope)
     if isinstance(wanted, SetType) and expr.op is SetOp.UNION:
@@ -73,6 +83,23 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
         case SetOp.SYMMETRIC:
             bits = builder.xor(first, second)
     return TypedValue(type_, (bits,))
+
+
+def _add_member(emitter: FunctionEmitter, members: TypedValue, member: TypedValue) -> TypedValue:
+    type_ = interval_join(members.type, SetType(member.type))
+    member = convert(emitter, member, element_type(type_))
+    return with_entry(emitter, convert(emitter, members, type_), member)
+
+
+def _discard_member(
+    emitter: FunctionEmitter, members: TypedValue, member: TypedValue
+) -> TypedValue:
+    result = alloca_value(emitter, members.type)
+    store_variable(emitter, members, result)
+    is_present, position = find_key(emitter, members, member)
+    with emitter.if_then(is_present):
+        store_variable(emitter, without_entry(emitter, members, position), result)
+    return load_variable(emitter, result)
 
 
 def _filter_set(

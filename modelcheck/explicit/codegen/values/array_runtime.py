@@ -108,7 +108,7 @@ def outlined_function(
 def _define(module: LLVMObject, routine: Callable[..., None], arity: int) -> LLVMObject:
     name = f"array.{routine.__name__}"
     if name not in module.functions:
-        is_inlined = routine in {allocate, copy}
+        is_inlined = routine in {allocate, copy, clear}
         define_function(module, name, (0,) * arity, routine, is_inlined=is_inlined)
     return module.functions[name]
 
@@ -145,11 +145,12 @@ def allocate(code: FunctionBuilder, arena: U64, words: U64) -> None:
 
 
 def copy(code: FunctionBuilder, target: U64, source: U64, words: U64) -> None:
-    """Copy words, from the last to the first, so `target` may overlap the end of `source`."""
-    to, from_ = _words(target), _words(source)
-    with code.for_range(0, words) as done:
-        index = words - done - 1
-        to[index] = from_[index]
+    """Copy words; the ranges may overlap."""
+    pointer, bit = I64.as_pointer(), llvm.integer(1)
+    signature = llvm.FunctionType(llvm.VOID, (pointer, pointer, I64, bit))
+    memmove = code.module.get_or_declare("llvm.memmove.p0.p0.i64", signature)
+    addresses = _words(target).address, _words(source).address
+    code.builder.call(memmove, [*addresses, (words * WORD_BYTES).value, llvm.Constant(bit, 0)])
     code.ret(0)
 
 
@@ -172,38 +173,18 @@ def splice(
     code.ret(result)
 
 
-def search(
-    code: FunctionBuilder, length: U64, array: U64, stride: U64, order: U64, key: U64
-) -> None:
-    """Return twice the index at which `key` belongs, plus 1 if it is there: a binary search."""
-    low, high = code.variable(0), code.variable(length)
-    with code.loop() as loop:
-        loop.break_if(low.get() >= high.get())
-        middle = (low.get() + high.get()) >> 1
-        result = _compare(order, _at(array, middle, stride), key)
-        with code.when(result.equals(EQUAL)):
-            code.ret(middle * 2 + 1)
-        low.set(code.select(result.equals(LESS), middle + 1, low.get()))
-        high.set(code.select(result.equals(LESS), high.get(), middle))
-    code.ret(low.get() * 2)
-
-
 def insert(
-    code: FunctionBuilder, arena: U64, vector: U64, stride: U64, order: U64, entry: U64
+    code: FunctionBuilder, arena: U64, vector: U64, stride: U64, found: U64, entry: U64
 ) -> None:
     """Insert an entry in place into `vector`: the words (length, array, capacity). Return 1.
 
-    It replaces an entry with an equal key. If `order` is 0, it is appended.
+    `found` is twice the entry's index, plus 1 if it replaces the entry there.
     """
-    header = _words(vector)
+    header, index = _words(vector), found >> 1
     length = header[0]
-    index = code.variable(length)
-    with code.when(order.differs(0)):
-        found = _call(code, search, length, header[1], stride, order, entry)
-        index.set(found >> 1)
-        with code.when((found & 1).differs(0)):
-            _call(code, copy, _at(header[1], index.get(), stride), entry, stride)
-            code.ret(1)
+    with code.when((found & 1).differs(0)):
+        _call(code, copy, _at(header[1], index, stride), entry, stride)
+        code.ret(1)
     with code.when(length.equals(header[2])):
         header[2] = length * 2 + 4
         larger = _call(code, allocate, arena, header[2] * stride)
@@ -211,8 +192,8 @@ def insert(
             code.ret(0)
         _call(code, copy, larger, header[1], length * stride)
         header[1] = larger
-    slot = _at(header[1], index.get(), stride)
-    _call(code, copy, _at(slot, stride), slot, (length - index.get()) * stride)
+    slot = _at(header[1], index, stride)
+    _call(code, copy, _at(slot, stride), slot, (length - index) * stride)
     _call(code, copy, slot, entry, stride)
     header[0] = length + 1
     code.ret(1)

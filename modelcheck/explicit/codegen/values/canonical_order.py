@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
-from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.explicit.codegen.values import array_runtime
 from modelcheck.explicit.codegen.values.array_runtime import (
     EQUAL,
@@ -14,6 +14,7 @@ from modelcheck.explicit.codegen.values.array_runtime import (
 )
 from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
 from modelcheck.explicit.codegen.values.cells import (
+    WORD_BYTES,
     cell_words,
     entry_stride,
     load_cell,
@@ -47,12 +48,44 @@ from modelcheck.ir.types import (
 
 def comparator(emitter: FunctionEmitter, type_: Type) -> Value:
     """Return the address of `i64 (i64 left, i64 right)`, which compares two cells of this type."""
+    return emitter.builder.ptrtoint(_comparison_function(emitter, type_), I64)
 
+
+def _comparison_function(emitter: FunctionEmitter, type_: Type) -> LLVMObject:
     def body(inner: FunctionEmitter, left: Value, right: Value) -> Value:
+        inner.builder.function.attributes.append("alwaysinline")
         _return_if_cells_differ(inner, type_, left, right)
         return inner.constant(EQUAL)
 
-    return emitter.builder.ptrtoint(outlined_function(emitter, "compare", type_, 2, body), I64)
+    return outlined_function(emitter, "compare", type_, 2, body)
+
+
+def search_entries(emitter: FunctionEmitter, collection: TypedValue, key: TypedValue) -> Value:
+    """Emit a binary search: twice the index at which `key` belongs, plus 1 if it is there."""
+    stride = entry_stride(collection.type) * WORD_BYTES
+
+    def body(inner: FunctionEmitter, count: Value, array: Value, wanted: Value) -> Value:
+        builder, one = inner.builder, inner.constant(1)
+        low, high = inner.alloca(I64), inner.alloca(I64)
+        builder.store(inner.constant(0), low)
+        builder.store(count, high)
+        again = inner.new_block("again")
+        inner.continue_in(again)
+        start, stop = builder.load(low), builder.load(high)
+        _return_if(inner, builder.icmp_unsigned(">=", start, stop), builder.shl(start, one))
+        middle = builder.lshr(builder.add(start, stop), one)
+        entry = builder.add(array, builder.mul(middle, inner.constant(stride)))
+        order = builder.call(_comparison_function(inner, key.type), [entry, wanted])
+        is_equal = builder.icmp_unsigned("==", order, inner.constant(EQUAL))
+        _return_if(inner, is_equal, builder.or_(builder.shl(middle, one), one))
+        is_less = builder.icmp_unsigned("==", order, inner.constant(LESS))
+        builder.store(builder.select(is_less, builder.add(middle, one), start), low)
+        builder.store(builder.select(is_less, stop, middle), high)
+        inner.jump(again)
+        return start
+
+    function = outlined_function(emitter, "search", collection.type, 3, body)
+    return emitter.builder.call(function, [*collection.parts, spill(emitter, key)])
 
 
 def key_comparator(emitter: FunctionEmitter, collection: Type) -> Value:

@@ -6,6 +6,7 @@ from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.codegen.values.cells import load_entry
 from modelcheck.explicit.codegen.values.entries import (
     CollectionBuilder,
     for_each_entry,
@@ -187,6 +188,8 @@ def _convert_collection(
     if is_boxed(source) and is_boxed(type_):
         if _is_cell_subtype(entry_type(source), entry_type(type_)):
             return has_room, TypedValue(type_, value.parts)
+        if _is_cell_subtype(entry_type(type_), entry_type(source)):
+            return _check_entries(emitter, value, type_, has_room), TypedValue(type_, value.parts)
     elif not (is_boxed(source) or is_boxed(type_)) and entry_type(source) == entry_type(type_):
         if not isinstance(type_, ListType):
             return has_room, TypedValue(type_, value.parts)
@@ -207,6 +210,21 @@ def _convert_collection(
 
     for_each_entry(emitter, value, add)
     return builder.load(fits), result.value()
+
+
+def _check_entries(
+    emitter: FunctionEmitter, value: TypedValue, type_: Type, has_room: Value
+) -> Value:
+    """Emit whether a boxed collection fits a narrower type that has the same cells."""
+    builder, fits = emitter.builder, emitter.alloca(I1)
+    builder.store(has_room, fits)
+
+    def check(index: Value) -> None:
+        fits_here, _ = try_convert(emitter, load_entry(emitter, value, index), entry_type(type_))
+        builder.store(builder.and_(builder.load(fits), fits_here), fits)
+
+    emitter.for_range(value.parts[0], check)
+    return builder.load(fits)
 
 
 def _has_room_for(source: Type, target: Type) -> bool:

@@ -15,7 +15,7 @@ from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, V
 from modelcheck.explicit.codegen.values import array_runtime
 from modelcheck.explicit.codegen.values.array_runtime import Keep, call_allocating, call_routine
 from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
-from modelcheck.explicit.codegen.values.canonical_order import key_comparator
+from modelcheck.explicit.codegen.values.canonical_order import key_comparator, search_entries
 from modelcheck.explicit.codegen.values.cells import (
     entry_address,
     entry_stride,
@@ -47,8 +47,8 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     store_variable,
     zeroed_variable,
 )
-from modelcheck.ir.bit_width import SATURATION_LIMIT
-from modelcheck.ir.sparse import is_boxed
+from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
+from modelcheck.ir.sparse import is_boxed, is_rankable
 from modelcheck.ir.sparse_types import entry_type
 from modelcheck.ir.type_relations.accessors import element_type, try_element_type
 from modelcheck.ir.types import (
@@ -66,6 +66,8 @@ EntryBody: TypeAlias = Callable[..., None]
 """Emits the body of a loop, given an entry's key and, for a map or bag, its item."""
 
 COUNT: Final = IntType(0, None)
+
+_MAX_SMALL_DOMAIN: Final = 1024
 
 
 def item_types(collection: Type) -> tuple[Type, ...]:
@@ -159,16 +161,30 @@ def find_entry(
             is_present = has_bit(emitter, collection.parts[0], position)
         return builder.and_(fits, is_present), position
     length, array = collection.parts
-    found = call_routine(
-        emitter,
-        array_runtime.search,
-        builder.select(fits, length, emitter.constant(0)),
-        array,
-        entry_stride(collection.type),
-        key_comparator(emitter, collection.type),
-        spill(emitter, key),
+    result, one = emitter.alloca(I64), emitter.constant(1)
+    searched = TypedValue(
+        collection.type, (builder.select(fits, length, emitter.constant(0)), array)
     )
-    return builder.trunc(found, I1), builder.lshr(found, emitter.constant(1))
+
+    def search() -> None:
+        builder.store(search_entries(emitter, searched, key), result)
+
+    if isinstance(collection.type, MapType) and _is_small_domain(key.type):
+        # Such a map usually has every key, and then a key's index is its rank.
+        size = emitter.constant(cardinality(key.type))
+        emitter.if_else(
+            builder.icmp_unsigned("==", searched.parts[0], size),
+            lambda: builder.store(builder.or_(builder.shl(rank(emitter, key), one), one), result),
+            search,
+        )
+    else:
+        search()
+    found = builder.load(result)
+    return builder.trunc(found, I1), builder.lshr(found, one)
+
+
+def _is_small_domain(type_: Type) -> bool:
+    return is_rankable(type_) and 0 < cardinality(type_) <= _MAX_SMALL_DOMAIN
 
 
 def count_of(emitter: FunctionEmitter, bag: TypedValue, key: TypedValue, fits: Value) -> Value:
@@ -286,13 +302,12 @@ class CollectionBuilder:
                 emitter.builder.icmp_unsigned("<", self.value().parts[0], limit)
             )
         with emitter.if_then(_check_count(emitter, type_, item)):
-            order = 0 if self._appends else key_comparator(emitter, type_)
+            current, vector = self.value(), self._variable.only
+            if self._appends:
+                found = emitter.builder.shl(current.parts[0], emitter.constant(1))
+            else:
+                found = search_entries(emitter, current, key)
             entry = spill(emitter, key, *item)
             call_allocating(
-                emitter,
-                array_runtime.insert,
-                self._variable.only,
-                entry_stride(type_),
-                order,
-                entry,
+                emitter, array_runtime.insert, vector, entry_stride(type_), found, entry
             )
