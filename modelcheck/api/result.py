@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
+from modelcheck.api.errors import Finding
 from modelcheck.api.reports import render_report
 from modelcheck.lang.values import Map
 
@@ -128,7 +129,8 @@ class CheckResult:
     `holds` that still fails.  For a variant, `breaks` lists the claims that it is declared to
     violate.  `complete` means that every reachable state was explored.  `untested` describes the
     claims that hold vacuously, and `vacuous` is the part of it that concerns fairness: no fair
-    behaviour exercises the claim, or fairness forces a fault.
+    behaviour exercises the claim, or fairness forces a fault.  `not_compiled` lists the lines that
+    are outside the compiled subset; if there are any, `note` says what that means for the check.
     """
 
     spec: str
@@ -149,6 +151,7 @@ class CheckResult:
     seconds: float = field(compare=False)
     _outcome: bytes = field(compare=False, repr=False)
     vacuous: tuple[str, ...] = ()
+    not_compiled: tuple[Finding, ...] = ()
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pickle
 from typing import TYPE_CHECKING, assert_never
 
+from modelcheck.api.errors import Finding
 from modelcheck.api.result import (
     CheckResult,
     Claim,
@@ -19,6 +20,7 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Text, is_tuple
 from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
 from modelcheck.report.explanations.vacuity import vacuity_line
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Violated
 
 if TYPE_CHECKING:
@@ -28,12 +30,13 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Binding, Trace
+    from modelcheck.source.diagnostic import Diagnostic
 
 
 def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> CheckResult:
     """Convert the outcome of a spec, and those of its variants, to a `CheckResult`."""
     result, module = outcome.result, outcome.module
-    figures = result.statistics
+    figures, note = result.statistics, python_tier_note(outcome)
     vacuous = (each for each in result.untested if each.is_vacuous_liveness)
     return CheckResult(
         spec=outcome.spec,
@@ -57,14 +60,22 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
         figures=Figures(figures.distinct, figures.generated, figures.depth),
         complete=result.complete,
         engine=outcome.engine,
-        note=result.note,
+        note="; ".join(filter(None, (None if note is None else note.text, result.note))) or None,
         untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
         breaks=None if outcome.declared is None else outcome.declared.breaks,
         twins=tuple(to_check_result(each) for each in variants),
         seconds=outcome.seconds.total,
         _outcome=pickle.dumps(outcome),
         vacuous=tuple(vacuity_line(each, module, outcome.sources) for each in vacuous),
+        not_compiled=tuple(map(to_finding, outcome.not_compiled)),
     )
+
+
+def to_finding(diagnostic: Diagnostic) -> Finding:
+    """Convert a diagnostic to its public form."""
+    span = diagnostic.span
+    location = span.path or None, span.line or None, span.column or None
+    return Finding(diagnostic.code, diagnostic.message, diagnostic.help, *location)
 
 
 def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:

@@ -9,8 +9,8 @@ from contextlib import chdir
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from modelcheck.api.errors import CheckError, Finding
-from modelcheck.api.result_conversion import to_check_result
+from modelcheck.api.errors import CheckError
+from modelcheck.api.result_conversion import to_check_result, to_finding
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
@@ -78,15 +78,9 @@ def _run_check(request: WorkerRequest) -> WorkerResponse:
 
 def _to_check_error(diagnostics: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
     """Render diagnostics, with source lines, into a `CheckError`."""
-    public = tuple(_to_public_diagnostic(each) for each in diagnostics)
+    public = tuple(to_finding(each) for each in diagnostics)
     return CheckError(
         render_diagnostics(diagnostics, read_diagnostic_sources(diagnostics)),
         public,
         int(exit_code),
     )
-
-
-def _to_public_diagnostic(diagnostic: Diagnostic) -> Finding:
-    span = diagnostic.span
-    location = span.path or None, span.line or None, span.column or None
-    return Finding(diagnostic.code, diagnostic.message, diagnostic.help, *location)

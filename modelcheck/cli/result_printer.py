@@ -8,12 +8,19 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.cli.error_handling import classify_exception
-from modelcheck.cli.output import append_github_summary, emit, print_diagnostics, print_error
+from modelcheck.cli.output import (
+    append_github_summary,
+    emit,
+    print_diagnostics,
+    print_error,
+    print_note,
+)
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.report.text.check import unused_parameters_text, verdict_line
@@ -27,6 +34,7 @@ if TYPE_CHECKING:
     from modelcheck.commands.common.spec_runner import SpecResult
     from modelcheck.explicit.limits import Progress
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.source.diagnostic import Diagnostic
 
 
 _PROGRESS_DELAY_S: Final = 1.0
@@ -54,6 +62,8 @@ class Reporter:
     _last: _LastOutput = _LastOutput.NOTHING
     _printed_notes: set[str] = field(default_factory=set[str])
     _printed_warnings: set[DeadStore] = field(default_factory=set[DeadStore])
+    _explained: set[Diagnostic] = field(default_factory=set["Diagnostic"])
+    """The reasons for using the Python engine that have been shown; variants share them."""
 
     def show_search_progress(self, progress: Progress) -> None:
         """Update the progress line of an explicit-state search."""
@@ -144,6 +154,18 @@ class Reporter:
 
     def _print_outcome(self, outcome: Outcome) -> None:
         is_abbreviated = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
+        note = python_tier_note(outcome)
+        if note is not None and self.writer.stdout_format == "text" and not is_abbreviated:
+            self._explained.add(note.reason)  # by the text report
+        elif note is not None and note.reason not in self._explained:
+            self._explained.add(note.reason)
+            lines = [
+                note.summary,
+                note.cause,
+                note.fix,
+                note.skipped and f"not run: {note.skipped}",
+            ]
+            print_note(f"{outcome.module.name} is " + "\n      ".join(filter(None, lines)))
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
                 self._print_separated(

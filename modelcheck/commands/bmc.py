@@ -22,6 +22,7 @@ from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.validation import complete_by_replay
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.passes.normal_form import normalise
@@ -84,6 +85,7 @@ def run_bmc(
     Raises: `ConfigError` (MC356) if the spec cannot be encoded; `InternalError` if a trace does not
     replay.
     """
+    require_compiled(spec.loaded, "`mc bmc`")
     memory_limit = options.limits.memory_bytes
     with (
         _reporting_encoding_errors(spec),

@@ -24,6 +24,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
 from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.ir.module import GuardedCommand, Typed
 from modelcheck.ir.temporal import FairKind
 from modelcheck.manifests.parameters import RawParameters
@@ -72,7 +73,9 @@ def load_spec_doc(target: Target, parameters: RawParameters) -> SpecDoc:
         reloaded = (
             file if overrides == parameters else load_target(target, overrides, parameters)[0]
         )
-        return prepare_spec(target, overrides, reloaded, reloaded.get_spec(spec.name)).loaded
+        loaded = prepare_spec(target, overrides, reloaded, reloaded.get_spec(spec.name)).loaded
+        require_compiled(loaded, "`mc doc`")
+        return loaded
 
     return build_spec_doc(str(target.path), file, main, parameters, lower_spec)
 

@@ -18,12 +18,14 @@ from modelcheck.frontend.errors.calls import CALL_DIAGNOSTICS
 from modelcheck.frontend.errors.checks import STATIC_CHECK_DIAGNOSTICS
 from modelcheck.frontend.errors.classes import CLASS_DIAGNOSTICS
 from modelcheck.frontend.errors.components import COMPONENT_DIAGNOSTICS
+from modelcheck.frontend.errors.effects import EFFECT_DIAGNOSTICS
 from modelcheck.frontend.errors.expressions import EXPRESSION_DIAGNOSTICS
 from modelcheck.frontend.errors.loading import LOADING_DIAGNOSTICS
 from modelcheck.frontend.errors.parametric import PARAMETRIC_DIAGNOSTICS
 from modelcheck.frontend.errors.refinements import REFINEMENT_DIAGNOSTICS
 from modelcheck.frontend.errors.statements import STATEMENT_DIAGNOSTICS
 from modelcheck.frontend.errors.temporal import TEMPORAL_DIAGNOSTICS
+from modelcheck.frontend.errors.tiers import TIER_DIAGNOSTICS
 from modelcheck.frontend.errors.typing import TYPE_DIAGNOSTICS
 from modelcheck.manifests.errors import MANIFEST_DIAGNOSTICS
 from modelcheck.report.saved_traces.errors import REPORT_DIAGNOSTICS
@@ -43,6 +45,8 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *TEMPORAL_DIAGNOSTICS,
     *STATIC_CHECK_DIAGNOSTICS,
     *TYPE_DIAGNOSTICS,
+    *EFFECT_DIAGNOSTICS,
+    *TIER_DIAGNOSTICS,
     *PARAMETRIC_DIAGNOSTICS,
     *USAGE_DIAGNOSTICS,
     *MANIFEST_DIAGNOSTICS,

@@ -23,6 +23,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.export.tla.module import TlaModule, export_module, variant_module
 from modelcheck.frontend.syntax.attribute_docstrings import attribute_docstrings
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
@@ -85,6 +86,7 @@ def _export_class(
     prepared = prepare_spec(
         target, applicable_parameters(parameters, spec, request.parameters), file, spec
     )
+    require_compiled(prepared.loaded, "`mc export`")
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))

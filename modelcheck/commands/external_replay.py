@@ -14,6 +14,7 @@ from modelcheck.export.tla.value_encoding import fields_by_variable
 from modelcheck.export.traces.decoder import decode_value, rename_identifiers
 from modelcheck.export.traces.parser import parse_trace
 from modelcheck.export.traces.raw_trace import RawTrace, TraceParseError
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
 from modelcheck.source.diagnostic import ConfigError
 
@@ -51,6 +52,7 @@ def replay_external_trace(
     if trace is None:
         return None
     prepared = prepare_single_spec(spec, parameters)
+    require_compiled(prepared.loaded, "replaying a TLC or ITF trace")
     module = prepared.loaded.module
     with _reporting_parse_errors(path):
         states = _decode_states(trace, module, path)

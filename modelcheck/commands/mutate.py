@@ -20,6 +20,7 @@ from modelcheck.commands.common.loader import (
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.commands.mutants.runner import MutantRunner, check_baseline
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.supervisor import ChildCrash, run_in_parallel
 from modelcheck.manifests.parser import manifest_path, read_manifest
 from modelcheck.report.phrases import inconclusive_reason_text
@@ -150,6 +151,7 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
     spec = _load_first_spec(
         target, merge_model_parameters(target, request.parameters, request.model)
     )
+    require_compiled(spec.loaded, "`mc mutate`")
     floor = request.floor
     if floor is None and manifest_path(target.path).exists():
         floor = read_manifest(target.path).min_mutation_score

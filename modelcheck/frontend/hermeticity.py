@@ -6,7 +6,7 @@
 Code that runs on import may use literals, operators, names from this file and its local modules,
 and pure calls: the language API, types, and functions such as `len`.  Anything else might depend on
 the machine, the time or other files.  Method bodies do not run on import and may only read what the
-file defines, so only their annotations are checked.
+file defines, so only their annotations and imports are checked.
 """
 
 from __future__ import annotations
@@ -30,13 +30,14 @@ _ALLOWED_MODULES: Final = ALLOWED_PACKAGES | {
     "__future__",
     "collections",
     "collections.abc",
+    "dataclasses",
     "enum",
     "modelcheck",
     "modelcheck.lang",
     "typing",
 }
 _ALLOWED_TYPES: Final = frozenset(
-    {"bool", "dict", "frozenset", "int", "list", "object", "set", "tuple"}
+    {"bool", "dict", "float", "frozenset", "int", "list", "object", "set", "str", "tuple"}
 )
 _PURE_FUNCTIONS: Final = frozenset(
     {"abs", "all", "any", "divmod", "len", "max", "min", "pow", "range", "sorted", "sum", "tuple"}
@@ -75,6 +76,12 @@ def _defined_value_names(body: list[ast.stmt]) -> Iterator[str]:
                 yield from _defined_value_names(node.body)
             case _:
                 pass
+
+
+def _loads_code(node: ast.AST) -> bool:
+    """Return whether a node in a body may run code that the module's imports do not cover."""
+    is_dynamic = isinstance(node, ast.Name) and node.id in {"__import__", "eval", "exec"}
+    return is_dynamic or isinstance(node, ast.Import | ast.ImportFrom)
 
 
 class _HermeticityChecker:
@@ -146,6 +153,8 @@ class _HermeticityChecker:
         is_special_method = node.name.startswith("_") and node.name.endswith("_")
         if is_special_method and not (is_component and node.name == "__init__"):
             return False  # Python may call it during the import.
+        if any(_loads_code(each) for each in walk(node)):
+            return False
         defaults = [*node.args.defaults, *(each for each in node.args.kw_defaults if each)]
         types = [
             each.annotation

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.gate.job import Job
 from modelcheck.manifests.errors import UnmetExpectation
-from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.quoting import shell_quote
 
 _PROOF_TIMEOUT_S: Final = 60.0
@@ -26,10 +27,11 @@ def failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
     try:
         from modelcheck.commands.proofs.manifest_proofs import reprove_claims  # z3 is slow to load
 
+        require_compiled(spec.loaded, "`proved` in the manifest")
         proved = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all)
     except ImportError:
         problem = "z3 is not available to prove it"
-    except ConfigError as error:
+    except (ConfigError, SpecError) as error:
         yield from error.diagnostics
         return
     model = "" if job.model == "default" else f" --model {job.model}"

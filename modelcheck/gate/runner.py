@@ -50,6 +50,7 @@ from modelcheck.manifests.errors import IncompleteCheck
 from modelcheck.manifests.folder_config import FolderManifest
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.docstring_summaries import claim_docstring, first_paragraph
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.holds_within import relative_to_constraints
@@ -141,6 +142,8 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     ((spec, orbits),) = reduced
     expected = job.expected
     notes = [] if unreduced.result.note is None else [unreduced.result.note]
+    if (note := python_tier_note(unreduced)) is not None and expected.holds is not None:
+        notes.append(f"`{job.spec}` is {note.text}")
     lacks_orbits = _has_orbits(job, unreduced.module) and orbits is None
     if lacks_orbits:
         expected = replace(expected, orbits=None)
@@ -206,7 +209,8 @@ def _search_with_and_without_symmetry(
         engine_options = EngineOptions(workers=workers, liveness_memo={})
         unreduced = explore(spec, options, replace(engine_options, uses_symmetry=False))
         module = spec.loaded.module
-        if _has_orbits(job, module) and native_unavailable_reason() is None:
+        is_compiled = not spec.loaded.reasons
+        if is_compiled and _has_orbits(job, module) and native_unavailable_reason() is None:
             result = explore(spec, options, engine_options)
             orbits = relative_to_constraints(result, module, ())
         reduced.append((spec, orbits))
@@ -217,7 +221,8 @@ def _search_with_and_without_symmetry(
 
 
 def _has_orbits(job: Job, module: Module) -> bool:
-    return job.expected.orbits is not None or symmetry_group(module).order > 1
+    is_expected = job.expected.orbits is not None
+    return is_expected or (module.has_bodies and symmetry_group(module).order > 1)
 
 
 def _rejected_row(job: Job, rejected: RejectedSpec) -> GateRow:

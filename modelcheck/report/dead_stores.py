@@ -29,7 +29,7 @@ def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
 
     A variant gets none: dropping a write is a common way to break a spec on purpose.
     """
-    if outcome.declared is not None:
+    if outcome.declared is not None or not outcome.module.has_bodies:
         return ()
     candidates = [
         (source, function, target)

@@ -8,8 +8,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
-from modelcheck.report.json_diagnostics import json_line
+from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_values import Json, encode
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.traces.choice_labels import ChoiceLabeler
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Method, Symmetry, Violated
 
@@ -72,6 +73,9 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
     report |= _optional_report_keys(result, outcome.declared)
     if result.untested or (result.complete and result.method is Method.EXHAUSTIVE):
         report["untested"] = [_untested_json(each, outcome) for each in result.untested]
+    if (note := python_tier_note(outcome)) is not None:
+        report["not_compiled"] = [diagnostic_json(each) for each in outcome.not_compiled]
+        report["skipped_checks"] = [*note.skipped_checks]
     if outcome.not_proved:
         report["not_proved"] = list(outcome.not_proved)
     if result.lemmas:

@@ -3,7 +3,7 @@
 A `console` block is a session whose commands are run and compared.  If a command is shown without
 output, only its exit code is compared.  Any other fenced block is written to `spec.py`, or to the
 file named by `title="..."`.  The last section, `## Fixed`, contains replacement files, commands, or
-both.  If it has no command, the page's first command must no longer be rejected.  `pytest
+both.  If it has no command, the page's first command must accept and compile it.  `pytest
 tests/errors --update-golden` regenerates the output.
 """
 
@@ -87,6 +87,7 @@ def rerun_page(page: str) -> str:
     if not fix_has_command:
         output, code = run_mc(commands[0])
         assert code not in REJECTION_EXIT_CODES, f"the fixed spec is rejected:\n{output}"
+        assert "not compiled, so" not in output, f"the fixed spec is not compiled:\n{output}"
     return page
 
 
@@ -103,7 +104,7 @@ def test_a_page_matches_the_actual_output(
         monkeypatch.setattr(import_hooks, "time", fast_clock)
     actual = rerun_page(page)
     assert page.startswith(f"# {code}: ")
-    assert f"{SEVERITIES[code]}[{code}]" in actual
+    assert f"{SEVERITIES[code]}[{code}]" in actual or f" [{code}]\n" in actual
     exit_codes = [
         int(each[3])
         for block in parse_blocks(actual)

@@ -42,8 +42,11 @@ Examples:
 def command(*, spec: str, stage: str, parameters: RawParameters) -> int:
     """Print an intermediate representation of SPEC."""
     from modelcheck.commands.common.loader import prepare_single_spec
+    from modelcheck.frontend.tiers import require_compiled
 
-    emit(_render_stage(prepare_single_spec(spec, parameters), stage).rstrip("\n"))
+    prepared = prepare_single_spec(spec, parameters)
+    require_compiled(prepared.loaded, "`mc dump`")
+    emit(_render_stage(prepared, stage).rstrip("\n"))
     return ExitCode.HOLDS
 
 

@@ -12,6 +12,7 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
@@ -44,7 +45,8 @@ def explore(
 
     If `auto` falls back to Python, the result's note says why. Running out of memory or an
     interrupt before the search starts gives an empty, inconclusive result.
-    Raises: `ConfigError` (MC303) if the native engine is required but cannot be used.
+    Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
+    if that is because the spec is outside the compiled subset.
     """
     try:
         return _explore_with_fallback(spec, options, engine_options, observer)
@@ -65,6 +67,7 @@ def run_simulation(
     if (
         options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS
         or is_refined
+        or spec.loaded.reasons
         or native_unavailable_reason()
     ):
         return simulate(program, options, observer)
@@ -141,7 +144,9 @@ def _explore_with_fallback(
     observer: ProgressObserver | None,
 ) -> Result:
     start = time.monotonic()
-    if engine_options.engine is Engine.PYTHON:
+    if engine_options.engine is Engine.NATIVE:
+        require_compiled(spec.loaded, "`--engine native`")
+    if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
         return _explore_in_python(spec, options, observer)
     unavailable = native_unavailable_reason()
     outcome = unavailable or _explore_natively(spec, options, engine_options, observer)

@@ -18,8 +18,9 @@ from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.frontend.errors.loading import RepeatedParameter
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass, load_spec_file
 from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides
-from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.parser import read_source
+from modelcheck.frontend.tiers import select_tier, with_remaining_errors
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parameters import RawParameters
@@ -125,7 +126,11 @@ def load_target(
     Raises: `SpecError` and `ConfigError` as `load_spec_file` does, and MC117 if one parameter is
     set under two names.
     """
-    file = load_spec_file(target.path, index_overrides(overrides))
+    parameters = index_overrides(overrides)
+    try:
+        file = load_spec_file(target.path, parameters)
+    except SpecError as error:
+        raise with_remaining_errors(error, target.path, parameters, target.class_name) from None
     _check_no_parameter_set_twice(file, overrides if command_line is None else command_line)
     if target.class_name is not None:
         return file, (file.get_spec(target.class_name),)
@@ -145,7 +150,9 @@ def _check_no_parameter_set_twice(file: LoadedFile, overrides: RawParameters) ->
 def prepare_spec(
     target: Target, overrides: RawParameters, file: LoadedFile, spec: SpecClass
 ) -> PreparedSpec:
-    """Lower the class `spec`; for a variant with its own parameters, reload the file first.
+    """Lower the class `spec`, or declare it for the Python engine if it cannot be compiled.
+
+    For a variant with its own parameters, the file is reloaded first.
 
     Raises: `SpecError` if the spec is invalid; `ConfigError` (MC339) if `overrides` contradicts a
     parameter that the variant sets.
@@ -162,7 +169,7 @@ def prepare_spec(
             raise ConfigError(*diagnostics)
         overrides = tuple({**dict(overrides), **own}.items())
         file = load_spec_file(target.path, dict(overrides))
-    loaded = lower(file, spec.name)
+    loaded = select_tier(file, spec.name)
     return PreparedSpec(
         f"{target.path}::{spec.name}", loaded, overrides, time.perf_counter() - start
     )

@@ -290,6 +290,7 @@ def compute_outcome(
         engine=result.engine,
         parameters=spec.parameters,
         skipped_lemmas=skipped_results,
+        not_compiled=spec.loaded.reasons,
     )
 
 

@@ -35,6 +35,7 @@ from modelcheck.commands.proofs.verdicts import VerdictBuilder, symbolic_constan
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
@@ -105,6 +106,7 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
 
 
 def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
+    require_compiled(spec.loaded, "`mc prove`")
     with (
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,

@@ -30,6 +30,7 @@ from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
+from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.printer.expressions import show_expr
@@ -191,7 +192,9 @@ def _load_certified_spec(
     target = Target(target.path, name)
     parameters: RawParameters = certificate.parameters
     file, (spec_class,) = load_target(target, parameters)
-    return prepare_spec(target, parameters, file, spec_class), file
+    prepared = prepare_spec(target, parameters, file, spec_class)
+    require_compiled(prepared.loaded, "`mc prove`")
+    return prepared, file
 
 
 def _describe_difference(stored: Certificate, regenerated: Certificate) -> str | None:

@@ -161,7 +161,7 @@ class DuplicateName(Diagnostic):
     instead: str
 
 
-class NonSpecBase(LikelyMistake):
+class NonSpecBase(NotCompilable):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
 
 
 class LambdaExpression(NotCompilable):
@@ -79,7 +79,7 @@ class UnknownName(Diagnostic):
     suggestion: str
 
 
-class UnknownField(Diagnostic):
+class UnknownField(LikelyMistake):
     """A reference to an undeclared field."""
 
     code: ClassVar[str] = "MC146"

@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from modelcheck.source.span import SourceFile
 
 
-def lint_spec(loaded: LoadedFile, name: str) -> list[Diagnostic]:
-    """Return the certain errors in the spec class `name` and in the code that it uses."""
+def index_spec(loaded: LoadedFile, name: str) -> SpecSource:
+    """Index the source of the spec class `name`."""
     files = {
         module: File(each.source, each.tree)
         for module, each in loaded.imported.items()
         if not is_component_module(module)
     }
-    return _lint(SpecSource(File(loaded.source, loaded.tree), loaded.get_spec(name).node, files))
+    return SpecSource(File(loaded.source, loaded.tree), loaded.get_spec(name).node, files)
 
 
 def lint_file(source: SourceFile, tree: ast.Module) -> list[Diagnostic]:
@@ -36,9 +36,10 @@ def lint_file(source: SourceFile, tree: ast.Module) -> list[Diagnostic]:
     diagnostics = [*check_import_time_names(file)]
     for spec in (SpecSource(file, each, {}) for each in module_classes(tree)):
         if any(file.api.resolve(x) == "Spec" for _, node in spec.classes for x in node.bases):
-            diagnostics += _lint(spec)
+            diagnostics += lint_spec(spec)
     return diagnostics
 
 
-def _lint(spec: SpecSource) -> list[Diagnostic]:
+def lint_spec(spec: SpecSource) -> list[Diagnostic]:
+    """Return the certain errors in a spec class and in the code that it uses."""
     return [*check_names(spec), *check_effects(spec), *check_ghosts(spec), *check_methods(spec)]

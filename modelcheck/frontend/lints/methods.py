@@ -33,12 +33,13 @@ _HARMLESS_SPECIAL_METHODS: Final = frozenset({"__repr__", "__str__"})
 
 
 def check_methods(spec: SpecSource) -> Iterator[Diagnostic]:
-    """Report impure claims, generators as steps, unset fields and code without effect."""
+    """Report impure claims, coroutines as steps, unset fields and code without effect."""
     for function in spec.functions:
         yield from _dead_statements(function)
     for method in spec.methods:
         name, span = method.node.name, method.file.source.name_span(method.node)
-        if name.startswith("__") and name.endswith("__") and name not in _HARMLESS_SPECIAL_METHODS:
+        is_allowed = name in _HARMLESS_SPECIAL_METHODS or method in spec.initialisers
+        if name.startswith("__") and name.endswith("__") and not is_allowed:
             yield ReservedMethod(name, span=span, is_mistake=True)
         yield from _methods_as_conditions(spec, method)
         if method.role is not None:
@@ -56,14 +57,14 @@ def _dead_statements(function: Function) -> Iterator[Diagnostic]:
             if isinstance(before, ast.Return | ast.Break | ast.Continue):
                 why = f"it follows a `{type(before).__name__.lower()}`"
                 yield UnreachableStatement(why, span=source.span(node), is_mistake=True)
-    if any(isinstance(each, ast.Try) for each in function.nodes):
-        return  # An expression may be evaluated for the exception that it raises.
+    # An expression may be evaluated for the exception that it raises.
+    has_try = any(isinstance(each, ast.Try) for each in function.nodes)
     for node in function.nodes:
         if not isinstance(node, ast.Expr):
             continue
         is_plain = isinstance(node.value, ast.Name | ast.Attribute | ast.BinOp | ast.UnaryOp)
         has_call = any(isinstance(each, ast.Call) for each in walk(node))
-        if isinstance(node.value, ast.Compare) or (is_plain and not has_call):
+        if isinstance(node.value, ast.Compare) or (is_plain and not has_call and not has_try):
             hint = "assign it, pass it to `require`, return it, or remove it"
             yield ExpressionWithoutEffect(hint, span=source.span(node.value), is_mistake=True)
 
@@ -102,9 +103,7 @@ def _check_decorated(method: Function) -> Iterator[Diagnostic]:
     is_single_state = method.role in _SINGLE_STATE
     nested = {x for each in statements if isinstance(each, ast.FunctionDef) for x in walk(each)}
     for node in (each for each in method.nodes if each not in nested):
-        if isinstance(node, ast.Yield | ast.YieldFrom):
-            yield AsynchronousCode("yield", span=source.span(node), is_mistake=True)
-        elif is_single_state and isinstance(node, ast.Call) and method.intrinsic(node) == "old":
+        if is_single_state and isinstance(node, ast.Call) and method.intrinsic(node) == "old":
             hint = "use `old` in a `@step_invariant`; in an action, save the value in a local"
             yield OldOutsideStep(f"`{method.node.name}`", hint, span=source.span(node))
     has_result = any(isinstance(x, ast.Return | ast.Expr) and _is_result(x) for x in statements)
@@ -136,7 +135,7 @@ def _impure_operations(spec: SpecSource, claim: Function) -> Iterator[Diagnostic
 
 def _unset_fields(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report the fields without a default that no code reachable from `@init` assigns."""
-    inits = [each for each in spec.methods if each.role is Role.INIT]
+    inits = spec.initialisers
     if not inits or not spec.is_closed:
         return
     others = [each for each in spec.functions if not each.is_method or each.role is None]

@@ -27,6 +27,7 @@ _ENUM_BASES: Final = frozenset({"enum.Enum", "enum.Flag", "enum.IntEnum", "enum.
 def check_names(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report undefined names (MC138, MC222), fields (MC146) and enum members (MC224)."""
     members = {*bound_names(x for _, cls in spec.classes for x in _class_level_nodes(cls))}
+    members |= spec.initialised_attributes
     for function in spec.functions:
         own = members if function.is_method else set[str]()
         yield from _undefined_names(function.file, function.nodes, function.locals, own)

@@ -259,6 +259,23 @@ class SpecSource:
                     functions += [Function(home, x) for x in members if isinstance(x, FunctionNode)]
         return tuple(functions)
 
+    @cached_property
+    def initialisers(self) -> tuple[Function, ...]:
+        """The `@init` methods or, if there are none, the constructors."""
+        inits = tuple(each for each in self.methods if each.role is Role.INIT)
+        return inits or tuple(each for each in self.methods if each.node.name == "__init__")
+
+    @cached_property
+    def initialised_attributes(self) -> frozenset[str]:
+        """The attributes that initialisation assigns: fields, even if they are not declared."""
+        return frozenset(
+            node.attr
+            for function in self.called_methods(self.initialisers)
+            for node in function.nodes
+            if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+            if function.member(node) is not None
+        )
+
     def called_methods(self, roots: Iterable[Function]) -> list[Function]:
         """Return `roots` and the methods that they call through `self`, transitively."""
         by_name = {each.node.name: each for each in reversed(self.methods)}

@@ -143,11 +143,13 @@ def load_spec_file(
     shown: str | None = None,
     text: str | None = None,
     limit_s: float = IMPORT_LIMIT_S,
+    checks_definitions: bool = True,
 ) -> LoadedFile:
     """Parse and execute the file at `path`, with `parameters` overriding its defaults.
 
     Every call executes the file again.  Diagnostics call the file `shown`, by default `path`.
-    `text` replaces the file's content.
+    `text` replaces the file's content.  Without `checks_definitions`, definitions that Python
+    would ignore are accepted.
     Raises: `ConfigError` for an unreadable file (MC101) or bad parameters (MC111 to MC118);
     `SpecError` for source that is not a spec (MC104 to MC110, MC113, MC114, MC119, MC281, MC282).
     """
@@ -181,6 +183,7 @@ def load_spec_file(
     if diagnostics := [
         each
         for module in (own, *imported.values())
+        if checks_definitions
         for each in check_unreachable_definitions(module)
     ]:
         raise SpecError(*diagnostics)

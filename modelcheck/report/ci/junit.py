@@ -11,6 +11,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from xml.etree import ElementTree as ET
 
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import filter_outcome
 from modelcheck.semantics.results.verdict import Inconclusive, Violated
 from modelcheck.source.exit_codes import ExitCode
@@ -52,6 +53,7 @@ def _serialize_suite(
     cases: Sequence[_TestCase],
     attributes: Sequence[str] = _CHECK_ATTRIBUTES,
     level: int = 0,
+    output: str | None = None,
 ) -> str:
     """Return a `<testsuite>` with the totals named in `attributes`, indented `level` times."""
     counts = Counter(case.status for case in cases)
@@ -73,6 +75,8 @@ def _serialize_suite(
             child.text = case.details and escape_controls_multiline(case.details)
             if case.status != "skipped":
                 child.set("type", case.error_type or case.status)
+    if output is not None:
+        ET.SubElement(suite, "system-out").text = output
     ET.indent(suite, level=level)
     return "  " * level + ET.tostring(suite, encoding="unicode")
 
@@ -88,7 +92,9 @@ def junit_suite(outcome: Outcome, render_text: Callable[[Outcome], str]) -> str:
         names = {name} if outcome.declared is None else claims
         details = None if status == "passed" else render_text(filter_outcome(outcome, names))
         cases.append(_TestCase(name, status, message, details=details))
-    return _serialize_suite(outcome.spec, outcome.seconds.total, cases)
+    note = python_tier_note(outcome)
+    output = None if note is None else f"note: {note.text}"
+    return _serialize_suite(outcome.spec, outcome.seconds.total, cases, output=output)
 
 
 def junit_error_suite(spec: str, text: str) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -16,6 +16,7 @@ from modelcheck.report.docstring_summaries import (
 )
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.traces.state_diff import diff_states
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
@@ -75,10 +76,18 @@ def problem_from_diagnostic(spec: str, diagnostic: Diagnostic) -> Problem:
 def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
     """Return the failures of a spec, or the mismatch of a variant, followed by warnings.
 
-    A passing spec has only warnings, about vacuous claims and dead stores.
+    A passing spec has only warnings, about vacuous claims, dead stores and uncompiled code.
     """
     warnings = (problem_from_diagnostic(outcome.spec, each) for each in dead_stores(outcome))
-    return (*_verdict_problems(outcome), *warnings)
+    return (*_verdict_problems(outcome), *warnings, *_python_tier_problems(outcome))
+
+
+def _python_tier_problems(outcome: Outcome) -> Iterator[Problem]:
+    """Yield the note on a spec that is not compiled; its variants would only repeat it."""
+    note = python_tier_note(outcome)
+    if note is not None and outcome.declared is None:
+        problem = problem_from_diagnostic(outcome.spec, note.reason)
+        yield replace(problem, message=note.text, is_viable=True)
 
 
 def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:

@@ -49,7 +49,7 @@ def explain_false_guard(
     """
     function = module.action(step.action or "").function
     arguments = step.arguments
-    if len(arguments) < len(function.parameters):
+    if not module.has_bodies or len(arguments) < len(function.parameters):
         return []
     start = Env(
         named_fields(module, state), dict(arguments), choices=_PreferredChoices(step.choices)

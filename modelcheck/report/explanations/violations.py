@@ -18,6 +18,7 @@ from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import format_value
 from modelcheck.report.explanations.bounds import exceeded_bound_advice
 from modelcheck.report.explanations.liveness import explain_liveness_violation
+from modelcheck.report.explanations.method_source import body_lines, mentioned_fields
 from modelcheck.report.explanations.refinement import explain_refinement_failure
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
@@ -36,16 +37,19 @@ from modelcheck.semantics.truth_explanation import (
     explain_claim,
     explain_error,
 )
+from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from modelcheck.ir.stmt import Function
     from modelcheck.semantics.trace import Binding, State, Trace
     from modelcheck.source.span import SourceFile
 
 _MAX_CLAUSE_WIDTH = 48
 _MAX_UNWRAPPED_CLAUSE_WIDTH = 90
 """The maximum length of a clause where lines need not fit a terminal."""
+_MAX_QUOTED_LINES = 10
 _MIN_WRAP_WIDTH = 30
 _MAX_ARGUMENT_WIDTH = 24
 _UNLIMITED_WIDTH = 10_000
@@ -66,6 +70,11 @@ def explain_violation(
             return formatter.align_values(
                 _explain_invariant(module, formatter, claim, binding, trace)
             )
+        case ClaimKind.TEMPORAL if not module.has_bodies:
+            formatter = ExplanationFormatter(sources, width)
+            head = module.evaluated_claims()[claim_result.name]
+            lead = f"with {format_binding(binding)}, " if binding else ""
+            return formatter.align_values(_quoted_source(head, sources, f"{lead}this is false:"))
         case ClaimKind.TEMPORAL:
             return explain_liveness_violation(
                 module, sources, claim_result.name, claim_result.verdict
@@ -140,6 +149,12 @@ def _explain_invariant(
     before = trace.steps[-2].state if trace.depth else None
     if last is None:
         return []
+    if not module.has_bodies:
+        lead = f"with {format_binding(binding)}, " if binding else ""
+        old = before if claim.over_steps else None
+        return _explain_from_source(
+            module, formatter.sources, claim, f"{lead}this is false:", last, old
+        )
     try:
         explanation = explain_claim(
             module, claim, binding, last, before if claim.over_steps else None
@@ -147,6 +162,36 @@ def _explain_invariant(
     except EvaluationError:
         return []
     return formatter.to_lines(explanation, f"with {format_binding(binding)}, " if binding else "")
+
+
+def _explain_from_source(
+    module: Module,
+    sources: Mapping[str, SourceFile],
+    claim: Claim,
+    lead: str,
+    state: State,
+    old: State | None = None,
+) -> list[Line]:
+    """Quote a claim that has no IR, and show the fields that it mentions."""
+    names = mentioned_fields(claim.function, module, sources)
+    values = [
+        Line(2, f"{owner}.{field.name}", format_value(each[index]))
+        for owner, each in (("old(self)", old), ("self", state))
+        for index, field in enumerate(module.fields)
+        if each and field.name in names
+    ]
+    quoted = _quoted_source(claim.function, sources, lead)
+    return [*quoted, Line(0, "where:"), *values] if values else quoted
+
+
+def _quoted_source(function: Function, sources: Mapping[str, SourceFile], lead: str) -> list[Line]:
+    lines = body_lines(function, sources)
+    if len(lines) > _MAX_QUOTED_LINES:
+        lines = [*lines[: _MAX_QUOTED_LINES - 1], "..."]
+    if len(lines) == 1:
+        lines = [lines[0].removeprefix("return ")]
+    quoted = (Line(2 + len(x) - len(x.lstrip()), escape_controls(x.strip())) for x in lines)
+    return [Line(0, lead), *quoted]
 
 
 def _explain_claim_error(
@@ -159,6 +204,12 @@ def _explain_claim_error(
         return []
     before = violated.trace.steps[-2].state if violated.trace.depth else None
     old = before if claims[0].over_steps else None
+    if not module.has_bodies:
+        lead = f"with {format_binding(violated.binding)}, " if violated.binding else ""
+        lines = _explain_from_source(
+            module, formatter.sources, claims[0], f"{lead}this raises:", last, old
+        )
+        return formatter.align_values(lines)
     failure = explain_error(module, claims[0], violated.binding, last, old)
     inner = () if failure is None else failure.names
     names = tuple({**dict(violated.binding), **dict(inner)}.items())
@@ -186,6 +237,11 @@ def _explain_first_false_binding(
     module: Module, formatter: ExplanationFormatter, claim: Claim, state: State
 ) -> list[str]:
     """Explain why `claim` is false in `state`, for the first binding that falsifies it."""
+    if not module.has_bodies:
+        lead = f"{claim.name}: this is false:"
+        return formatter.align_values(
+            _explain_from_source(module, formatter.sources, claim, lead, state)
+        )
     try:
         for binding in enumerate_bindings(claim.function.parameters, Env({}, {})):
             if isinstance(binding, tuple) and not claim_holds(module, claim, binding, state):

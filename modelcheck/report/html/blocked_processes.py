@@ -44,6 +44,8 @@ def explain_blocked_processes(
 
     Actions whose effect a process already shows are skipped.
     """
+    if not module.has_bodies:
+        return []
     trace = violated.trace
     first, last = trace.steps[0].state, trace.steps[-1].state
     if first is None or last is None or not _is_terminal(module, claim_result, violated):

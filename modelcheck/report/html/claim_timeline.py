@@ -35,6 +35,8 @@ def claim_timelines(
 
     Cost: evaluates each claim for all its bindings in each state.
     """
+    if not module.has_bodies:
+        return ()
     states = [each.state for each in trace.steps]
     pairs = [(None, states[0]), *pairwise(states)]
     name = None if claim_result is None else claim_result.name

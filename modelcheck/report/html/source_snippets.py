@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from modelcheck.ir.opaque import NO_BODY
+from modelcheck.report.explanations.method_source import body_line_numbers
 from modelcheck.report.html.view_model import Snippet
 
 if TYPE_CHECKING:
@@ -41,8 +43,12 @@ class SnippetTable:
 def _extract_snippet(function: Function, source: SourceFile) -> Snippet:
     """Return the function's signature and statements, dedented and without the docstring."""
     start = function.span.line
-    first = min((each.span.line for each in function.body if each.span.line), default=start)
-    last = max((each.span.end_line for each in function.body), default=start)
+    if function.body is NO_BODY:
+        body = body_line_numbers(function, {function.span.path: source})
+        first, last = min(body, default=start), max(body, default=start)
+    else:
+        first = min((each.span.line for each in function.body if each.span.line), default=start)
+        last = max((each.span.end_line for each in function.body), default=start)
     head = next((n for n in range(start, first) if source.line(n).endswith(":")), start)
     numbers = [*range(start, head + 1), *range(max(first, head + 1), last + 1)]
     lines = tuple((number, source.line(number)) for number in numbers)

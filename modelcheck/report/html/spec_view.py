@@ -32,6 +32,7 @@ from modelcheck.report.phrases import (
     trace_length_text,
     violation_title,
 )
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.text.check import add_statistics
 from modelcheck.report.text.prove import (
@@ -95,6 +96,7 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         is_proof=is_proof,
         ctis=tuple(cti_views(outcome)),
         lemmas=tuple(each.method for each in result.lemmas),
+        note=python_tier_note(outcome),
     )
 
 
@@ -275,7 +277,7 @@ def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> TraceResu
 def _claim_functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
     """Return the functions that define the claim `name`."""
     for each in outcome.module.temporal:
-        if each.name == name:
+        if each.name == name and outcome.module.has_bodies:
             return each.bodies
     function = outcome.module.evaluated_claims().get(name)
     return () if function is None else (function,)

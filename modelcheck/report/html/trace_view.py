@@ -9,6 +9,7 @@ from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import format_value
 from modelcheck.report.docstring_summaries import first_paragraph
+from modelcheck.report.explanations.method_source import mentioned_fields
 from modelcheck.report.html.diagram_footer import format_cell
 from modelcheck.report.html.idle_lanes import drop_idle_lanes
 from modelcheck.report.html.source_snippets import SnippetTable
@@ -18,6 +19,7 @@ from modelcheck.report.processes.actors import infer_actors
 from modelcheck.report.processes.lanes import build_lanes, fault_fields, trace_participants
 from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
+from modelcheck.report.processes.observed_types import with_observed_types
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 
 if TYPE_CHECKING:
@@ -54,7 +56,12 @@ def build_trace_view(
     Cost: re-executes every step in the interpreter.
     """
     first = trace.steps[0].state
-    read = frozenset(_fields_read(context.functions))
+    module = with_observed_types(module, trace)
+    read = frozenset(
+        _fields_read(context.functions)
+        if module.has_bodies
+        else (x for each in context.functions for x in mentioned_fields(each, module, sources))
+    )
     paths = () if first is None else cell_paths(module, first, read)
     snippets, actors = SnippetTable(sources), infer_actors(module, trace)
     participants = trace_participants(module, trace, actors)

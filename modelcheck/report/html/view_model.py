@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from modelcheck.report.explanations.violations import Line
     from modelcheck.report.processes.lanes import Lane
     from modelcheck.report.processes.messages import Message
+    from modelcheck.report.python_tier import PythonTierNote
 
 Cell: TypeAlias = str | tuple[str, ...]
 """The content of a state table's cell: a value, or the items of a collection."""
@@ -170,3 +171,4 @@ class SpecView:
     ctis: tuple[CtiView, ...] = ()
     lemmas: tuple[str, ...] = ()
     """The source of the inferred lemmas, ready to paste."""
+    note: PythonTierNote | None = None

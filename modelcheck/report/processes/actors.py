@@ -52,7 +52,7 @@ def _declared_actor(module: Module, step: Step) -> Atom | None:
     action = module.action(step.action)
     if action.actor is not None:
         return Atom(NO_SORT, action.actor, 0)
-    if action.by is None:
+    if action.by is None and module.has_bodies:
         named = {
             each for statement in action.function.body for each in _mentioned_elements(statement)
         }

@@ -49,6 +49,8 @@ def executed_lines(module: Module, before: State | None, step: Step) -> tuple[Ex
     """
     instrumenter = _Instrumenter()
     function = module.init if step.action is None else module.action(step.action).function
+    if not module.has_bodies:
+        return (ExecutedLines(function, ()),)
     instrumented = instrumenter.instrument_function(function)
     fields = {} if before is None else named_fields(module, before)
     seen: set[int] = set()

@@ -31,8 +31,14 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.stmt import Assign, CallStmt, For, If, Require, Return, Stmt
 from modelcheck.ir.traversal import children, is_expr
+from modelcheck.ir.values import Record
 from modelcheck.report.processes.line_coverage import RecordedChoices
-from modelcheck.report.processes.state_flattening import StateItem, is_scalar, nested_items
+from modelcheck.report.processes.state_flattening import (
+    StateItem,
+    collection_items,
+    is_scalar,
+    nested_items,
+)
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import (
     comprehension_envs,
@@ -62,6 +68,9 @@ def step_read_set(module: Module, before: State, step: Step) -> tuple[StateItem,
     """Return the distinct items that `step` reads in `before`; tests for absence do not count."""
     if step.action is None:
         return ()
+    if not module.has_bodies:  # Assume that it reads the records among its arguments.
+        records = [value for _, value in step.arguments if isinstance(value, Record)]
+        return tuple(each for each in collection_items(module, before) if each.value in records)
     fields = named_fields(module, before)
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices))
     items: dict[StateItem, None] = {}

@@ -8,6 +8,7 @@ from enum import Enum
 
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import PropertyResult, Result
+from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
 
 
@@ -81,6 +82,8 @@ class Outcome:
     model: str | None = None
     skipped_lemmas: tuple[PropertyResult, ...] = ()
     """Verdicts on a variant's lemmas, which are listed in JSON and affect nothing else."""
+    not_compiled: tuple[Diagnostic, ...] = ()
+    """Why the spec is outside the compiled subset, in source order; empty if it is not."""
 
     @property
     def differs_from_declaration(self) -> bool:

@@ -21,6 +21,7 @@ from modelcheck.report.phrases import (
     model_text,
     steps_text,
 )
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
@@ -73,10 +74,19 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
             "help", ["to make it finite, add:", "", *result.growth.constraint.lines(), ""]
         )
     add_statistics(footer, outcome)
+    _add_python_tier_note(footer, outcome)
     for name, depth in violated:
         footer.add_lines("look", debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*parts, footer.text()])
+
+
+def _add_python_tier_note(rows: LabeledRows, outcome: Outcome) -> None:
+    if (note := python_tier_note(outcome)) is not None:
+        rows.add_wrapped("note", note.summary, Style.OPEN)
+        rows.add_wrapped("", note.cause)
+        rows.add_wrapped("", note.fix)
+        rows.add_wrapped("not run", note.skipped)
 
 
 def _add_cover_commands(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:

@@ -155,6 +155,8 @@ def debug_step_result(
     else:
         changes = diff_states([field.name for field in module.fields], before, after)
         lines += [f"  {each}" for each in changes] or ["nothing changes"]
+    if not module.has_bodies:
+        return "\n".join(lines)
     lines += [
         f"{fault}: an evaluation error"
         for field, value in zip(module.fields, after, strict=True)

@@ -86,6 +86,8 @@ def _operand_diff_lines(
     claim = next((each for each in module.claims if each.name == analysis.minimised.name), None)
     if claim is None or not isinstance(verdict, Violated) or claim.kind is ClaimKind.COVER:
         return
+    if not module.has_bodies:
+        return
     *before, last = (each.state for each in verdict.trace.steps)
     old = before[-1] if before and claim.over_steps else None
     try:

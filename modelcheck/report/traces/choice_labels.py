@@ -31,7 +31,7 @@ def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
 
     Cost: normalizes the module if `@init` contains a choice.
     """
-    if not any(_contains_choice(each) for each in module.init.body):
+    if not module.has_bodies or not any(_contains_choice(each) for each in module.init.body):
         return frozenset()
     init = normalise(module).init
     chosen: set[str] = set()
@@ -72,8 +72,8 @@ class ChoiceLabeler:
 
         The step is re-executed to find out which expression made each choice.
         """
-        if not step.choices:
-            return ()
+        if not step.choices or not self.module.has_bodies:
+            return tuple(map(Choice, step.choices))
         module, name = self.module, step.action
         function = module.init if name is None else module.action(name).function
         if name not in self._targets_by_action:

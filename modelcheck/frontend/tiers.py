@@ -1,0 +1,175 @@
+"""Choose a spec's tier: compiled, run by the Python engine, or rejected with all its errors."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from modelcheck.frontend.errors.calls import UnknownMethod
+from modelcheck.frontend.errors.classes import (
+    DecoratorOutsideClass,
+    DuplicateName,
+    NestedSpec,
+    NoActions,
+    NoInit,
+    UncalledMethod,
+)
+from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
+from modelcheck.frontend.errors.tiers import CompiledSpecRequired, CompilerFailure
+from modelcheck.frontend.errors.typing import (
+    LocalChangesType,
+    NonOverlappingComparison,
+    NotIndexable,
+    TypeMismatch,
+    UnknownAttribute,
+)
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.frontend.syntax.parsed_module import cached_ast
+from modelcheck.frontend.syntax.parser import read_source
+from modelcheck.source.diagnostic import (
+    ConfigError,
+    Diagnostic,
+    ModelcheckError,
+    NotCompilable,
+    SpecError,
+)
+
+_RELY_ON_DECLARED_TYPES: Final = (
+    NonOverlappingComparison,
+    NotIndexable,
+    UnknownAttribute,
+    UnknownMethod,
+)
+_MAX_LINES_LISTED: Final = 5
+
+
+def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
+    """Lower the spec `name`; if it is outside the compiled subset, only declare it.
+
+    Raises: `SpecError` with all errors, and without the compiler's limits; `ConfigError` if there
+    is no such class.
+    """
+    try:
+        return lower(file, name)
+    except SpecError as error:
+        diagnostics = [*error.diagnostics]
+    except (ConfigError, MemoryError):
+        raise
+    except RecursionError:
+        diagnostics = [CompilerFailure(name, span=file.get_spec(name).span)]
+    except Exception as error:  # noqa: BLE001  # CPython can still run the spec.
+        cause = f"internal error ({type(error).__name__}: {error})"
+        hint = "this is a bug in modelcheck; please report it with the spec"
+        diagnostics = [CompilerFailure(name, cause, hint, span=file.get_spec(name).span)]
+    # Imported here so that a compiled spec does not pay for them.
+    from modelcheck.frontend.lints.driver import index_spec, lint_spec
+    from modelcheck.frontend.python_tier.declare import declare
+
+    source = index_spec(file, name)
+    diagnostics = _without_doubtful_mistakes(diagnostics, source.initialised_attributes)
+    errors = _merge_errors(diagnostics, lint_spec(source))
+    limits = sorted((each for each in diagnostics if not each.rejects), key=lambda x: x.span)
+    if not errors:
+        return declare(file, name, tuple(limits))
+    if limits:
+        try:
+            declare(file, name, tuple(limits))
+        except SpecError as error:
+            lines = {_line(each) for each in errors}
+            errors += [each for each in error.diagnostics if _line(each) not in lines]
+    raise SpecError(*errors)
+
+
+def require_compiled(spec: LoadedSpec, what: str) -> None:
+    """Check that `spec` has an IR, which the command or option `what` needs.
+
+    Raises: `SpecError` with the lines that are outside the compiled subset, and MC299.
+    """
+    if not spec.reasons:
+        return
+    numbers = [*dict.fromkeys(str(each.span.line) for each in spec.reasons)]
+    lines = f"line{'s' if len(numbers) > 1 else ''} {', '.join(numbers)}"
+    if len(numbers) > _MAX_LINES_LISTED:
+        lines = f"these {len(numbers)} lines"
+    module = spec.module
+    raise SpecError(*spec.reasons, CompiledSpecRequired(what, module.name, lines, span=module.span))
+
+
+def with_remaining_errors(
+    error: SpecError, path: Path, parameters: Mapping[str, str], name: str | None
+) -> SpecError:
+    """Return the error from loading `path`, with the errors that would follow once it is fixed.
+
+    `name` is the requested class.  Types are checked only if the file can be executed.
+    """
+    from modelcheck.frontend.lints.driver import lint_file
+
+    first, later = error.diagnostics, list[Diagnostic]()
+    with suppress(ModelcheckError):
+        if all(isinstance(x, DuplicateName | NestedSpec | DecoratorOutsideClass) for x in first):
+            file = load_spec_file(path, parameters, checks_definitions=False)
+            try:
+                select_tier(file, name or file.main_spec().name)
+            except SpecError as following:
+                later = [x for x in following.diagnostics if not isinstance(x, NoInit | NoActions)]
+        elif all(each.span.line for each in first):
+            source = read_source(path, str(path))
+            later = lint_file(source, cached_ast(source))
+    return SpecError(*_merge_errors(first, later))
+
+
+def _without_doubtful_mistakes(
+    diagnostics: Sequence[Diagnostic], initialised: frozenset[str]
+) -> list[Diagnostic]:
+    """Turn errors into limits where the declarations, which they rely on, are incomplete.
+
+    That is if a value is known not to have its declared type, or a field is only `initialised`.
+    """
+    are_types_wrong = any(
+        isinstance(each, TypeMismatch | LocalChangesType) and not each.rejects
+        for each in diagnostics
+    )
+    return [
+        replace(each, is_mistake=False)
+        if (isinstance(each, _RELY_ON_DECLARED_TYPES) and are_types_wrong)
+        or (isinstance(each, UnknownField) and each.name in initialised)
+        else each
+        for each in diagnostics
+    ]
+
+
+def _merge_errors(first: Iterable[Diagnostic], later: Iterable[Diagnostic]) -> list[Diagnostic]:
+    """Return the errors among `first`, and those in `later` that have another cause.
+
+    Where both report the same thing, the wording of `first` is kept: it knows the types.
+    """
+    known = {(_line(each), each.code): each for each in first}
+    errors = [each for each in first if each.rejects]
+    for each in later:
+        if not any(_has_same_cause(error, each) for error in errors):
+            twin = known.get((_line(each), each.code))
+            if isinstance(twin, NotCompilable) and not twin.rejects:
+                errors.append(replace(twin, is_mistake=True))
+            else:
+                errors.append(each)
+    return errors
+
+
+def _has_same_cause(error: Diagnostic, other: Diagnostic) -> bool:
+    if isinstance(other, UncalledMethod) and isinstance(error, NoInit | NoActions):
+        return True
+    if isinstance(other, UnknownName) and f"`{other.name}`" in error.message.replace("'", "`"):
+        return True  # One import or definition fixes every use.
+    if _line(error) != _line(other):
+        return False
+    if error.code == other.code:
+        return not isinstance(other, UnknownName)
+    return error.span.column < other.span.end_column and other.span.column < error.span.end_column
+
+
+def _line(diagnostic: Diagnostic) -> tuple[str, int]:
+    return diagnostic.span.path, diagnostic.span.line
