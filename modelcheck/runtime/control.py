@@ -12,7 +12,7 @@ import functools
 import heapq
 import itertools
 from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView, ValuesView
-from types import BuiltinMethodType, MethodType
+from types import BuiltinMethodType, GeneratorType, MethodType
 from typing import Final
 
 from modelcheck.lang import Map
@@ -45,6 +45,7 @@ _CONSUMERS: Final[dict[PyObject, dict[str, slice]]] = {
 }
 """The functions that iterate over arguments, with the positions of those."""
 _METHODS: Final = ("extend", "extendleft", "join", "fromkeys", "update", "from_iterable", "pop")
+_ORDERED: Final = frozenset[object]({list, tuple, dict, range, int, str, GeneratorType})
 _COMPARING: Final = (sorted, min, max)
 _ENDLESS: Final = (itertools.count, itertools.cycle, itertools.repeat)
 
@@ -97,6 +98,8 @@ class StepControl:
 
     def in_order(self, iterable: PyObject) -> PyObject:
         """Order a set for any code, and return other iterables as they are."""
+        if type(iterable) in _ORDERED:
+            return iterable
         ordered = self.any_order(iterable)
         if ordered is not iterable and is_a(iterable, (set, frozenset)):
             self.saw_set_order = True
@@ -120,13 +123,16 @@ class StepControl:
             owner, name = function.__self__, function.__name__
             if is_a(owner, set):
                 return functools.partial(self._pop, owner) if name == "pop" else function
-            if name == "from_iterable":
-                return lambda outer: function(map(self.in_order, self.in_order(outer)))
+            if owner is itertools.chain:
+                return self._chain_from_iterable
             if name != "pop" and name in _METHODS:
                 return self._adapter(function, _FIRST)
         elif class_of(function) is MethodType and function.__func__ is collections.Counter.update:
             return self._adapter(function, _FIRST)
         return function
+
+    def _chain_from_iterable(self, outer: PyObject) -> Iterator[PyObject]:
+        return itertools.chain.from_iterable(map(self.in_order, self.in_order(outer)))
 
     def _pop(self, members: set[PyObject]) -> PyObject:
         if not members:
@@ -137,9 +143,12 @@ class StepControl:
 
     def _adapter(self, function: PyObject, positions: slice) -> Callable[..., PyObject]:
         is_comparing, is_endless = function in _COMPARING, function in _ENDLESS
+        is_plain = not is_endless and function is not map
 
         def call(*arguments: PyObject, **keywords: PyObject) -> PyObject:
-            if is_comparing and len(arguments) > 1:
+            if (is_plain and _ORDERED.issuperset(map(type, arguments))) or (
+                is_comparing and len(arguments) > 1
+            ):
                 return function(*arguments, **keywords)
             order = self.any_order if is_comparing and "key" not in keywords else self.in_order
             ordered = [*arguments]

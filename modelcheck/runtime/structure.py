@@ -30,6 +30,9 @@ from modelcheck.lang.sorts import Sort
 
 PyObject: TypeAlias = Any
 
+attributes_of: Callable[[PyObject], dict[str, PyObject]] = vars
+"""`vars`, with a type for objects of the user's program."""
+
 _SCALARS: Final = frozenset({type(None), bool, int, str, bytes})
 _VALUE_CLASSES: Final = frozenset(
     {
@@ -41,10 +44,10 @@ _VALUE_CLASSES: Final = frozenset(
 )
 """The immutable classes whose `repr` determines the value; it tells `0.0` from `-0.0`."""
 _SINGLETONS: Final = (Sort, Enum, type, ModuleType, MethodDescriptorType)
-_SETS: Final = (set, frozenset)
-_MAPPINGS: Final = (dict, defaultdict, Counter, OrderedDict, Map)
+_SETS: Final[tuple[object, ...]] = (set, frozenset)
+_MAPPINGS: Final[tuple[object, ...]] = (dict, defaultdict, Counter, OrderedDict, Map)
 _PRIMITIVES: Final = (int, float, str, bytes)
-_BASES: Final = frozenset(
+_BASES: Final = frozenset[object](
     {*_SETS, *_MAPPINGS, *_PRIMITIVES, list, tuple, deque, bytearray, SimpleNamespace, object}
     | {FunctionType, MethodType, CellType, partial, BaseException}
 )
@@ -63,7 +66,8 @@ class Shape:
     """
 
     cls: type[PyObject]
-    base: type[PyObject]
+    base: PyObject
+    """The built-in class that holds the contents."""
     names: tuple[str, ...]
     detail: PyObject
 
@@ -209,7 +213,8 @@ def _contents(obj: PyObject, base: type[PyObject]) -> tuple[list[PyObject], Hash
 
 
 def _with_contents(shape: Shape, contents: Sequence[PyObject]) -> PyObject:
-    cls, base = shape.cls, shape.base
+    cls: PyObject = shape.cls
+    base: PyObject = shape.base
     if base is object or base is SimpleNamespace:
         return base.__new__(cls)
     if base is tuple or base is frozenset:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import operator
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Mapping, Sized
+from collections.abc import Callable, Container, Iterator, Mapping, Sized
+from dataclasses import dataclass
 from numbers import Real
 from typing import Final
 
@@ -25,20 +26,37 @@ def has_bounds(hint: TypeHint, seen: set[int]) -> bool:
     return any(has_bounds(each, seen) for each in inner)
 
 
-def violations(
-    obj: PyObject, hint: TypeHint, place: str, show: Callable[[PyObject], str]
-) -> Iterator[str]:
-    """Describe the parts of `obj`, which is named `place`, that are out of bounds."""
-    yield from _limit_violations(obj, hint.limits, place, show)
-    if hint.options:
-        options = [each for each in hint.options if each.admits_class_of(obj)]
-        found = [next(violations(obj, each, place, show), None) for each in options]
-        yield from filter(None, found) if None not in found else ()
-    elif hint.literals is not None and obj not in hint.literals:
-        yield f"{place} is {show(obj)}, not one of {', '.join(map(show, hint.literals))}"
-    elif hint.admits_class_of(obj):
-        for part, part_hint, name in _parts(obj, hint, place, show):
-            yield from violations(part, part_hint, name, show)
+@dataclass(frozen=True)
+class BoundsChecker:
+    """`valid` remembers the `id`s of the hints and the `interned` objects that satisfy them."""
+
+    show: Callable[[PyObject], str]
+    interned: Container[int]
+    valid: set[tuple[int, int]]
+
+    def violations(self, obj: PyObject, hint: TypeHint, place: str) -> Iterator[str]:
+        """Describe the parts of `obj`, which is named `place`, that are out of bounds."""
+        if (id(obj), id(hint)) in self.valid:
+            return
+        found = [*self._violations(obj, hint, place)]
+        if not found and id(obj) in self.interned and (hint.attributes or hint.arguments):
+            self.valid.add((id(obj), id(hint)))
+        yield from found
+
+    def _violations(self, obj: PyObject, hint: TypeHint, place: str) -> Iterator[str]:
+        show = self.show
+        yield from _limit_violations(obj, hint.limits, place, show)
+        if hint.options:
+            options = [each for each in hint.options if each.admits_class_of(obj)]
+            found = [next(self.violations(obj, each, place), None) for each in options]
+            yield from filter(None, found) if None not in found else ()
+        elif hint.literals is not None and obj not in hint.literals:
+            yield f"{place} is {show(obj)}, not one of {', '.join(map(show, hint.literals))}"
+        elif (hint.arguments or hint.attributes or hint.cls is Counter) and hint.admits_class_of(
+            obj
+        ):
+            for part, part_hint, name in _parts(obj, hint, place, show):
+                yield from self.violations(part, part_hint, name)
 
 
 def _parts(
@@ -58,7 +76,7 @@ def _parts(
             yield key, first, f"a key of {place}"
             yield item, second, f"{place}[{show(key)}]"
     elif is_a(obj, (set, frozenset)) and hint.arguments:
-        yield from ((each, first, f"a member of {place}") for each in sorted(obj, key=show))
+        yield from ((each, first, f"a member of {place}") for each in obj)
     elif is_a(obj, (list, tuple, deque)) and hint.arguments:
         yield from ((each, first, f"{place}[{n}]") for n, each in enumerate(obj))
 

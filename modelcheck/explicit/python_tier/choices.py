@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from typing import Final, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.explicit.cpython.value_conversion import Labelled, to_value
 from modelcheck.explicit.python_tier.heap import Heap, Node
@@ -16,6 +16,8 @@ from modelcheck.runtime.structure import PyObject
 
 MAX_CHOICES: Final = 500
 """The number of choices in one step after which it is taken not to end."""
+_MAX_CACHED_OFFERS: Final = 1 << 16
+_ONLY_IN_CLAIMS: Final = "only claims can use old(...), happened(...) and possible(...)"
 
 
 class ChoiceLimit(BaseException):
@@ -46,28 +48,31 @@ class Option(Labelled):
         return self.node
 
 
+class Offer(NamedTuple):
+    """Options in canonical order.  Another run can use the objects only if all are immutable."""
+
+    labels: list[PyObject]
+    objects: list[PyObject]
+    is_reusable: bool
+
+
 class Options:
     """Puts the members of collections in canonical order, without duplicates."""
 
     def __init__(self, heap: Heap) -> None:
         self._heap = heap
         self._labels: dict[Node, PyObject] = {}
-        self._cache: dict[tuple[object, ...], tuple[list[PyObject], list[PyObject]]] = {}
+        self._cache: dict[tuple[object, ...], Offer] = {}
 
-    def ordered(
-        self, members: Iterable[PyObject], hint: TypeHint | None = None
-    ) -> tuple[list[PyObject], list[PyObject] | None, list[PyObject]]:
-        """Return the members that `hint` admits, as labels, as reusable objects and as objects.
-
-        Objects can be reused in another run only if all are immutable.  Raises: `Unfreezable`.
-        """
+    def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
+        """Return the members that `hint` admits.  Raises: `Unfreezable`."""
         heap, objects = self._heap, [*members]
         known = heap.by_id.get
         nodes = [known(id(e)) or freeze_or_refuse(heap, e, 0, "a choice") for e in objects]
         key = (hint, *nodes)
         cached = self._cache.get(key)
         if cached is not None:
-            return cached[0], cached[1], cached[1]
+            return cached
         distinct = {
             node if node in heap.immutable else -id(obj): (node, heap.immutable.get(node, obj))
             for node, obj in zip(nodes, objects, strict=True)
@@ -80,10 +85,12 @@ class Options:
             is_immutable = node in heap.immutable
             labels.append(self._label(node) if is_immutable else Option(heap, node, counts[node]))
             counts[node] += 1
-        if all(each in heap.immutable for each in counts):
-            self._cache[key] = labels, objects
-            return labels, objects, objects
-        return labels, None, objects
+        offer = Offer(labels, objects, all(each in heap.immutable for each in counts))
+        if offer.is_reusable:
+            if len(self._cache) >= _MAX_CACHED_OFFERS:
+                self._cache.clear()
+            self._cache[key] = offer
+        return offer
 
     def copy(self, obj: PyObject) -> PyObject:
         """Return an object that is equal to `obj` and shares nothing mutable with it."""
@@ -105,8 +112,8 @@ class StepChooser:
 
     def __init__(self, options: Options) -> None:
         self._options = options
-        self.script: list[tuple[list[PyObject], list[PyObject] | None, int]] = []
-        """For each choice: the labels, the reusable objects, and the chosen index."""
+        self.script: list[tuple[Offer, int]] = []
+        """The options of each choice, and the index of the chosen one."""
         self.position = 0
         self.has_diverged = False
         """Whether a run offered other options than an earlier one with the same choices."""
@@ -115,35 +122,38 @@ class StepChooser:
         position = self.position
         self.position += 1
         if position < len(self.script):
-            labels, objects, chosen = self.script[position]
-            if objects is None:
-                again, _, objects = self._options.ordered(options)
-                self.has_diverged |= again != labels
-            return objects[chosen % len(objects)]
-        labels, reusable, objects = self._options.ordered(options)
-        is_long = position >= MAX_CHOICES and len(labels) > 1
-        if is_long and sum(len(each[0]) > 1 for each in self.script) >= MAX_CHOICES:
+            offer, chosen = self.script[position]
+            if not offer.is_reusable:
+                labels, offer = offer.labels, self._options.ordered(options)
+                self.has_diverged |= offer.labels != labels
+            return offer.objects[chosen % len(offer.objects)]
+        offer = self._options.ordered(options)
+        is_long = position >= MAX_CHOICES and len(offer.labels) > 1
+        if is_long and sum(len(each.labels) > 1 for each, _ in self.script) >= MAX_CHOICES:
             raise ChoiceLimit
-        self.script.append((labels, reusable, 0))
-        return objects[0]
+        self.script.append((offer, 0))
+        return offer.objects[0]
 
     @property
     def choices(self) -> tuple[PyObject, ...]:
         """The labels of the last run's choices."""
-        return tuple([labels[chosen] for labels, _, chosen in self.script])
+        return tuple([offer.labels[chosen] for offer, chosen in self.script])
 
     def advance(self) -> bool:
         """Backtrack to the next sequence of choices; return whether there is one."""
         script = self.script
         while script:
-            labels, objects, chosen = script.pop()
-            if chosen + 1 < len(labels):
-                script.append((labels, objects, chosen + 1))
+            offer, chosen = script.pop()
+            if chosen + 1 < len(offer.labels):
+                script.append((offer, chosen + 1))
                 return True
         return False
 
-    def _refuse(self, *_: object) -> NoReturn:
-        message = "only claims can use old(...), happened(...) and possible(...)"
-        raise OutsideRunError(message)
+    def before(self, state: object) -> NoReturn:
+        raise OutsideRunError(_ONLY_IN_CLAIMS)
 
-    before = happened = possible = _refuse
+    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
+        raise OutsideRunError(_ONLY_IN_CLAIMS)
+
+    def possible(self, action: object, first: tuple[object, ...]) -> NoReturn:
+        raise OutsideRunError(_ONLY_IN_CLAIMS)

@@ -10,6 +10,7 @@ from typing import NoReturn
 from modelcheck.explicit.cpython.choice_enumeration import OutOfBounds
 from modelcheck.explicit.cpython.claims import BoundClaim, ClaimOutcome
 from modelcheck.explicit.cpython.state_proxies import STATE_ATTRIBUTE
+from modelcheck.explicit.python_tier.callee import Callee
 from modelcheck.explicit.python_tier.errors import (
     ClaimMutation,
     GlobalMutation,
@@ -21,14 +22,16 @@ from modelcheck.explicit.python_tier.errors import (
 from modelcheck.explicit.python_tier.heap import Heap, Node
 from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
 from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS
-from modelcheck.explicit.python_tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, Callee, StepRunner
+from modelcheck.explicit.python_tier.read_cache import ReadCache
+from modelcheck.explicit.python_tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, StepRunner
 from modelcheck.ir.module import Claim
 from modelcheck.lang import Disabled
 from modelcheck.lang.formulas import Formula
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.description import MethodDescription
-from modelcheck.runtime.structure import PyObject
+from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import SpecError
 
 
@@ -141,7 +144,7 @@ class ClaimGuard:
 
 def _verdict(result: PyObject) -> object:
     """Return what two evaluations must agree on, or `None` if one of the bindings raised."""
-    if not isinstance(result, list):
+    if not is_a(result, list):
         return result
     return None if any(each.raised for each in result) else [each.arguments for each in result]
 
@@ -169,22 +172,35 @@ class GenericClaim(BoundClaim):
         self._runner = runner
         self._callee = Callee(method, 0, runner.options)
         self._guard = ClaimGuard(runner, method)
+        self._caches: list[ReadCache[list[ClaimOutcome]]] = [ReadCache(), ReadCache()]
 
     def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
         """Return the first binding with this truth value, after the first that raises before it."""
-        return self._guard.run(view, partial(self._evaluate, view, truth))
+        instances, context = self._runner.instances, current_run.get()
+        state = getattr(view, STATE_ATTRIBUTE, None)
+        if state is None or self.claim.over_steps or not instances.tracks_reads(state):
+            return self._guard.run(view, partial(self._evaluate, view, truth))
+        outcomes = self._caches[truth].get(state)
+        if outcomes is None:
+            view, queries = instances.instance_over(state), getattr(context, "queries", None)
+            instances.reads.clear()
+            outcomes = self._guard.run(view, partial(self._evaluate, view, truth))
+            if queries is not None and queries == getattr(context, "queries", None):
+                self._caches[truth].put(state, instances.reads, outcomes)
+        return outcomes
 
     def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimOutcome]:
         callee, control = self._callee, self._runner.control
         owner = view if callee.owner is None else callee.owner(view)
         outcomes: list[ClaimOutcome] = []
         bindings = callee.bindings(view) if callee.fixed is None else callee.fixed
-        for labels, objects, domain_error in bindings:
-            control.fuel = MAX_ITERATIONS
+        for binding in bindings:
+            control.fuel, labels, arguments = MAX_ITERATIONS, binding.labels, binding.objects
             try:
-                if domain_error is not None:
-                    raise domain_error  # noqa: TRY301
-                arguments = callee.arguments(view, labels) if objects is None else objects
+                if binding.error is not None:
+                    raise binding.error  # noqa: TRY301
+                if not binding.is_reusable:
+                    arguments = callee.arguments(view, labels)
                 if _truth(callee.function(owner, *arguments)) is truth:
                     return [*outcomes, ClaimOutcome(labels)]
             except (MemoryError, RecursionError, SpecError):
@@ -229,13 +245,15 @@ def guarded_mapping(runner: StepRunner, method: MethodDescription) -> Callable[.
         def evaluate() -> object:
             target = abstract if not runner.output.is_muted else abstract_copy()
             method.function(view, target)
-            return tuple(runner.control.key(each) for each in vars(target).values())
+            return tuple(runner.control.key(each) for each in attributes_of(target).values())
 
-        blank = dict(vars(abstract))
+        blank = dict(attributes_of(abstract))
 
         def abstract_copy() -> PyObject:
-            copy = object.__new__(type(abstract))
-            vars(copy).update({name: runner.options.copy(each) for name, each in blank.items()})
+            copy: PyObject = object.__new__(class_of(abstract))
+            attributes_of(copy).update(
+                {name: runner.options.copy(each) for name, each in blank.items()}
+            )
             return copy
 
         guard.run(view, evaluate)

@@ -10,7 +10,7 @@ from types import CellType, FunctionType, MappingProxyType, SimpleNamespace
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose
+from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, decompose
 
 
 class GlobalsSnapshot:
@@ -45,8 +45,8 @@ class GlobalsSnapshot:
             yield getattr(obj, "__func__", None) or obj.fget, name
         elif is_a(obj, type):
             if obj.__module__ in self._modules:
-                self._watch(obj, f"{name}.", vars(obj))
-                yield from _entries(vars(obj), f"{name}.")
+                self._watch(obj, f"{name}.", attributes_of(obj))
+                yield from _entries(attributes_of(obj), f"{name}.")
         elif is_a(obj, FunctionType):
             if obj.__module__ in self._modules:
                 yield from self._visit_function(obj, name)

@@ -37,7 +37,8 @@ Node: TypeAlias = int
 ABSENT: Final[Node] = 0
 """The node of an attribute that is not set.  All other nodes are true."""
 
-_SEQUENCES: Final = (list, deque)
+_SEQUENCES: Final[tuple[object, ...]] = (list, deque)
+_EMPTY: Final[tuple[PyObject, ...]] = ({}, set(), [], (), frozenset())
 
 
 class Heap:
@@ -59,6 +60,9 @@ class Heap:
         """The nodes that contain an object that `==` compares by identity."""
         self.by_id: dict[int, Node] = {}
         self._by_content: dict[Hashable, Node] = {}
+        self._shapes: dict[object, Shape] = {type(e): decompose(e)[0] for e in _EMPTY}
+        self._attribute_masks: dict[Shape, list[int]] = {}
+        self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
         self._values: dict[Node, Value] = {ABSENT: None}
 
@@ -78,31 +82,29 @@ class Heap:
         if node:
             return node
         cls = type(obj)
-        if cls is int or cls is str:
-            return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
         if cls is dict:
-            items = obj.values()
-        elif cls is set or cls is list or cls is tuple or cls is frozenset:
+            items = [*obj, *obj.values()]
+            self.visited.append(id(obj))
+        elif cls is set or cls is list:
             items = obj
+            self.visited.append(id(obj))
+        elif cls is tuple or cls is frozenset:
+            items = obj
+        elif cls is int or cls is str:
+            return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
         else:
             return self._freeze_other(obj, mask)
-        if cls is not tuple and cls is not frozenset:
-            self.visited.append(id(obj))
-        inner, freeze = mask >> 1, self.freeze
-        nodes = [known(id(each)) or freeze(each, inner) for each in items]
-        if cls is dict:
-            nodes[:0] = [known(id(each)) or freeze(each, inner) for each in obj]
-        elif cls is set or cls is frozenset:
-            nodes.sort()
         # This key skips the canonical sort, so several may lead to one node.
-        key = (cls, mask & 1, *nodes)
-        node = self._by_content.get(key)
+        key: list[PyObject] = [cls, mask & 1]
+        for each in items:
+            key.append(known(id(each)) or self.freeze(each, mask >> 1))  # noqa: PERF401  # faster
+        node = self._by_content.get(tuple(key))
         if node is None:
-            node = self._by_content[key] = self._intern(decompose(cls())[0], nodes, mask)
+            node = self._by_content[tuple(key)] = self._intern(self._shapes[cls], key[2:], mask)
         return node
 
     def _freeze_other(self, obj: PyObject, mask: int) -> Node:
-        key = leaf_key(obj)
+        key = None if type(obj) in self._compound_classes else leaf_key(obj)
         if key is not None:
             if key not in self._by_content:
                 self._by_content[key] = self._add_immutable(obj, self._control.key(obj))
@@ -110,6 +112,8 @@ class Heap:
         if is_a(obj, (Spec, Component)) and (owner := self._owner_node(obj)):
             return owner
         shape, children = decompose(obj)
+        if shape.base is not FunctionType:
+            self._compound_classes.add(shape.cls)
         if not shape.is_frozen:
             self.visited.append(id(obj))
         known, freeze = self.by_id.get, self.freeze
@@ -124,9 +128,11 @@ class Heap:
     def child_masks(self, shape: Shape, count: int, mask: int) -> list[int]:
         """Return the order masks of an object's children."""
         inner = -1 if shape.base is FunctionType or shape.is_always_ordered else mask >> 1
-        # The items of a named tuple are attributes too.
-        names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
-        masks = [inner | self._order_mask(each) for each in (*names, *shape.names)]
+        if shape not in self._attribute_masks:
+            # The items of a named tuple are attributes too.
+            names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
+            self._attribute_masks[shape] = [*map(self._order_mask, (*names, *shape.names))]
+        masks = [inner | each for each in self._attribute_masks[shape]]
         return [inner] * (count - len(masks)) + masks
 
     def child_order(self, shape: Shape, nodes: Sequence[Node], mask: int) -> Sequence[int]:
@@ -234,7 +240,9 @@ def _compound_value(shape: Shape, values: tuple[Value, ...]) -> Value:
     cls, count = shape.cls, len(values) - len(shape.names)
     if shape.base is FunctionType:
         code = shape.detail.code
-        captured = tuple(each.values[0] for each in values[2:count] if getattr(each, "values", ()))
+        captured = tuple(
+            v for each in values[2:count] if isinstance(each, Record) for v in each.values
+        )
         name = f"{code.co_name.strip('<>')}_at_line_{code.co_firstlineno}"
         return Record(name, code.co_freevars[: len(captured)], captured)
     if shape.base is MethodType:

@@ -21,7 +21,7 @@ from modelcheck.explicit.cpython.state_proxies import (
     STATE_ATTRIBUTE,
     lookalike_subclass,
 )
-from modelcheck.explicit.python_tier.bounds import has_bounds, violations
+from modelcheck.explicit.python_tier.bounds import BoundsChecker, has_bounds
 from modelcheck.explicit.python_tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
 from modelcheck.explicit.python_tier.sharing import (
@@ -37,10 +37,17 @@ from modelcheck.ir.values import Value, format_value
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.runtime.structure import (
+    PyObject,
+    UnsupportedObject,
+    attributes_of,
+    decompose,
+    leaf_key,
+)
 from modelcheck.semantics.trace import State
 
 _ROOT_ATTRIBUTE: Final = "modelcheck_root"
+_MAX_READS: Final = 1 << 16
 
 
 class Unfreezable(BaseException):
@@ -117,6 +124,11 @@ class GenericInstances(InstanceFactory):
         self._constant_ids = frozenset(self.globals.constants)
         self._is_eager = description.observations.is_reflective
         self._compares_identities = description.observations.compares_identities
+        self.reads: list[int] = []
+        """The index of each field that a lazy instance has read.  Whoever uses it clears it."""
+        self.writes: list[tuple[int, Node]] = []
+        """The fields that the last lazy instance to be frozen may have changed."""
+        self._valid_parts: set[tuple[int, int]] = set()
         self._patterns: dict[Pattern, int] = {}
         self._pattern_list: list[Pattern] = []
         for layout in self._layouts:
@@ -136,17 +148,23 @@ class GenericInstances(InstanceFactory):
         }
         layout.eager = lookalike_subclass(layout.description.cls, namespace)
         for name, slot in layout.slots.items():
-            namespace[name] = _LazyField(self.heap, slot, layout, is_root=not path)
+            namespace[name] = _LazyField(self.heap, self.reads, slot, layout, is_root=not path)
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(name, component, is_root=not path)
         layout.lazy = lookalike_subclass(layout.description.cls, namespace)
 
     # Thawing
 
+    def tracks_reads(self, state: InternedState) -> bool:
+        """Return whether instances over the state are lazy, and so fill `reads` and `writes`."""
+        return not self._is_eager and len(state) == self.size
+
     def instance_over(self, state: InternedState) -> PyObject:
         """Return a new instance whose fields are those of the state."""
         if self._is_eager or len(state) > self.size:
             return self.instance_with_aliases(state)[0]
+        if len(self.reads) > _MAX_READS:
+            self.reads[:] = set(self.reads)
         instance: PyObject = object.__new__(self._root.lazy)
         _set_attribute(instance, STATE_ATTRIBUTE, state)
         return instance
@@ -158,18 +176,20 @@ class GenericInstances(InstanceFactory):
         owners: dict[_Layout, PyObject] = {e: object.__new__(e.eager) for e in self._layouts}
         for layout, owner in owners.items():
             _set_attribute(owner, STATE_ATTRIBUTE, state)
-            vars(owner).update({name: owners[each] for name, each in layout.components.items()})
+            attributes_of(owner).update(
+                {name: owners[each] for name, each in layout.components.items()}
+            )
         return owners[self._root], self.reset(owners[self._root])
 
     def reset(self, instance: PyObject) -> list[tuple[Alias, PyObject]]:
         """Give an instance the fields of its state again; return the object of each alias."""
         state = instance.modelcheck_state
-        pattern = self._pattern_list[state[-1]] if len(state) > self.size else ()
+        pattern = self._pattern_list[state[-1]] if len(state) > self.size else Pattern()
         thawer = SharedThawer(self.heap, state, pattern, self.globals.constants)
         self.heap.root = instance
         pending = [(self._root, instance)]
         for layout, owner in pending:
-            attributes = vars(owner)
+            attributes = attributes_of(owner)
             for name in attributes.keys() - layout.components.keys():
                 del attributes[name]
             pending += [(layout.components[name], each) for name, each in attributes.items()]
@@ -231,6 +251,7 @@ class GenericInstances(InstanceFactory):
         heap, nodes = self.heap, [*state[: self.size]]
         heap.root = instance
         heap.visited.clear()
+        self.writes.clear()
         try:
             self._freeze_object(self._root, instance, nodes)
         except (UnsupportedObject, RecursionError):
@@ -244,7 +265,8 @@ class GenericInstances(InstanceFactory):
             for name, value in obj.__dict__.items():
                 slot = slots.get(name)
                 if slot is not None:
-                    nodes[slot.index] = freeze(value, slot.mask)
+                    node = nodes[slot.index] = freeze(value, slot.mask)
+                    self.writes.append((slot.index, node))
                 else:
                     self._freeze_object(_component(layout, name), value, nodes)
             return
@@ -252,34 +274,37 @@ class GenericInstances(InstanceFactory):
         if class_of(obj) not in (layout.eager, cls):
             problem = f"`self.{path}` is a `{class_of(obj).__name__}`, not a `{cls.__name__}`"
             raise Unfreezable(problem, "create each component once, with one class")
-        for name in vars(obj).keys() - slots.keys() - {"__orig_class__"}:
+        for name in attributes_of(obj).keys() - slots.keys() - {"__orig_class__"}:
             _component(layout, name)
         for name, slot in slots.items():
-            value = vars(obj).get(name, self) if slot.is_hidden else getattr(obj, name, self)
+            value = (
+                attributes_of(obj).get(name, self) if slot.is_hidden else getattr(obj, name, self)
+            )
             if value is self and not slot.is_hidden:
                 message = f"{slot.name} is not set"
                 raise OutOfBounds(message)
             nodes[slot.index] = ABSENT if value is self else freeze(value, slot.mask)
+            self.writes.append((slot.index, nodes[slot.index]))
         for name, component in layout.components.items():
-            if name not in vars(obj):
+            if name not in attributes_of(obj):
                 message = f"{component.description.path} is not set"
                 raise OutOfBounds(message)
-            self._freeze_object(component, vars(obj)[name], nodes)
+            self._freeze_object(component, attributes_of(obj)[name], nodes)
 
     def _thawed_fields(self, layout: _Layout, obj: PyObject) -> Iterator[tuple[_Slot, PyObject]]:
         for name, slot in layout.slots.items():
             is_default = type(obj) is not layout.lazy and not slot.is_hidden and hasattr(obj, name)
-            if name in vars(obj) or is_default:
+            if name in attributes_of(obj) or is_default:
                 yield slot, getattr(obj, name)
         for name, component in layout.components.items():
-            if name in vars(obj):
-                yield from self._thawed_fields(component, vars(obj)[name])
+            if name in attributes_of(obj):
+                yield from self._thawed_fields(component, attributes_of(obj)[name])
 
     def refusal(self, instance: PyObject) -> tuple[str, ...] | None:
         """Return the arguments of `Unfreezable` for the first field that cannot be frozen."""
         self.heap.root = instance
         try:
-            for name in vars(instance).keys() - self._root.slots.keys():
+            for name in attributes_of(instance).keys() - self._root.slots.keys():
                 _component(self._root, name)
             for slot, obj in self._thawed_fields(self._root, instance):
                 freeze_or_refuse(self.heap, obj, slot.mask, f"`self.{slot.name}`")
@@ -293,9 +318,10 @@ class GenericInstances(InstanceFactory):
         def show(obj: PyObject) -> str:
             return format_value(heap.value(heap.freeze(obj, 0)))
 
-        found = violations(heap.thawers[node](), slot.hint or TypeHint(), slot.name, show)
-        for message in found:
-            raise OutOfBounds(message)
+        checker = BoundsChecker(show, heap.by_id, self._valid_parts)
+        found = [*checker.violations(heap.thawers[node](), slot.hint or TypeHint(), slot.name)]
+        if found:
+            raise OutOfBounds(min(found))  # the order of a set's members varies
         slot.within_bounds.add(node)
 
     # Sharing
@@ -424,7 +450,10 @@ class _NoState:
 class _LazyField:
     """A non-data descriptor that thaws a field; an instance attribute takes precedence."""
 
-    def __init__(self, heap: Heap, slot: _Slot, layout: _Layout, *, is_root: bool) -> None:
+    def __init__(
+        self, heap: Heap, reads: list[int], slot: _Slot, layout: _Layout, *, is_root: bool
+    ) -> None:
+        self._reads = reads
         self._heap, self._index, self._name = heap, slot.index, slot.attribute
         self._immutable, self._thawers = heap.immutable, heap.thawers
         self._cls, self._is_root = layout.description.cls, is_root
@@ -433,6 +462,7 @@ class _LazyField:
         if instance is None:
             return getattr(self._cls, self._name)
         node = instance.modelcheck_state[self._index]
+        self._reads.append(self._index)
         if node in self._immutable:
             return self._immutable[node]
         if node == ABSENT:

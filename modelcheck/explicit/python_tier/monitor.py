@@ -35,7 +35,7 @@ class OutputLimiter(io.TextIOBase):
         sys.stdout = sys.stderr = self
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, *_: object, **__: object) -> None:
         sys.stdout, sys.stderr = self._saved.pop()
 
     def write(self, text: str, /) -> int:

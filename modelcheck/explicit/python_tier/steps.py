@@ -3,18 +3,20 @@
 Sharing that the spec cannot observe is not part of a state.  Each way in which a state was reached
 with shared objects is kept as a shadow of it, whose steps run too: they must not mutate a shared
 object, and they pass the sharing on to their successors.
+
+Runs are memoised by the fields that they read.  A sample of the states, and every step of a
+replayed trace, run again without that cache, to detect nondeterminism.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from operator import attrgetter
-from typing import Final, NamedTuple, NoReturn
+from typing import Final, NoReturn
 
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.explicit.cpython.transition_system import Transition
-from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
+from modelcheck.explicit.python_tier.callee import Binding, Callee, Effect
 from modelcheck.explicit.python_tier.choices import Options, StepChooser
 from modelcheck.explicit.python_tier.errors import (
     GlobalMutation,
@@ -26,89 +28,17 @@ from modelcheck.explicit.python_tier.errors import (
 from modelcheck.explicit.python_tier.heap import ABSENT
 from modelcheck.explicit.python_tier.instances import GenericInstances, Unfreezable
 from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS, Locator, OutputLimiter
-from modelcheck.ir.values import format_value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
-from modelcheck.runtime.description import MethodDescription, SpecDescription
+from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.source.diagnostic import SpecError
 
-THOROUGH_RUNS: Final = 32
-SAMPLE_PERIOD: Final = 16
+THOROUGH_RUNS: Final = 16
+SAMPLE_PERIOD: Final = 31
 """A method is run twice the first `THOROUGH_RUNS` times that it counts, then once per period."""
 _MAX_ATTEMPTS: Final = 50
-
-
-class Binding(NamedTuple):
-    """Arguments as labels and, if all are immutable, as objects; or the error of a domain."""
-
-    labels: tuple[PyObject, ...]
-    objects: tuple[PyObject, ...] | None
-    error: Exception | None = None
-
-
-class Callee:
-    """A method, with the means to enumerate its bindings."""
-
-    def __init__(self, method: MethodDescription, index: int, options: Options) -> None:
-        self.method, self.index, self._options = method, index, options
-        self.function = method.function
-        self.owner = attrgetter(method.path) if method.path else None
-        self._fixed_values = [
-            None if callable(each.values) else options.ordered(each.values)
-            for each in method.domains
-        ]
-        self.fixed: list[Binding] | None = None
-        if None not in self._fixed_values:
-            self.fixed = self.bindings(None)
-
-    def bindings(self, instance: PyObject) -> list[Binding]:
-        """Return the bindings in the state of `instance`, in lexicographic order."""
-        rows: list[tuple[tuple[PyObject, ...], tuple[PyObject, ...], bool, Exception | None]]
-        rows = [((), (), True, None)]
-        for position in range(len(self._fixed_values)):
-            shorter, rows = rows, []
-            for labels, objects, is_reusable, error in shorter:
-                try:
-                    values = None if error else self._values(position, instance, objects)
-                except Disabled:
-                    continue
-                except (MemoryError, RecursionError):
-                    raise
-                except Exception as raised:  # noqa: BLE001  # user code may raise anything
-                    values, error = None, raised  # noqa: PLW2901
-                if values is None:
-                    rows.append((labels, objects, False, error))
-                    continue
-                reusable = is_reusable and values[1] is not None
-                rows += [
-                    ((*labels, label), (*objects, obj), reusable, None)
-                    for label, obj in zip(values[0], values[2], strict=True)
-                ]
-        return [Binding(row[0], row[1] if row[2] else None, row[3]) for row in rows]
-
-    def arguments(self, instance: PyObject, labels: tuple[PyObject, ...]) -> tuple[PyObject, ...]:
-        """Return the objects of `instance` that `labels` stand for."""
-        arguments: tuple[PyObject, ...] = ()
-        for position, label in enumerate(labels):
-            found, _, objects = self._values(position, instance, arguments)
-            obj, fixed = objects[found.index(label)], self._fixed_values[position]
-            arguments += (obj if fixed is None else self._options.copy(obj),)
-        return arguments
-
-    def _values(
-        self, position: int, instance: PyObject, earlier: tuple[PyObject, ...]
-    ) -> tuple[list[PyObject], list[PyObject] | None, list[PyObject]]:
-        domain, fixed = self.method.domains[position], self._fixed_values[position]
-        if fixed is not None or not callable(domain.values):
-            return fixed or ([], [], [])
-        owner = instance if self.owner is None else self.owner(instance)
-        return self._options.ordered(domain.values(owner, *earlier), domain.hint)
-
-    def describe(self, labels: tuple[PyObject, ...]) -> str:
-        """Return the call as it appears in a trace."""
-        return f"{self.method.name}({', '.join(format_value(to_value(e)) for e in labels)})"
 
 
 class StepRunner:
@@ -131,11 +61,15 @@ class StepRunner:
         """The shadows of the states that are not expanded yet."""
         self._worklist: list[InternedState] = []
         self._thorough_runs = dict.fromkeys(range(INIT_ACTION, len(self._actions)), THOROUGH_RUNS)
+        self._effects: list[Effect] | None = None
+        """The effects of the current binding's runs, except errors and those that share."""
         self._last: tuple[InternedState | None, list[Transition]] | None = None
 
-    def transitions(self, state: InternedState | None) -> list[Transition]:
+    def transitions(
+        self, state: InternedState | None, *, is_replay: bool = False
+    ) -> list[Transition]:
         """Return the transitions from a state, or into the initial states for `None`."""
-        if self._last is not None and self._last[0] == state:
+        if self._last is not None and self._last[0] == state and not is_replay:
             return self._last[1]
         # A claim may be running, which asks through `possible` or `happened`.
         control, output = self.control, self.output
@@ -143,16 +77,21 @@ class StepRunner:
         token, control.is_reversed = current_run.set(self._chooser), False
         try:
             with self.output:
-                self._last = state, self._checked_transitions(state)
+                self._last = state, self._checked_transitions(state, is_replay=is_replay)
         finally:
             current_run.reset(token)
             control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
         return self._last[1]
 
-    def _checked_transitions(self, state: InternedState | None) -> list[Transition]:
+    def _checked_transitions(
+        self, state: InternedState | None, *, is_replay: bool
+    ) -> list[Transition]:
         previous = self._fingerprints.get(state)
         self.output.is_muted = previous is not None
-        transitions = self._expand(state)
+        if state is None or is_replay or not self.instances.tracks_reads(state):
+            transitions = self._expand(state)
+        else:
+            transitions = self._expand_with_cache(state)
         self.output.is_muted = True
         if self.instances.globals.changed():
             self._reject_global_mutation(state)
@@ -213,6 +152,34 @@ class StepRunner:
                 self._check_reverse_order(callee, binding, state, transitions[start:])
         return transitions
 
+    def _expand_with_cache(self, state: InternedState) -> list[Transition]:
+        transitions: list[Transition] = []
+        control, reads = self.control, self.instances.reads
+        for callee in self._actions:
+            bindings = callee.fixed or callee.cached_bindings.get(state)
+            if bindings is None:
+                reads.clear()
+                bindings = self.bindings(callee, state)
+                callee.cached_bindings.put(state, reads, bindings)
+            for binding in bindings:
+                effects = binding.effects.get(state)
+                if effects is not None:
+                    for choices, writes in effects:
+                        after = [*state]
+                        for index, node in writes:
+                            after[index] = node
+                        transitions.append((callee.index, binding.labels, choices, tuple(after)))
+                    continue
+                reads.clear()
+                control.saw_set_order, start, self._effects = False, len(transitions), []
+                self._run_choices(callee, binding, state, transitions)
+                effects, self._effects = self._effects, None
+                if control.saw_set_order:
+                    self._check_reverse_order(callee, binding, state, transitions[start:])
+                if len(effects) == len(transitions) - start:
+                    binding.effects.put(state, reads, effects)
+        return transitions
+
     def _run_choices(
         self, callee: Callee, binding: Binding, state: InternedState | None, out: list[Transition]
     ) -> None:
@@ -237,7 +204,7 @@ class StepRunner:
     def _call(self, callee: Callee, binding: Binding, instance: PyObject) -> None:
         self._chooser.position, self.control.fuel = 0, MAX_ITERATIONS
         arguments = binding.objects
-        if arguments is None:
+        if not binding.is_reusable:
             arguments = callee.arguments(instance, binding.labels)
         callee.function(instance if callee.owner is None else callee.owner(instance), *arguments)
 
@@ -274,7 +241,12 @@ class StepRunner:
             self._reject_value(callee, binding, state, error)
         except (Exception, SystemExit) as error:  # noqa: BLE001  # all are evaluation errors
             return StepError(self.locator.describe(error, callee.method.span.path), None)
-        return after if len(after) == instances.size else self._without_shadow(after)
+        if len(after) > instances.size:
+            return self._without_shadow(after)
+        if self._effects is not None:
+            choices = self._chooser.choices if self._chooser.script else ()
+            self._effects.append((choices, tuple(instances.writes)))
+        return after
 
     # Sharing
 
@@ -377,8 +349,12 @@ class StepRunner:
         control.is_reversed = self.output.is_muted = True
         self._run_choices(callee, binding, state, others)
         control.is_reversed, self.output.is_muted = False, was_muted
-        first, second = ({each[3] for each in run} for run in (transitions, others))
-        if first == second or any(isinstance(each, StepError) for each in first | second):
+        if any(isinstance(each[3], StepError) for each in (*transitions, *others)):
+            return
+        first, second = (
+            {e[3] for e in run if isinstance(e[3], tuple)} for run in (transitions, others)
+        )
+        if first == second:
             return
         # A dict that is filled from a set may differ in its order alone.
         if {*map(self.instances.to_values, first)} == {*map(self.instances.to_values, second)}:

@@ -20,15 +20,16 @@ from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
 )
 from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.python_tier.callee import Callee
 from modelcheck.explicit.python_tier.claims import (
     GenericClaim,
     guarded_formula,
     guarded_mapping,
     guarded_predicate,
 )
-from modelcheck.explicit.python_tier.steps import Callee, StepRunner
+from modelcheck.explicit.python_tier.steps import StepRunner
 from modelcheck.ir.module import Claim, Module
-from modelcheck.ir.values import Value, canonical_key
+from modelcheck.ir.values import Atom, Value, canonical_key
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject
@@ -90,7 +91,7 @@ class GenericRuntime:
 
     def chosen(self, options: Sequence[PyObject], value: Value) -> PyObject:
         """Return the option that a trace shows as `value`, or else the first."""
-        labels, _, objects = self.runner.options.ordered(options)
+        labels, objects, _ = self.runner.options.ordered(options)
         pairs = zip(labels, objects, strict=True)
         return next((obj for label, obj in pairs if _are_same([label], [value])), objects[0])
 
@@ -98,12 +99,20 @@ class GenericRuntime:
 def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:
     """Compare with the values of a trace, telling `True` from `1`."""
     return len(labels) == len(values) and all(
-        (own := to_value(label)) == value and canonical_key(own) == canonical_key(value)
+        (own := to_value(label)) == value
+        and (isinstance(value, Atom) or canonical_key(own) == canonical_key(value))
         for label, value in zip(labels, values, strict=True)
     )
 
 
 class _ClaimContext(ChoiceEnumerator):
+    queries = 0
+    """The number of calls of `possible`, whose result depends on fields that it does not read."""
+
+    def possible(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
+        self.queries += 1
+        return super().possible(action, first)
+
     def choose(self, options: Sequence[PyObject]) -> NoReturn:
         message = "a claim cannot use oneof(...): use all(...) or any(...)"
         raise OutsideRunError(message)
@@ -142,7 +151,7 @@ class GenericTransitionSystem(TransitionSystem):
     ) -> Transition | None:
         matches = (
             each
-            for each in self._runner.transitions(state)
+            for each in self._runner.transitions(state, is_replay=True)
             if each[0] == index
             and _are_same(each[1], argument_values)
             and _are_same(each[2][: len(choices)], choices)

@@ -52,6 +52,7 @@ from modelcheck.ir.types import SortType, Type
 from modelcheck.ir.values import Value
 from modelcheck.lang import Spec, Symmetric, happened, old
 from modelcheck.lang.marks import Role
+from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.description import (
@@ -114,7 +115,7 @@ class _Declarer:
         claims = tuple(self._claim(each) for each in methods if each.mark.role in _CLAIM_KINDS)
         temporal = tuple(map(self._temporal, self._with_role(Role.TEMPORAL)))
         fair = tuple(map(self._fairness, self._with_role(Role.FAIR)))
-        mappings = [] if is_refined else self._with_role(Role.REFINES)
+        mappings = [each for each in self._with_role(Role.REFINES) if not is_refined]
         refinements = tuple(filter(None, map(self._refinement, mappings)))
         if not actions and not self.diagnostics:
             self.diagnostics.append(NoActions(spec.name, span=spec.span))
@@ -239,7 +240,7 @@ class _Declarer:
         """Return the header of a method, and record its description."""
         name, role, definition = method.qualified_name, method.mark.role, method.definition
         self._check_signature(method)
-        arguments = [] if role is Role.REFINES else definition.args.args[1:]
+        arguments = definition.args.args[1 : 1 if role is Role.REFINES else None]
         domains = tuple(self._domain(method, each) for each in arguments)
         self.descriptions[name] = MethodDescription(
             name, method.path, method.function, domains, method.span
@@ -256,7 +257,7 @@ class _Declarer:
         problem = None
         if arguments.vararg or arguments.kwarg or arguments.kwonlyargs or arguments.posonlyargs:
             problem = "has a parameter after `*`, `**` or before `/`", "write plain parameters"
-        elif not arguments.args or isinstance(method.function, staticmethod | classmethod):
+        elif not arguments.args or is_a(method.function, (staticmethod, classmethod)):
             problem = "does not take `self`", f"write `def {name}(self, ...)`"
         elif role in _PARAMETERLESS and arguments.args[1:]:
             inside = "`oneof(...)`" if role is Role.INIT else "`all(...)`"

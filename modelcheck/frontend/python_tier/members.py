@@ -31,6 +31,7 @@ from modelcheck.ir.module import Field
 from modelcheck.ir.opaque import OPAQUE
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
+from modelcheck.lang.order import is_a
 from modelcheck.runtime.description import ObjectDescription, TypeHint
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
@@ -242,7 +243,7 @@ def _assigned_attributes(
         for method in each.node.body:
             if not isinstance(method, ast.FunctionDef) or not method.args.args:
                 continue
-            if isinstance(vars(each.cls).get(method.name), staticmethod | classmethod):
+            if is_a(vars(each.cls).get(method.name), (staticmethod, classmethod)):
                 continue
             nodes = [*ast.walk(method)]
             statements = {

@@ -1,0 +1,119 @@
+"""Enumerate the bindings of an action or a claim."""
+
+from __future__ import annotations
+
+from operator import attrgetter
+from typing import Final, TypeAlias
+
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.python_tier.choices import Offer, Options
+from modelcheck.explicit.python_tier.heap import Node
+from modelcheck.explicit.python_tier.read_cache import ReadCache
+from modelcheck.ir.values import format_value
+from modelcheck.lang import Disabled
+from modelcheck.runtime.description import MethodDescription
+from modelcheck.runtime.structure import PyObject
+
+Effect: TypeAlias = tuple[tuple[PyObject, ...], tuple[tuple[int, Node], ...]]
+"""The choices of a run, and the nodes of the fields that it may have changed."""
+
+_MAX_KEPT_BINDINGS: Final = 4096
+
+
+class Binding:
+    """The leading arguments of a call, as labels and as objects, or the error of the next domain.
+
+    The objects can be used in another run only if `is_reusable`.
+    """
+
+    __slots__ = ("effects", "error", "extensions", "is_reusable", "labels", "objects")
+
+    def __init__(
+        self,
+        labels: tuple[PyObject, ...],
+        objects: tuple[PyObject, ...],
+        *,
+        is_reusable: bool,
+        error: Exception | None = None,
+    ) -> None:
+        self.labels, self.objects, self.is_reusable = labels, objects, is_reusable
+        self.error = error
+        self.effects: ReadCache[list[Effect]] = ReadCache()
+        self.extensions: dict[int, Binding] = {}
+        """The bindings with one more argument, by the `id` of that interned object."""
+
+    def extended(self, offer: Offer) -> list[Binding]:
+        """Return a binding for each option of the next parameter."""
+        if not (self.is_reusable and offer.is_reusable):
+            return [
+                Binding((*self.labels, label), (*self.objects, obj), is_reusable=False)
+                for label, obj in zip(offer.labels, offer.objects, strict=True)
+            ]
+        extensions = self.extensions
+        if len(extensions) > _MAX_KEPT_BINDINGS:
+            extensions.clear()
+        for label, obj in zip(offer.labels, offer.objects, strict=True):
+            if id(obj) not in extensions:
+                labels, objects = (*self.labels, label), (*self.objects, obj)
+                extensions[id(obj)] = Binding(labels, objects, is_reusable=True)
+        return [*map(extensions.__getitem__, map(id, offer.objects))]
+
+
+class Callee:
+    """A method, with the means to enumerate its bindings."""
+
+    def __init__(self, method: MethodDescription, index: int, options: Options) -> None:
+        self.method, self.index, self._options = method, index, options
+        self.function = method.function
+        self.owner = attrgetter(method.path) if method.path else None
+        self._offers = [
+            None if callable(each.values) else options.ordered(each.values)
+            for each in method.domains
+        ]
+        self._empty = Binding((), (), is_reusable=True)
+        self.fixed = None if None in self._offers else self.bindings(None)
+        """The bindings, if no guard is needed to find them."""
+        self.cached_bindings: ReadCache[list[Binding]] = ReadCache()
+
+    def bindings(self, instance: PyObject) -> list[Binding]:
+        """Return the bindings in the state of `instance`, in lexicographic order."""
+        bindings = [self._empty]
+        for position in range(len(self._offers)):
+            bindings = [
+                longer for each in bindings for longer in self._extend(each, position, instance)
+            ]
+        return bindings
+
+    def _extend(self, binding: Binding, position: int, instance: PyObject) -> list[Binding]:
+        if binding.error is not None:
+            return [binding]
+        try:
+            return binding.extended(self._offer(position, instance, binding.objects))
+        except Disabled:
+            return []
+        except (MemoryError, RecursionError):
+            raise
+        except Exception as error:  # noqa: BLE001  # user code may raise anything
+            return [Binding(binding.labels, (), is_reusable=False, error=error)]
+
+    def arguments(self, instance: PyObject, labels: tuple[PyObject, ...]) -> tuple[PyObject, ...]:
+        """Return the objects of `instance` that `labels` stand for."""
+        arguments: list[PyObject] = []
+        for position, label in enumerate(labels):
+            offer = self._offer(position, instance, tuple(arguments))
+            indexes = [n for n, each in enumerate(offer.labels) if each is label]
+            obj = offer.objects[indexes[0] if indexes else offer.labels.index(label)]
+            is_template = offer is self._offers[position] and not offer.is_reusable
+            arguments.append(self._options.copy(obj) if is_template else obj)
+        return tuple(arguments)
+
+    def _offer(self, position: int, instance: PyObject, earlier: tuple[PyObject, ...]) -> Offer:
+        domain = self.method.domains[position]
+        if not callable(domain.values):
+            return self._offers[position] or self._options.ordered(domain.values)
+        owner = instance if self.owner is None else self.owner(instance)
+        return self._options.ordered(domain.values(owner, *earlier), domain.hint)
+
+    def describe(self, labels: tuple[PyObject, ...]) -> str:
+        """Return the call as it appears in a trace."""
+        return f"{self.method.name}({', '.join(format_value(to_value(e)) for e in labels)})"
