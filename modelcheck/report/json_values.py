@@ -10,6 +10,7 @@ from __future__ import annotations
 from json import dumps
 from typing import TYPE_CHECKING, TypeAlias, TypeGuard, assert_never
 
+from modelcheck.ir.opaque import OpaqueType
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -50,6 +51,28 @@ Json: TypeAlias = None | bool | int | float | str | list["Json"] | dict[str, "Js
 
 class DecodeError(ValueError):
     """A JSON value does not have the expected type; the message names its path."""
+
+
+class SavedValue(Atom):
+    """A value that was saved without a type.  It equals every value with the same JSON.
+
+    JSON alone cannot tell a string from an element, or a set from a list, but a replay can.
+    """
+
+    __slots__ = ("_json",)
+
+    def __init__(self, json: object) -> None:
+        """Keep `json`, and a text for messages."""
+        super().__init__("", json if isinstance(json, str) else dumps(json, ensure_ascii=False), 0)
+        object.__setattr__(self, "_json", dumps(json, sort_keys=True))
+
+    def __eq__(self, other: object) -> bool:  # any `Value`
+        if isinstance(other, SavedValue):
+            return self._json == other._json
+        return self._json == dumps(encode(other), sort_keys=True)
+
+    __hash__ = Atom.__hash__
+    _json: str
 
 
 def encode(value: Value) -> Json:
@@ -103,6 +126,8 @@ def decode(json: object, type_: Type, path: str = "the value") -> Value:
     Raises: `DecodeError`, whose message names `path` or a part of it.
     """
     match type_:
+        case OpaqueType():
+            return json if json is None or isinstance(json, int) else SavedValue(json)
         case BoolType():
             if isinstance(json, bool):
                 return json

@@ -47,9 +47,9 @@ _SINGLETONS: Final = (Sort, Enum, type, ModuleType, MethodDescriptorType)
 _SETS: Final[tuple[object, ...]] = (set, frozenset)
 _MAPPINGS: Final[tuple[object, ...]] = (dict, defaultdict, Counter, OrderedDict, Map)
 _PRIMITIVES: Final = (int, float, str, bytes)
-_BASES: Final = frozenset[object](
-    {*_SETS, *_MAPPINGS, *_PRIMITIVES, list, tuple, deque, bytearray, SimpleNamespace, object}
-    | {FunctionType, MethodType, CellType, partial, BaseException}
+_BASES: Final[tuple[object, ...]] = (
+    *(*_SETS, *_MAPPINGS, *_PRIMITIVES, list, tuple, deque, bytearray, SimpleNamespace, object),
+    *(FunctionType, MethodType, CellType, partial, BaseException),
 )
 
 

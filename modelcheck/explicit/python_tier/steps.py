@@ -171,9 +171,10 @@ class StepRunner:
                         transitions.append((callee.index, binding.labels, choices, tuple(after)))
                     continue
                 reads.clear()
-                control.saw_set_order, start, self._effects = False, len(transitions), []
+                control.saw_set_order, start = False, len(transitions)
+                effects = self._effects = list[Effect]()
                 self._run_choices(callee, binding, state, transitions)
-                effects, self._effects = self._effects, None
+                self._effects = None
                 if control.saw_set_order:
                     self._check_reverse_order(callee, binding, state, transitions[start:])
                 if len(effects) == len(transitions) - start:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeGuard
 
 from modelcheck.ir.expr import Call, OneOf
+from modelcheck.ir.opaque import NO_BODY, OPAQUE
 from modelcheck.ir.traversal import walk
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
@@ -350,6 +351,8 @@ def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
 
 def _choice_types(function: Function) -> set[Type]:
     """Return the types of all `oneof`s in `function` and its helpers."""
+    if function.body is NO_BODY:
+        return {OPAQUE}
     nodes = [node for statement in function.body for node in walk(statement)]
     own = {node.type for node in nodes if isinstance(node, OneOf)}
     helpers = {node.function.name: node.function for node in nodes if isinstance(node, Call)}

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.ir.opaque import OPAQUE
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.trace_formats.itf_values import itf_type, itf_value
 
@@ -44,7 +45,9 @@ def render_itf(selected: SelectedTrace) -> str:
         "property": selected.name,
         "description": selected.sentence,
         "binding": _itf_binding(selected.binding),
-        "varTypes": {each.name: itf_type(each.type) for each in selected.module.fields},
+        "varTypes": {
+            each.name: itf_type(each.type) for each in selected.module.fields if each.type != OPAQUE
+        },
     }
     if steps[-1].state is None:
         metadata["failed"] = _step_metadata(steps[-1])
