@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
+from keyword import iskeyword
 from shlex import quote
 from string import Formatter
 from typing import Final
@@ -53,6 +54,12 @@ def string_literal(text: str) -> str:
     """Return a one-line Python literal for `text`, in double quotes."""
     quoted = text.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escape_controls(quoted)}"'
+
+
+def quote_tuple_item(text: str) -> str:
+    """Return a string as an item of a tuple in `-p` syntax: quoted unless it reads as a name."""
+    is_name = text.isascii() and text.isidentifier() and not iskeyword(text)
+    return text if is_name else string_literal(text)
 
 
 def escape_controls_multiline(text: str, colours: Collection[str] = ()) -> str:

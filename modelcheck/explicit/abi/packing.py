@@ -40,7 +40,7 @@ from modelcheck.ir.values import (
     make_tuple_value,
     sorted_canonically,
 )
-from modelcheck.semantics.interpreter.domains import is_instance
+from modelcheck.semantics.interpreter.domains import bounds_violation, is_instance
 from modelcheck.semantics.trace import State
 
 RankFunction: TypeAlias = Callable[[Value, Type], int]
@@ -94,7 +94,7 @@ def rank(value: Value, type_: Type) -> int:
         case UnionType(), _:
             offset = 0
             for option in union_members_in_order(type_):
-                if is_instance(value, option):
+                if _is_in_member(value, option):
                     return offset + rank(value, option)
                 offset += cardinality(option)
             message = f"{value!r} matches no member of {type_!r}"
@@ -107,6 +107,13 @@ def rank(value: Value, type_: Type) -> int:
             return rank_map(ranked_items, cardinality(key), cardinality(item))
         case _:
             return pack(value, type_)
+
+
+def _is_in_member(value: Value, member: Type) -> bool:
+    """Return whether `value` belongs to a member of a union, which may have several ranges."""
+    if isinstance(member, IntType):
+        return bounds_violation(value, member, "") is None
+    return is_instance(value, member)
 
 
 def pack_field(value: Value, field: Field, rank_function: RankFunction = rank) -> int:
@@ -132,7 +139,7 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
         case UnionType(), _:
             options = union_members_in_order(type_)
             # Not `next`: its `StopIteration` would silently end a `map` over states.
-            tag, *_ = [i for i, option in enumerate(options) if is_instance(value, option)]
+            tag, *_ = [i for i, option in enumerate(options) if _is_in_member(value, option)]
             return tag | pack(value, options[tag], rank_function) << (len(options) - 1).bit_length()
         case ((SparseSetType() | SparseMapType() | SparseBagType()) as sparse, _):
             entries = sorted_entries(value)

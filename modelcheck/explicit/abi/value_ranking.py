@@ -45,9 +45,13 @@ def union_members_in_order(union: UnionType) -> tuple[Type, ...]:
     return tuple(sorted(union.options, key=_member_sort_key))
 
 
-def _member_sort_key(member: Type) -> tuple[int, str]:
+def _member_sort_key(member: Type) -> tuple[int, str, int]:
     name = member.name if isinstance(member, SortType | EnumType | RecordType) else ""
-    return _TYPE_ORDER.get(type(member), 9), name
+    return (
+        _TYPE_ORDER.get(type(member), 9),
+        name,
+        (member.low or 0) if isinstance(member, IntType) else 0,
+    )
 
 
 def field_strides(fields: tuple[tuple[str, Type], ...]) -> Iterator[int]:

@@ -21,6 +21,7 @@ from modelcheck.explicit.cpython.state_proxies import (
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.explicit.cpython.value_interning import TypeMismatch
+from modelcheck.ir.tuple_values import as_declared
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
@@ -132,7 +133,10 @@ class InstanceFactory:
     def unchecked_values(self, instance: PyObject) -> State | None:
         """Return an instance's fields without checking bounds; `None` if one is not a value."""
         try:
-            return tuple(to_value(attrgetter(each.name)(instance)) for each in self._fields)
+            return tuple(
+                as_declared(to_value(attrgetter(each.name)(instance)), each.type)
+                for each in self._fields
+            )
         except (AttributeError, TypeError):
             return None
 

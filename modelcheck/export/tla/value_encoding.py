@@ -12,7 +12,7 @@ set, dict, list      a set, a function, a sequence
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.export.tla.errors import UnsupportedInTla
 from modelcheck.export.tla.syntax.identifiers import string_literal, to_identifier, unique_name
@@ -63,6 +63,9 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
 
 NONE = apply_operator("None")
+
+_MAX_CHAIN_LENGTH: Final = 32
+"""Longer `@@` chains become balanced trees, since printing and parsing them is recursive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,6 +293,10 @@ def sequence_literal(items: list[Term]) -> Term:
 
 def function_literal(pairs: list[tuple[Term, Term]]) -> Term:
     """Return `k :> v @@ ...`, or the empty sequence if there are no pairs."""
+    if len(pairs) > _MAX_CHAIN_LENGTH:
+        half = len(pairs) // 2
+        left, right = function_literal(pairs[:half]), function_literal(pairs[half:])
+        return infix_operation(left, "@@", right, Precedence.MERGE)
     result: Term | None = None
     for key, value in reversed(pairs):
         singleton = infix_operation(key, ":>", value, Precedence.SET)

@@ -12,7 +12,6 @@ from modelcheck.frontend.errors.checks import (
     AssumptionReadsState,
     ClaimChangesState,
 )
-from modelcheck.frontend.errors.statements import AssertStatement
 from modelcheck.frontend.errors.temporal import MisplacedActionPredicate
 from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.claims import ClaimKind
@@ -25,7 +24,6 @@ from modelcheck.source.diagnostic import Diagnostic
 _HINTS: Final = {
     "require": "return the condition, as `return not (...) or ...`",
     "oneof": "write `any(... for x in ...)`, or `all`",
-    "fail": "return `False`",
 }
 
 
@@ -91,12 +89,6 @@ def _check_claim_node(claim: Claim, node: Node, location: Node) -> Iterator[Diag
                 yield ClaimChangesState(claim.name, root.name, span=span)
         case Require():
             yield ActionIntrinsicInClaim("require", claim.name, _HINTS["require"], span=span)
-        case Fail(is_limit=True):
-            pass
-        case Fail(asserted=True):
-            yield AssertStatement(claim.name, span=span)
-        case Fail():
-            yield ActionIntrinsicInClaim("fail", claim.name, _HINTS["fail"], span=span)
         case OneOf():
             yield ActionIntrinsicInClaim("oneof", claim.name, _HINTS["oneof"], span=span)
         case FieldRead(name) if claim.kind is ClaimKind.ASSUME:

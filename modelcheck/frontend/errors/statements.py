@@ -103,16 +103,6 @@ class RaiseStatement(NotCompilable):
     )
 
 
-class AssertStatement(NotCompilable):
-    """An `assert` statement in a claim."""
-
-    code: ClassVar[str] = "MC131"
-    message_template: ClassVar[str] = "`assert` ends a run with an error, and `{claim}` is a claim"
-    help_template: ClassVar[str] = "return the condition, as `return not (...) or ...`"
-
-    claim: str
-
-
 class AsynchronousCode(NotCompilable):
     """A method uses `await`, `yield` or another asynchronous construct."""
 
@@ -237,7 +227,6 @@ STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     GlobalStatement,
     ImportInBody,
     RaiseStatement,
-    AssertStatement,
     AsynchronousCode,
     ExpressionWithoutEffect,
     ChainedAssignment,

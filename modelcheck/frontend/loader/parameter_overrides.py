@@ -28,6 +28,7 @@ from modelcheck.frontend.syntax.parameters import (
 from modelcheck.lang.order import field_names
 from modelcheck.lang.sorts import MAX_SIZE
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.quoting import quote_tuple_item
 from modelcheck.source.spelling import did_you_mean
 
 _MAX_VALUE_LENGTH: Final = 60
@@ -55,7 +56,13 @@ def index_overrides(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
 def format_override(value: object) -> str:
     """Format a value in `-p` syntax: `3`, `FAST`, `(1,2),(2,3)`."""
     if (parts := _items_if_compound(value)) is not None:
-        inner = [(format_override(each), _items_if_compound(each) is not None) for each in parts]
+        inner = [
+            (
+                quote_tuple_item(each) if type(each) is str else format_override(each),
+                _items_if_compound(each) is not None,
+            )
+            for each in parts
+        ]
         text = ",".join(f"({each})" if is_compound else each for each, is_compound in inner)
         return f"{text}," if len(parts) == 1 else text
     match value:
@@ -161,6 +168,8 @@ class _OverrideEvaluator:
     path: tuple[str, ...]
 
     def evaluate(self) -> LiteralValue:
+        if isinstance(self.declared.default, str):
+            return self.text
         try:
             tree = ast.parse(self.text, mode="eval").body
             return self._evaluate_like(tree, self.declared.default)
@@ -170,6 +179,8 @@ class _OverrideEvaluator:
     def _evaluate_like(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
         """Evaluate `tree` to a value of the same type as `template`."""
         match template:
+            case str():
+                return self._evaluate_string(tree)
             case bool():
                 return self._evaluate_bool(tree)
             case int():
@@ -180,6 +191,13 @@ class _OverrideEvaluator:
                 return RecordLiteral(record, self._evaluate_fixed_tuple(tree, parts))
             case tuple():
                 return self._evaluate_tuple(tree, template)
+
+    def _evaluate_string(self, tree: ast.expr) -> str:
+        match tree:
+            case ast.Constant(value=str(text)) | ast.Name(id=text):
+                return text
+            case _:
+                raise self.type_error()
 
     def _evaluate_int(self, tree: ast.expr) -> int:
         match tree:
@@ -266,6 +284,9 @@ class _OverrideEvaluator:
                 return (self._evaluate_item(tree, template[0]),)
 
     def _evaluate_item(self, tree: ast.expr, template: LiteralValue) -> LiteralValue:
+        is_quoted = isinstance(tree, ast.Constant) and isinstance(tree.value, str)
+        if is_quoted and not isinstance(template, str):  # `["N + 1", 2]` in a manifest
+            tree = ast.parse(self._evaluate_string(tree), mode="eval").body
         return (
             self._evaluate_fixed_tuple(tree, template)
             if isinstance(template, tuple)
@@ -357,8 +378,8 @@ def _unknown_parameter_diagnostic(declarations: Declarations, name: str) -> Diag
         hint = (
             f"set {' or '.join(f'`{each}`' for each in sources)} instead"
             if sources
-            else "only literals can be set: integers, bools, members of an enum of the same "
-            "file, and tuples of these"
+            else "only literals can be set: integers, bools, strings, members of an enum of the "
+            "same file, and tuples of these"
         )
         return ComputedConstant(name, ast.unparse(computed.expression), hint, span=computed.span)
     if name in declarations.imported:

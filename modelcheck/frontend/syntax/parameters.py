@@ -34,7 +34,9 @@ class RecordLiteral:
     parts: tuple[LiteralValue, ...]
 
 
-LiteralValue: TypeAlias = "int | bool | EnumLiteral | RecordLiteral | tuple[LiteralValue, ...]"
+LiteralValue: TypeAlias = (
+    "int | bool | str | EnumLiteral | RecordLiteral | tuple[LiteralValue, ...]"
+)
 
 EnumMembers: TypeAlias = Mapping[str, tuple[str, ...] | None]
 """Maps each class in a file to its members if it is an enum, else to `None`."""
@@ -46,8 +48,8 @@ ParameterKind: TypeAlias = Literal["sort", "constant", "each"]
 class ParameterDeclaration:
     """A parameter declaration. `node` is the literal that an override replaces.
 
-    For `each(...)`, `sort` is its sort and `line` the line of the call. A constant without
-    `Final` that no function reads `is_implicit`: it counts as a parameter only if it is overridden.
+    For `each(...)`, `sort` is its sort and `line` the line of the call. A string, or a constant
+    without `Final`, that no function reads `is_implicit`: it is a parameter only if overridden.
     """
 
     name: str
@@ -111,9 +113,11 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
         if node in plain:
             name, value = plain[node]
             declaration = _parse_constant(name, value, api, enums, source)
-            if isinstance(declaration, ParameterDeclaration):
-                is_read = name in names_in_functions(tree)
-                declaration = replace(declaration, is_implicit=not is_read)
+        if isinstance(declaration, ParameterDeclaration) and (
+            node in plain or isinstance(declaration.default, str)
+        ):
+            is_read = declaration.name in names_in_functions(tree)
+            declaration = replace(declaration, is_implicit=not is_read)
         if isinstance(declaration, ParameterDeclaration):
             parameters[declaration.name] = declaration
         elif isinstance(declaration, ComputedDeclaration):
@@ -261,7 +265,7 @@ def _parse_constant(
 
 def _parse_literal(node: ast.expr, enums: EnumMembers) -> LiteralValue | None:
     match node:
-        case ast.Constant(value=bool() | int() as value):
+        case ast.Constant(value=bool() | int() | str() as value):
             return value
         case ast.UnaryOp(op=ast.USub(), operand=ast.Constant(value=int() as value)):
             return None if isinstance(value, bool) else -value

@@ -41,7 +41,8 @@ def erase_bounds(type_: Type) -> Type:
         case MapType(key=key, value=value):
             return replace(type_, key=erase_bounds(key), value=erase_bounds(value))
         case UnionType(options=options):
-            return UnionType(tuple(erase_bounds(option) for option in options))
+            members = tuple(dict.fromkeys(map(erase_bounds, options)))
+            return members[0] if len(members) == 1 else UnionType(members)
         case RecordType(name, fields) if is_tuple(name):  # named records keep their bounds
             return tuple_type(tuple(erase_bounds(each) for _, each in fields))
         case _:
@@ -79,6 +80,8 @@ def narrow_union(declared: Type, target: Type) -> Type:
         for member in union_members(declared)
         if any(same_erased_type(member, wanted) for wanted in union_members(target))
     ]
+    if isinstance(target, IntType) and len(matching) > 1:
+        return target
     return matching[0] if len(matching) == 1 else UnionType(tuple(matching)) if matching else target
 
 

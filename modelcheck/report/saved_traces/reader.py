@@ -27,6 +27,7 @@ from modelcheck.report.saved_traces.errors import (
 )
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.quoting import quote_tuple_item
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -267,6 +268,8 @@ def _format_parameter(value: object) -> str:
         parts = (
             f"({_format_parameter(each)})"
             if _is_object(each) or _is_list(each)
+            else quote_tuple_item(each)
+            if isinstance(each, str)
             else _format_parameter(each)
             for each in value
         )

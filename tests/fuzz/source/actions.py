@@ -23,6 +23,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
 )
@@ -241,6 +242,8 @@ def _is_enumerable(type_: Type) -> bool:
     match type_:
         case UnionType(options):
             return all(map(_is_enumerable, options))
+        case StrType(is_literal=is_literal):
+            return is_literal
         case SortType() | EnumType() | BoolType() | NoneType():
             return True
         case IntType(low):

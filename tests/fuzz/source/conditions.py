@@ -7,6 +7,7 @@ from fuzz.source.access_paths import TextThunk
 from fuzz.source.declarations import Var
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope, is_ordered
+from fuzz.source.strings import random_member_condition
 from modelcheck.ir.types import (
     BOOL,
     INT,
@@ -69,8 +70,8 @@ def _random_atomic_condition(rng: RandomSource, scope: Scope) -> str:
                 productions.append(
                     f"({text} {rng.pick(('>', '<', '!=', '<='))} {rng.number(0, 2)})"
                 )
-            case EnumType(name, members):
-                productions.append(f"({text} {rng.pick(('==', '!='))} {name}.{rng.pick(members)})")
+            case EnumType():
+                productions.append(random_member_condition(rng, text, var.type))
             case SortType():
                 others = [each.text for each in scope.vars if each.type == var.type]
                 productions.append(f"({text} {rng.pick(('==', '!='))} {rng.pick(others)})")

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from fuzz.source.draw import Lines, RandomSource, indented
+from fuzz.source.strings import random_mood_type
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -18,8 +19,10 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
+    literal_type,
     show_type,
     tuple_type,
 )
@@ -62,6 +65,8 @@ class Declarations:
     ghost: Var | None = None
     net: Var | None = None
     """The field whose members bound record parameters."""
+    infers_ack: bool = False
+    """Whether the record `Ack` is a `collections.namedtuple`, without field types."""
 
 
 def render_annotation(type_: Type, *, bounded: bool = True) -> str:
@@ -106,11 +111,11 @@ def random_declarations(rng: RandomSource) -> Declarations:
     )
     enum = EnumType("Phase", ("IDLE", "BUSY", "DONE", "LOST")[: rng.pick((2, 2, 3, 4))])
     item = SortType("Item", rng.pick((2, 2, 3)), symmetric=True)
-    mood = EnumType("Mood", ("GOOD", "IDLE", "BUSY")[: rng.pick((2, 3))])
+    mood = random_mood_type(rng)
     big = rng.pick(_BIG) if rng.one_in(16) else None
     declared = _random_constants(rng, (*sorts, item), enum)
     world = Declarations(sorts, enum, item, mood, big, (), *declared)
-    world = replace(world, records=_random_record_types(rng, world))
+    world = replace(world, records=_random_record_types(rng, world), infers_ack=rng.one_in(12))
     return _add_random_fields(rng, world)
 
 
@@ -158,10 +163,10 @@ def _random_scalar_type(rng: RandomSource, world: Declarations) -> Type:
 
 def random_colliding_union(rng: RandomSource, world: Declarations) -> UnionType:
     """Generate a union whose members have colliding indexes or names."""
-    proc, rank = world.sorts
+    (proc, rank), mood = world.sorts, world.mood
     pairs: tuple[tuple[Type, Type], ...] = (
         (proc, rank),
-        (world.enum, world.mood),
+        (world.enum, literal_type(mood.members) if isinstance(mood, StrType) else mood),
         (rank, world.enum),
         (proc, world.item),
     )
@@ -175,7 +180,7 @@ def _random_record_types(rng: RandomSource, world: Declarations) -> tuple[Record
     def part() -> Type:
         others: list[Type] = [
             _random_int_type(rng, world),
-            world.enum,
+            rng.pick((world.enum, world.mood)),
             BOOL,
             optional(rng.pick(world.sorts)),
             SetType(proc, frozen=True),
@@ -244,9 +249,11 @@ def _add_field(rng: RandomSource, world: Declarations, kind: int, add: _AddField
         case 0:
             add("flag", BOOL)
         case 1:
-            add("phase", world.enum)
+            add("phase", rng.pick((world.enum, world.mood)))
         case 2:
-            add("leader", optional(rng.pick([*world.sorts, world.enum, ballot, number])))
+            add(
+                "leader", optional(rng.pick([*world.sorts, world.enum, world.mood, ballot, number]))
+            )
         case 3:
             add("seen", SetType(rng.pick([sort, world.enum, ballot, number, optional(sort)])))
         case 4:
@@ -313,13 +320,20 @@ def _declaration_sources(world: Declarations) -> Iterator[tuple[str, Lines]]:
         head = f"class {sort.name}({base}, size={sort.size}):"
         yield sort.name, [head, '    """A sort."""', "", ""]
     for enum in (world.enum, world.mood):
-        members = [f"{member} = {index}" for index, member in enumerate(enum.members)]
-        yield enum.name, [f"class {enum.name}(Enum):", *indented(members), "", ""]
+        values = enum.values or range(len(enum.members))
+        members = [f"{each} = {value!r}" for each, value in zip(enum.members, values, strict=True)]
+        mixin = f"{type(values[0]).__name__}, " if enum.values else ""
+        if type(enum) is EnumType:
+            yield enum.name, [f"class {enum.name}({mixin}Enum):", *indented(members), "", ""]
     for constant in world.declared:
         yield constant.split(":")[0], [constant]
     for record in world.records:
         parts = [f"{name}: {render_annotation(type_)}" for name, type_ in record.fields]
         methods = indented(_METHODS.get(record.name, []))
+        if record.name == "Ack" and world.infers_ack:
+            names = [name for name, _ in record.fields]
+            yield "Ack", [f"Ack = namedtuple('Ack', {names})"]
+            continue
         yield record.name, ["", "", f"class {record.name}(NamedTuple):", *indented(parts), *methods]
     yield "Spec", ["", ""]
 

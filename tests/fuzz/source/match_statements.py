@@ -1,4 +1,4 @@
-"""Generate `match` statements on enums, records and unions."""
+"""Generate `match` statements on enums, strings, lists, records and unions."""
 
 from __future__ import annotations
 
@@ -9,23 +9,28 @@ from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.scalars import render_record
 from fuzz.source.scope import Scope
+from fuzz.source.strings import render_member
 from modelcheck.ir.types import (
     BOOL,
     NONE,
     BoolType,
     EnumType,
     IntType,
+    ListType,
     RecordType,
     SortType,
     Type,
     UnionType,
+    is_mutable,
 )
 from modelcheck.ir.values import is_tuple
 
 
 def random_match(rng: RandomSource, scope: Scope) -> tuple[Lines, Scope]:
     options = [
-        each for each in scope.vars if isinstance(each.type, EnumType | UnionType | RecordType)
+        each
+        for each in scope.vars
+        if isinstance(each.type, EnumType | UnionType | RecordType | ListType)
     ]
     if not options:
         return statements.random_if(rng, scope)
@@ -60,8 +65,13 @@ def _variables_after_match(
 
 def _random_cases(rng: RandomSource, type_: Type) -> list[tuple[str, list[Var]]]:
     match type_:
-        case EnumType(name, members):
-            return _random_enum_cases(rng, name, members)
+        case EnumType():
+            return _random_enum_cases(rng, type_)
+        case ListType(element):
+            last = Var(rng.fresh_name("v"), statements.without_int_bounds(element))
+            if is_mutable(element):
+                return [("[_]", []), ("_", [])]
+            return [("[]", []), (rng.pick((f"[*_, {last.text}]", f"[{last.text}, _]")), [last])]
         case UnionType(options):
             cases = [
                 _random_member_pattern(rng, each) for each in sorted(options, key=_needs_wildcard)
@@ -80,10 +90,8 @@ def _needs_wildcard(option: Type) -> bool:
     return option != NONE and not isinstance(option, RecordType | SortType | EnumType)
 
 
-def _random_enum_cases(
-    rng: RandomSource, name: str, members: tuple[str, ...]
-) -> list[tuple[str, list[Var]]]:
-    first, *rest = (f"{name}.{member}" for member in members)
+def _random_enum_cases(rng: RandomSource, enum: EnumType) -> list[tuple[str, list[Var]]]:
+    first, *rest = (render_member(enum, member) for member in enum.members)
     if len(rest) == 1 or rng.one_in(3):
         return [(first, []), (rng.pick(("_", " | ".join(rest))), [])]
     return [(first, []), (rest[0], []), (rng.pick(("_", " | ".join(rest[1:]))), [])]
@@ -95,8 +103,8 @@ def _random_member_pattern(rng: RandomSource, option: Type) -> tuple[str, list[V
     match option:
         case RecordType():
             return _random_record_pattern(rng, option, inner=False)
-        case EnumType(name, members) if rng.one_in(3):
-            return f"{name}.{rng.pick(members)}", []
+        case EnumType(members=members) if rng.one_in(3):
+            return render_member(option, rng.pick(members)), []
         case SortType(name) | EnumType(name):
             captured = rng.fresh_name("v")
             return f"{name}() as {captured}", [Var(captured, option)]
@@ -129,8 +137,8 @@ def _random_record_pattern(
 
 def _random_value_pattern(rng: RandomSource, type_: Type) -> str | None:
     match type_:
-        case EnumType(name, members):
-            return f"{name}.{rng.pick(members)}"
+        case EnumType(members=members):
+            return render_member(type_, rng.pick(members))
         case BoolType():
             return rng.pick(("True", "False"))
         case IntType(int(low), int(high)):

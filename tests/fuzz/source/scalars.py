@@ -8,6 +8,7 @@ from fuzz.source import comprehensions, expressions
 from fuzz.source.access_paths import TextThunk, paths_to_type
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
+from fuzz.source.strings import random_round_trip, render_member
 from modelcheck.ir.types import (
     BOOL,
     EnumType,
@@ -25,8 +26,9 @@ from modelcheck.ir.values import is_tuple
 def random_scalar(rng: RandomSource, scope: Scope, type_: Type) -> str:
     paths = paths_to_type(rng, scope, type_)
     match type_:
-        case EnumType(name, members):
-            productions: list[TextThunk] = [lambda: f"{name}.{rng.pick(members)}", *paths]
+        case EnumType(members=members):
+            productions: list[TextThunk] = [lambda: render_member(type_, rng.pick(members)), *paths]
+            productions += [lambda: random_round_trip(rng, paths[0](), type_)] if paths else []
         case SortType():
             productions = (
                 [*paths, *_sort_element_productions(rng, scope, type_)]

@@ -12,9 +12,9 @@ HEADER = '''"""A generated spec."""
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, namedtuple
 from enum import Enum
-from typing import Annotated, Final, NamedTuple
+from typing import Annotated, Final, Literal, NamedTuple
 
 from annotated_types import Interval, MaxLen
 from modelcheck.lang import (

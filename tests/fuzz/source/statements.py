@@ -77,6 +77,7 @@ def _random_simple_statement(rng: RandomSource, scope: Scope) -> Block:
             productions += [
                 lambda: _random_require(rng, scope),
                 lambda: _random_move_to_field(rng, scope),
+                lambda: _random_message(rng, scope),
             ]
     return rng.pick(productions)()
 
@@ -115,6 +116,15 @@ def _random_require(rng: RandomSource, scope: Scope) -> Block:
     if rng.with_high_probability():
         test = f"{test} or {expressions.random_expr(rng, scope, BOOL)}"
     return [f"require({test})"], scope.after_test(test)
+
+
+def _random_message(rng: RandomSource, scope: Scope) -> Block:
+    """Generate a `print`, or rarely a conditional `raise`, that shows a variable."""
+    message = f'f"{{{rng.pick(scope.vars).text}!r}} here"' if scope.vars else '"here"'
+    if scope.total or not rng.one_in(4):
+        return [f"print({message}, end='')"], scope
+    test = expressions.random_expr(rng, scope.without_choices(), BOOL)
+    return [f"if {test} and FAST:", f"    raise ValueError({message})"], scope
 
 
 def random_local_type(rng: RandomSource, scope: Scope) -> Type:
@@ -344,7 +354,9 @@ def random_narrowing_block(rng: RandomSource, scope: Scope) -> Block:
     if NONE in rest:
         test, opposite = f"{var.text} is not None", f"{var.text} is None"
     else:
-        test = f"isinstance({var.text}, {render_annotation(option)})"
+        test = (
+            f"isinstance({var.text}, {getattr(option, 'name', None) or render_annotation(option)})"
+        )
         opposite = f"not {test}"
     outside = replace(scope.without_vars(var.text), locked=scope.locked | {var.root})
     narrowed_scope = outside.with_vars(replace(var, type=option, is_narrowed=True))

@@ -49,7 +49,7 @@ SPARE: Final[Rule] = Rule.ALL
 PLAIN: Final = (1, 2)
 QUORUM: Final[int] = N // 2 + 1
 MOST: Final = QUORUM + LOW
-NAME: Final = "x"
+NAME: Final = 0.5
 loose = 4
 
 

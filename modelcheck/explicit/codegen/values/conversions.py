@@ -167,12 +167,29 @@ def _convert_to_union(
     emitter: FunctionEmitter, value: TypedValue, type_: UnionType
 ) -> tuple[Value, TypedValue]:
     members = union_members_in_order(type_)
+    if isinstance(value.type, IntType) and sum(isinstance(each, IntType) for each in members) > 1:
+        return _convert_to_ranges(emitter, value, type_)
     chosen = next((i for i, o in enumerate(members) if same_erased_type(value.type, o)), None)
     if chosen is None:
         return emitter.false(), zero_value(type_)
     parts = [zero_value(member) for member in members]
     fits, parts[chosen] = try_convert(emitter, value, members[chosen])
     return fits, TypedValue(type_, (emitter.constant(chosen), *parts))
+
+
+def _convert_to_ranges(
+    emitter: FunctionEmitter, value: TypedValue, type_: UnionType
+) -> tuple[Value, TypedValue]:
+    """Convert an integer to the first of a union's ranges that contains it."""
+    builder, fits, tag = emitter.builder, emitter.false(), emitter.constant(0)
+    members = union_members_in_order(type_)
+    parts = [zero_value(member) for member in members]
+    for index, member in reversed(list(enumerate(members))):
+        if isinstance(member, IntType):
+            is_inside, parts[index] = try_convert(emitter, value, member)
+            tag = builder.select(is_inside, emitter.constant(index), tag)
+            fits = builder.or_(fits, is_inside)
+    return fits, TypedValue(type_, (tag, *parts))
 
 
 def _convert_collection(

@@ -42,8 +42,9 @@ from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annota
 from modelcheck.frontend.lowering.resolution.type_variables import is_abstract_collection, unify
 from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.stmt import CallStmt, Function, Stmt
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.types import NONE, RecordType, Type
+from modelcheck.ir.types import NONE, RecordType, StrType, Type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.formulas import Formula
 from modelcheck.source.span import Span
@@ -237,9 +238,15 @@ def _return_type(
     if annotation in {None, type(None), Never, NoReturn}:
         return None
     span = annotation_spans(definition, unit)["return"]
-    return erase_bounds(
+    return _signature_type(
         analyse_annotation(annotation, scope.context, span, bounded=False, variables=type_arguments)
     )
+
+
+def _signature_type(declared: Type) -> Type:
+    """Return a type without bounds, except a `Literal` of strings, which `match` and `+` use."""
+    is_string = all(isinstance(each, StrType) or each == NONE for each in union_members(declared))
+    return declared if is_string else erase_bounds(declared)
 
 
 def _parameter_names(
@@ -311,7 +318,7 @@ def _lower_arguments(
             )
             if parameter in argument_nodes and not getattr(annotation, "__parameters__", ()):
                 argument = dispatch.lower_expr(argument_nodes[parameter], scope, declared)
-            types.append(erase_bounds(declared))
+            types.append(_signature_type(declared))
             dispatch.check_type(argument, declared)
         else:
             types.append(argument.type)
@@ -461,7 +468,7 @@ def standalone_signature(
     parameters = tuple(
         (
             name,
-            erase_bounds(
+            _signature_type(
                 analyse_annotation(
                     hints[name],
                     context,

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from modelcheck.ir.expr import Expr, Literal, Lookup
+from functools import reduce
+
+from modelcheck.ir.expr import Expr, Literal, Lookup, Narrow
 from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
-from modelcheck.ir.types import BOOL, INT, NONE, STR, EnumType, MapType, Type, is_text
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import BOOL, INT, NONE, STR, EnumType, MapType, Type, UnionType, is_text
 from modelcheck.ir.values import Atom, MapValue
 
 
 def enum_value(expr: Expr) -> Expr:
-    """Return the `int` or `str` that a member equals; any other expression is unchanged."""
+    """Return the `int` or `str` that a member or `Literal` equals; other values are unchanged."""
     enum, span = expr.type, expr.span
+    if isinstance(enum, UnionType) and erase_bounds(enum) == INT:  # `Literal[1, 5]`
+        return Narrow(expr, reduce(interval_join, enum.options), span=span)
     if not isinstance(enum, EnumType) or not enum.values:
         return expr
     type_ = STR if isinstance(enum.values[0], str) else INT
@@ -26,7 +32,8 @@ def enum_value(expr: Expr) -> Expr:
 
 def comparable_with(expr: Expr, other: Type) -> Expr:
     """Return `expr` in the form in which `==` compares it with a value of type `other`."""
-    return expr if other == NONE or expr.type in union_members(other) else enum_value(expr)
+    is_comparable = other == NONE or expr.type in union_members(other)
+    return enum_value(expr) if isinstance(expr.type, EnumType) and not is_comparable else expr
 
 
 def is_subclass(member: Type, tested: Type) -> bool:

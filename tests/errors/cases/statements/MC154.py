@@ -62,7 +62,7 @@ class Commit(Spec):
                 self.decided = who == n
             case Vote(a, b, c):  # error: MC154
                 self.decided = b
-            case Vote(who=m, yes=True) | Vote(who=m, yes=False) if m == n:  # error: MC154
+            case Vote(who=m, yes=True) | Vote(who=m, yes=False) if self.decided:  # error: MC154
                 self.decided = m == n
             case Vote(who, yes) as vote if any(who == n for who in Node):  # error: MC154
                 self.decided = yes and who == n
