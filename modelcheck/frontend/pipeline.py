@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.checks.alias_analysis import ALIAS_DIAGNOSTICS
-from modelcheck.frontend.checks.driver import run_checks
+from modelcheck.frontend.checks.driver import ORDER_DIAGNOSTICS, run_checks
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
@@ -143,7 +143,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
             span=spec.span,
         )
     )
-    module, violations = _check(module)
+    module, violations = _check(module, has_defaultdicts=context.has_defaultdicts)
     if violations or uncalled:
         raise SpecError(*violations, *uncalled)
     pool = string_pool([module])
@@ -162,8 +162,12 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     )
 
 
-def _check(module: Typed) -> tuple[Typed, tuple[Diagnostic, ...]]:
+def _check(module: Typed, *, has_defaultdicts: bool) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Run the static checks; return the module with value semantics, and their diagnostics."""
+    if has_defaultdicts:
+        from modelcheck.frontend.rewrites.default_reads import insert_defaults
+
+        module = insert_defaults(module)
     violations = run_checks(_with_all_claim_bodies(module))
     if any(isinstance(each, ALIAS_DIAGNOSTICS) for each in violations):
         # Imported here to keep start-up fast.
@@ -172,9 +176,27 @@ def _check(module: Typed) -> tuple[Typed, tuple[Diagnostic, ...]]:
         resolved = resolve_references(module)
         if not writes_in_expressions(_with_all_claim_bodies(resolved)):
             module, violations = resolved, run_checks(_with_all_claim_bodies(resolved))
+    if any(isinstance(each, ORDER_DIAGNOSTICS) for each in violations):
+        module, violations = _refine_order(module, violations)
     if has_record_places(_with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
     return module, violations
+
+
+def _refine_order(
+    module: Typed, violations: tuple[Diagnostic, ...]
+) -> tuple[Typed, tuple[Diagnostic, ...]]:
+    """Check the iteration orders again, more precisely; the other diagnostics stand."""
+    from modelcheck.frontend.rewrites.order_refinement import refine_order
+
+    refined = refine_order(module)
+    kept = [each for each in violations if not isinstance(each, ORDER_DIAGNOSTICS)]
+    kept += (
+        each
+        for each in run_checks(_with_all_claim_bodies(refined))
+        if isinstance(each, ORDER_DIAGNOSTICS)
+    )
+    return refined, tuple(sorted(kept, key=lambda each: (each.span, each.code)))
 
 
 def _with_all_claim_bodies(module: Typed) -> Typed:

@@ -13,7 +13,7 @@ from operator import lt
 from types import MappingProxyType
 from typing import Final, TypeAlias
 
-from modelcheck.ir.values import format_value, is_tuple, tuple_name
+from modelcheck.ir.values import Value, format_value, is_tuple, tuple_name
 
 NOT_IN_DIGEST: Final = MappingProxyType({"digest": False})
 """Metadata of an attribute on which no back end depends."""
@@ -119,12 +119,21 @@ class SetType:
 
 
 @dataclass(frozen=True, slots=True)
+class DefaultFactory:
+    """The factory of a `defaultdict`, which returns a new copy of `value`."""
+
+    value: Value
+
+
+@dataclass(frozen=True, slots=True)
 class MapType:
     """`dict`, or `Map` if `frozen`."""
 
     key: Type
     value: Type
     frozen: bool = False
+    default: DefaultFactory | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
+    """Makes it a `defaultdict`.  The front end turns its insertions into assignments."""
 
 
 class ListKind(Enum):
@@ -151,6 +160,8 @@ class ListType:
     kind: ListKind = field(default=ListKind.LIST, kw_only=True, metadata=NOT_IN_DIGEST)
     maxlen: int | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
     """The `maxlen` of a deque, beyond which it discards elements."""
+    ordered: bool = field(default=True, kw_only=True, metadata=NOT_IN_DIGEST)
+    """False for a local whose order comes from an unordered collection."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -255,6 +266,8 @@ def show_type(type_: Type) -> str:
             return " | ".join(show_type(option) for option in options)
         case SetType(element, frozen):
             return f"{'frozenset' if frozen else 'set'}[{show_type(element)}]"
+        case MapType(key, value, default=DefaultFactory()):
+            return f"defaultdict[{show_type(key)}, {show_type(value)}]"
         case MapType(key, value, frozen):
             return f"{'Map' if frozen else 'dict'}[{show_type(key)}, {show_type(value)}]"
         case ListType(max_length=max_length, kind=ListKind.STR):

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, ValuesView
 from enum import Enum
 from typing import Any, Final, TypeAlias
 
 from modelcheck.lang.sorts import Sort
-from modelcheck.lang.values import Map
+from modelcheck.lang.values import Map, VariadicTuple
 
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
 
@@ -40,7 +40,7 @@ def place_of(value: _Any) -> Place:
     """
     if isinstance(value, Sort):
         return (3, type(value).__name__, value.index)
-    if is_a(value, tuple):
+    if is_a(value, tuple) and not is_a(value, VariadicTuple):
         if hasattr(value, "_fields"):
             return (4, type(value).__name__, *map(place_of, value))
         return (4, f"({',' * (len(value) - 1)})", *map(place_of, value))
@@ -60,7 +60,7 @@ def place_of(value: _Any) -> Place:
 
 
 def _container_sort_key(container: _Any) -> Place:
-    if is_a(container, list):
+    if is_a(container, (list, deque, VariadicTuple)):
         return (5, *map(place_of, container))
     if is_a(container, (set, frozenset)):
         return (6, len(container), *sorted(map(place_of, container)))
@@ -109,7 +109,7 @@ def _values_by_sorted_key(view: _Any) -> list[_Any]:
 
 _DICT: Final[dict[_Any, _Any]] = {}
 _KEYED: Final[tuple[type, ...]] = (
-    *(set, frozenset, dict, Counter, Map),
+    *(set, frozenset, dict, defaultdict, Counter, Map),
     *(type(_DICT.keys()), KeysView),
 )
 

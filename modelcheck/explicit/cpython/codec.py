@@ -6,9 +6,10 @@ A frozen value is canonical.  Immutable values stand for themselves, a `set` bec
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TypeAlias
 
 from modelcheck.explicit.cpython import value_interning
@@ -16,6 +17,7 @@ from modelcheck.explicit.cpython.value_conversion import (
     PyObject,
     StoredText,
     format_object,
+    to_object,
     to_value,
 )
 from modelcheck.explicit.cpython.value_interning import Freezer, Frozen, TypeMismatch
@@ -23,6 +25,7 @@ from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.types import (
     BagType,
     BoolType,
+    DefaultFactory,
     EnumType,
     IntType,
     ListKind,
@@ -135,6 +138,15 @@ class Codecs:
                 inner = self.for_type(element)
                 freeze = value_interning.list_freezer(inner.freeze, bound, type_)
                 return Codec((list,), is_mutable=True, freeze=freeze, thaw=_list_thawer(inner))
+            case MapType(key, item, default=DefaultFactory(default)):
+                plain = self.for_type(MapType(key, item))
+                factory = partial(to_object, default, item, self.classes)
+                return Codec(
+                    (defaultdict,),
+                    is_mutable=True,
+                    freeze=lambda obj: plain.freeze(dict(obj)),
+                    thaw=lambda frozen: defaultdict(factory, plain.thaw(frozen)),
+                )
             case MapType(key, item):
                 keys, items = self.for_type(key), self.for_type(item)
                 is_sort = isinstance(key, SortType)

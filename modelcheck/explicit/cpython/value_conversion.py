@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict, deque
 from collections.abc import Mapping
 from enum import Enum
+from functools import partial
 from typing import Any, TypeAlias
 
 from modelcheck.ir.types import (
@@ -38,6 +39,7 @@ from modelcheck.ir.values import (
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a, member_index
 from modelcheck.lang.sorts import Sort
+from modelcheck.lang.values import VariadicTuple
 
 PyObject: TypeAlias = Any  # an object of the user's program, whose type is known only at run time
 
@@ -75,9 +77,9 @@ def to_value(obj: PyObject) -> Value:
 def _container_to_value(obj: PyObject) -> Value:
     if is_a(obj, tuple) and hasattr(obj, "_fields"):
         return Record(type(obj).__name__, obj._fields, tuple(map(to_value, obj)))
-    if is_a(obj, tuple):
+    if is_a(obj, tuple) and not is_a(obj, VariadicTuple):
         return make_tuple_value(tuple(map(to_value, obj)))
-    if is_a(obj, list):
+    if is_a(obj, (list, deque, VariadicTuple)):
         return tuple(map(to_value, obj))
     if (names := field_names(class_of(obj))) is not None:
         values = tuple(to_value(getattr(obj, name)) for name in names)
@@ -128,9 +130,14 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             return frozenset(members) if frozen else set(members)
         case MapType(key, item, frozen), MapValue(items):
             pairs = ((to_object(k, key, classes), to_object(v, item, classes)) for k, v in items)
+            if type_.default is not None:
+                return defaultdict(partial(to_object, type_.default.value, item, classes), pairs)
             return Map(pairs) if frozen else dict(pairs)
-        case ListType(element), tuple():
-            return [to_object(each, element, classes) for each in value]
+        case ListType(element, kind=kind, maxlen=maxlen), tuple():
+            elements = [to_object(each, element, classes) for each in value]
+            if kind is ListKind.DEQUE:
+                return deque(elements, maxlen)
+            return VariadicTuple(elements) if kind is ListKind.TUPLE else elements
         case BagType(element), BagValue(counts):
             return Counter({to_object(each, element, classes): n for each, n in counts})
         case _:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from modelcheck.frontend.checks.alias_analysis import check_aliasing
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.checks.counter_zero_entries import find_zero_counts
@@ -12,9 +14,24 @@ from modelcheck.frontend.checks.loop_commutativity import find_symmetry_breaks
 from modelcheck.frontend.checks.parameter_binding_limit import check_binding_limit
 from modelcheck.frontend.checks.purity import check_purity
 from modelcheck.frontend.checks.type_overlap import check_type_overlap
-from modelcheck.frontend.errors.checks import ActionChangesNothing, SharedObjectChanged
+from modelcheck.frontend.errors.checks import (
+    ActionChangesNothing,
+    ChoiceInUnordered,
+    CollidingKeys,
+    OrderDependentList,
+    SharedObjectChanged,
+    SymmetricLoopRead,
+    SymmetricLoopWrite,
+    UnorderedLoopEarlyExit,
+)
 from modelcheck.ir.module import Typed
 from modelcheck.source.diagnostic import Diagnostic
+
+ORDER_DIAGNOSTICS: Final = (
+    *(ChoiceInUnordered, CollidingKeys, OrderDependentList),
+    *(SymmetricLoopRead, SymmetricLoopWrite, UnorderedLoopEarlyExit),
+)
+"""The diagnostics about dependence on an iteration order."""
 
 
 def run_checks(module: Typed) -> tuple[Diagnostic, ...]:

@@ -2,13 +2,14 @@
 
 [q for q in self.voted]             a list whose order is arbitrary: rejected
 len([q for q in self.voted])        the order is not observable
+voters = [q for q in self.voted]    accepted if no use of the local observes the order
 {f(q): q for q in self.voted}       the last q for a key depends on the order: rejected
 {q: oneof(VALUES) for q in Process} choices in the order of the sort's elements, all explored
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from modelcheck.frontend.checks.call_graph import CallGraph, top_level_expressions
 from modelcheck.frontend.errors.checks import (
@@ -19,6 +20,7 @@ from modelcheck.frontend.errors.checks import (
 )
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.ir.expr import (
+    Compare,
     Concat,
     Conditional,
     Convert,
@@ -26,17 +28,21 @@ from modelcheck.ir.expr import (
     Domain,
     Expr,
     Generator,
+    Items,
+    Keys,
     ListComprehension,
     ListLiteral,
     Literal,
     Local,
     MakeRecord,
     MapComprehension,
+    MapValues,
     Membership,
     MinMax,
     Narrow,
     OneOf,
     Quantified,
+    Relation,
     SetComprehension,
     Size,
     Sorted,
@@ -46,16 +52,17 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
+from modelcheck.ir.stmt import Assign, For, KeyPlace, LocalPlace
 from modelcheck.ir.traversal import Node, children, is_expr, walk
 from modelcheck.ir.type_relations.accessors import try_element_type
+from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     BagType,
+    EnumType,
     ListType,
     MapType,
     SetType,
     SortType,
-    TupleType,
-    Type,
     show_type,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format_value
@@ -71,11 +78,35 @@ def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Dia
     }
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
+        diagnostics += _find_leaks_in_places(call_graph.nodes(function))
+        consumed = {id(each) for each in _unordered_operands(call_graph.nodes(function))}
         for expr in top_level_expressions(function):
-            diagnostics += _find_order_leaks(expr, order_ignored=False)
+            diagnostics += _find_order_leaks(expr, order_ignored=id(expr) in consumed)
             for node in walk(expr):
                 diagnostics += _check_node(node, symmetric)
     return tuple(dict.fromkeys(diagnostics))
+
+
+def _unordered_operands(nodes: Iterable[Node]) -> Iterator[Expr]:
+    """Yield the operands of statements that pass on the lack of an order."""
+    for node in nodes:
+        match node:
+            case Assign(LocalPlace(type=ListType(ordered=False)), value):
+                yield value
+            case For(iterable=iterable) if not has_defined_order(iterable):
+                yield iterable  # the iterations must commute
+            case _:
+                pass
+
+
+def _find_leaks_in_places(nodes: Iterable[Node]) -> Iterator[Diagnostic]:
+    for node in nodes:
+        match node:
+            case KeyPlace(LocalPlace(name, ListType(ordered=False) as type_)):
+                variable = Local(name, type_, span=node.span)
+                yield from _report_unordered_iterable(variable, [variable])
+            case _:
+                pass
 
 
 def _check_node(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
@@ -120,6 +151,10 @@ def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[Diagnostic
     `order_ignored` means that the consumer of `expr` cannot observe its order.
     """
     match expr:
+        case Local(type=ListType(ordered=False)) if not order_ignored:
+            yield from _report_unordered_iterable(expr, [expr])
+        case Compare(Relation.EQ | Relation.NE, operand, ListLiteral(())):
+            yield from _find_order_leaks(operand, order_ignored=True)
         case ListComprehension(element, generators):
             if not order_ignored:
                 yield from _report_unordered_iterable(expr, [each.iterable for each in generators])
@@ -189,19 +224,19 @@ def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Di
 
 def _ordering_hint(iterable: Expr) -> str:
     element = try_element_type(iterable.type)
-    if element is not None and _contains_symmetric_sort(element):
-        return "keep a set or a Counter: nothing tells elements of a symmetric sort apart"
-    return "write `sorted(...)`, or keep a set or a Counter"
-
-
-def _contains_symmetric_sort(type_: Type) -> bool:
-    match type_:
-        case SortType(symmetric=symmetric):
-            return symmetric
-        case TupleType(items):
-            return any(map(_contains_symmetric_sort, items))
+    advice = "choose with `oneof(...)`, or keep a set"
+    match iterable:
+        case Keys(table) | MapValues(table) | Items(table):
+            key = try_element_type(table.type)
+            if isinstance(key, EnumType) and unorderable_component(key) is not None:
+                return f"iterate over `{key.name}` and look up each key, or {advice}"
+            if key is not None and unorderable_component(key) is None:
+                return f"iterate over `sorted(...)` of the keys, or {advice}"
+        case _ if element is not None and unorderable_component(element) is None:
+            return f"write `sorted(...)`, or {advice}"
         case _:
-            return False
+            pass
+    return f"{advice}: these elements have no order"
 
 
 def _describe_iterable(iterable: Expr) -> str:
@@ -233,8 +268,8 @@ def _check_key_collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
     for each in expr.generators:
         if has_defined_order(each.iterable):
             continue
-        element = try_element_type(each.iterable.type)
-        pair = each.unpack and isinstance(element, TupleType)
+        source = each.iterable.operand if isinstance(each.iterable, Convert) else each.iterable
+        pair = each.unpack and isinstance(source, Items)
         needed = each.targets[:1] if pair else each.targets
         if not set(needed) <= determined:
             yield CollidingKeys(_describe_iterable(each.iterable), span=expr.key.span)

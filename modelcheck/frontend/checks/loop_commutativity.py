@@ -19,7 +19,6 @@ from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
 from modelcheck.frontend.checks.update_patterns import (
     changed_key,
-    is_increment,
     is_incremental_update,
     is_insertion,
     is_removal,
@@ -36,7 +35,6 @@ from modelcheck.ir.expr import (
     Attribute,
     Call,
     CountOf,
-    Domain,
     Expr,
     FieldRead,
     GetOr,
@@ -51,6 +49,7 @@ from modelcheck.ir.expr import (
     Narrow,
 )
 from modelcheck.ir.free_variables import children_with_binders
+from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.ir.stmt import (
@@ -67,8 +66,7 @@ from modelcheck.ir.stmt import (
     Stmt,
 )
 from modelcheck.ir.traversal import Node, walk
-from modelcheck.ir.type_relations.ordering import has_iteration_order
-from modelcheck.ir.types import RecordType, SortType
+from modelcheck.ir.types import RecordType
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -83,7 +81,7 @@ class Root:
 
 @dataclass(frozen=True, slots=True)
 class Insertion:
-    """Iterations insert into a set or bag, which commutes."""
+    """Iterations insert into a set or bag, or add to a number, which commutes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +102,15 @@ class DisjointWrite:
     position: KeyPosition
 
 
-WritePattern: TypeAlias = Insertion | Removal | DisjointWrite
+@dataclass(frozen=True, slots=True)
+class ConstantWrite:
+    """Iterations store the same literal under `depth` keys, as in `found = True`."""
+
+    depth: int
+    value: Literal
+
+
+WritePattern: TypeAlias = Insertion | Removal | DisjointWrite | ConstantWrite
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,17 +146,14 @@ def find_symmetry_breaks(module: Module, call_graph: CallGraph) -> tuple[Diagnos
 
 def is_unordered_loop(loop: For) -> bool:
     """Return whether `loop` has no defined iteration order."""
-    match loop.iterable:
-        case Domain(SortType(symmetric=symmetric)):
-            return symmetric
-        case Domain():
-            return False
-        case iterable:
-            return not has_iteration_order(iterable.type)
+    return not has_defined_order(loop.iterable)
 
 
 def distinct_loop_variables(loop: For) -> tuple[str, ...]:
-    """Return the targets that differ in every iteration and are never reassigned."""
+    """Return the targets that identify an iteration and are never reassigned.
+
+    An element may repeat: two iterations with the same element are the same operation.
+    """
     candidates = loop.targets[:1] if isinstance(loop.iterable, Items) else loop.targets
     binds_whole_element = loop.unpack == isinstance(loop.iterable, Items)
     return tuple(
@@ -272,10 +275,6 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         """For each local unpacked from a loop's element, as in `for a, b in self.edges`, that loop.
         """
         self.frame: tuple[int, ...] = ()
-        self.incremented: Root | None = None
-        """The local that the current assignment increments, as in `n += 1`."""
-        self.counters: set[tuple[int, Root]] = set()
-        """The counters already reported, so that further reads of them are not."""
 
     def join(self, left: WriteSummaries, right: WriteSummaries) -> WriteSummaries:
         joined = dict(left)
@@ -290,10 +289,8 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         if not self.loops and not state:
             return state
         place, value = statement.place, statement.value
-        self.incremented = self._place_root(place) if is_increment(place, value) else None
         for part in operands_besides_target(place, value):
             self._check_reads(part, state)
-        self.incremented = None
         return self._record_write(place, value, statement.span, state)
 
     def visit_expr(self, expr: Expr, state: WriteSummaries) -> WriteSummaries:
@@ -357,7 +354,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         root = self._place_root(place)
         is_field = isinstance(root_place(place), FieldPlace)
         if isinstance(place, LocalPlace) and not is_incremental_update(place, value):
-            return self._record_overwrite(root, state)
+            return self._record_overwrite(root, state, value)
         after = dict(state)
         for loop in self.loops:
             key = (id(loop), root)
@@ -378,11 +375,14 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         return after
 
     def _record_overwrite(
-        self, root: Root, state: WriteSummaries
+        self, root: Root, state: WriteSummaries, value: Expr | None = None
     ) -> dict[tuple[int, Root], WriteSummary]:
         """Return the state after the current iteration overwrites a local."""
         others = {key: summary for key, summary in state.items() if key[1] != root}
-        return {**others, **{(id(each), root): WriteSummary(frozenset()) for each in self.loops}}
+        summary = WriteSummary(
+            frozenset({ConstantWrite(0, value)} if isinstance(value, Literal) else ())
+        )
+        return {**others, **{(id(each), root): summary for each in self.loops}}
 
     def _write_patterns(
         self, place: Place, value: Expr | None, loop: For
@@ -395,6 +395,8 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             return
         if is_insertion(place, value):
             yield Insertion()
+        if isinstance(value, Literal):
+            yield ConstantWrite(len(keys), value)
         if is_removal(place, value):
             yield Removal()
         changed = changed_key(place, value)
@@ -475,17 +477,12 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                 and not _uses_any_local(keys[pattern.depth], shadowed)
                 for pattern in summary.patterns
             )
-            if not reads_own_key and (loop_id, root) not in self.counters:
+            if not reads_own_key:
                 self._report_read(root, loop, span)
 
     def _report_read(self, root: Root, loop: For, span: Span) -> None:
-        iterable, variable = _format_iterable(loop), loop.targets[0]
+        iterable = _format_iterable(loop)
         hint = f"read it before the loop, or only under `[{_format_iteration_key(loop)}]`"
-        if root == self.incremented:
-            self.counters.add((id(loop), root))
-            hint = (
-                f"write `{root.name} = sum(1 for {variable} in {iterable} if ...)`, without a loop"
-            )
         self.diagnostics.append(SymmetricLoopRead(root.name, iterable, hint, span=span))
 
     def _analyse_callee(

@@ -1,19 +1,22 @@
-"""Classify assignments as insertions, removals, increments or single-key updates."""
+"""Classify assignments as insertions, removals or single-key updates."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import cast
 
+from modelcheck.frontend.lowering.core.builders import default_value
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
     BagBinary,
     BagOp,
+    Concat,
     Conditional,
     CountOf,
     Expr,
     FieldRead,
+    GetOr,
     Index,
     Local,
     Lookup,
@@ -26,6 +29,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.stmt import FieldPlace, KeyPlace, LocalPlace, Place
 from modelcheck.ir.traversal import Node, children
+from modelcheck.ir.types import DefaultFactory, ListType, MapType
 
 
 def key_path(place: Place) -> tuple[Expr, ...]:
@@ -51,7 +55,7 @@ def _reads_place(expr: Expr, place: Place) -> bool:
 
 
 def is_insertion(place: Place, value: Expr) -> bool:
-    """Return whether `place = value` only adds to a set, a bag or a bag's count."""
+    """Return whether `place = value` only adds to a set, a bag, an unordered list or a number."""
     match value:
         case SetBinary(SetOp.UNION, left, right) | BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):
             return any(
@@ -59,6 +63,12 @@ def is_insertion(place: Place, value: Expr) -> bool:
             )
         case Arith(ArithOp.ADD, CountOf() as count, _):
             return _reads_place(count, place)
+        case Arith(ArithOp.ADD | ArithOp.SUB, left, _) if not isinstance(left, CountOf):
+            return _reads_place(left, place) or is_insertion(place, left)
+        case Concat(Local(type=ListType(ordered=False)) as items, _):
+            return _reads_place(items, place)
+        case Store():
+            return _is_default_insertion(place, value)
         case _:
             return False
 
@@ -72,11 +82,14 @@ def is_removal(place: Place, value: Expr) -> bool:
             return False
 
 
-def is_increment(place: Place, value: Expr) -> bool:
-    """Return whether `place = value` adds to a local integer."""
-    match [place, value]:
-        case LocalPlace(), Arith(ArithOp.ADD, left, right):
-            return _reads_place(left, place) or _reads_place(right, place)
+def _is_default_insertion(place: Place, value: Expr) -> bool:
+    """Return whether `place = value` is the effect of reading a key of a `defaultdict`."""
+    match value:
+        case Store(
+            table, key, GetOr(source, other, default), MapType(default=DefaultFactory() as factory)
+        ):
+            is_default = default == default_value(factory, value.value.type, default.span)
+            return is_default and _reads_place(table, place) and (source, other) == (table, key)
         case _:
             return False
 
@@ -108,6 +121,9 @@ def operands_besides_target(place: Place, value: Expr) -> Iterator[Node]:
     yield from key_path(place)
     if not is_incremental_update(place, value):
         yield value
+        return
+    if isinstance(value, Store) and _is_default_insertion(place, value):
+        yield value.key
         return
     is_updated = False
     for each in children(value):

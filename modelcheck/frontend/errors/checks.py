@@ -98,6 +98,16 @@ class SymmetricElement(NotCompilable):
     sort: str
 
 
+class DefaultInsertion(NotCompilable):
+    """A `defaultdict` is read where the compiler cannot place the insertion."""
+
+    code: ClassVar[str] = "MC231"
+    message_template: ClassVar[str] = "this read may insert into a `defaultdict`, and {problem}"
+    help_template: ClassVar[str] = "write `.get(key, default)`, which does not insert"
+
+    problem: str
+
+
 class OrderDependentList(NotCompilable):
     """A list is built from an unordered collection."""
 
@@ -294,6 +304,7 @@ STATIC_CHECK_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     SharedFields,
     SymmetricElement,
     OrderDependentList,
+    DefaultInsertion,
     SymmetricLoopWrite,
     SymmetricLoopRead,
     UnorderedLoopEarlyExit,

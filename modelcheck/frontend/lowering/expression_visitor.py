@@ -26,6 +26,7 @@ from modelcheck.frontend.lowering.core.dispatch import (
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuples import coerce_tuple
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     desugar_star_unpacking,
@@ -55,7 +56,7 @@ _ASYNC_KEYWORDS: Final = {ast.Await: "await", ast.Yield: "yield", ast.YieldFrom:
 
 def lower_expression(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
     """Implement `dispatch.lower_expr`."""
-    expr = _lower_node(node, scope, expected)
+    expr = coerce_tuple(_lower_node(node, scope, expected), expected)
     return strings.as_text(expr, scope) if expected and is_text(expected) else expr
 
 
@@ -86,7 +87,9 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             return _lower_conditional(node, test, body, orelse, scope, expected)
         case ast.Call():
             return lower_call(node, scope, expected)
-        case ast.Set() | ast.List() | ast.Dict() if desugared := desugar_star_unpacking(node):
+        case ast.Set() | ast.List() | ast.Dict() | ast.Tuple() if (
+            desugared := desugar_star_unpacking(node)
+        ):
             return lower_expression(desugared, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() | ast.Tuple():
             return lower_collection_literal(node, scope, expected)

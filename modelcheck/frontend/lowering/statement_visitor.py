@@ -39,6 +39,7 @@ from modelcheck.frontend.lowering.statements.assignments import (
     lower_assignment,
     lower_augmented_assignment,
 )
+from modelcheck.frontend.lowering.statements.collection_updates import lower_slice_update
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
 from modelcheck.frontend.lowering.statements.hoisting import assignment, hoist
 from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
@@ -144,7 +145,10 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
         case ast.Delete(targets=targets):
             removed: list[Stmt] = []
             for target in targets:
-                removed += lower_delete(lower_place(target, scope, "deleted"), scope, node)
+                if isinstance(target, ast.Subscript) and isinstance(target.slice, ast.Slice):
+                    removed += lower_slice_update(target.value, target.slice, None, node, scope)
+                else:
+                    removed += lower_delete(lower_place(target, scope, "deleted"), scope, node)
             invalidate_mutated(removed, scope)
             return tuple(removed), True
         case ast.Pass():

@@ -7,6 +7,7 @@ be followed is rejected.
 from __future__ import annotations
 
 import ast
+import collections
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from enum import Enum
@@ -19,6 +20,7 @@ from modelcheck.frontend.errors.parametric import (
     NoSuchSymbolicParameter,
     SymbolicDomainSize,
     SymbolicSortSize,
+    UnsupportedDependency,
 )
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.context import LoweringError
@@ -68,6 +70,7 @@ def analyse_symbolic_parameters(
             )
         except LoweringError as error:
             diagnostics += [each for each in [error.diagnostic] if each is not None]
+    diagnostics += _reject_container_options(loaded, dependencies)
     diagnostics += _reject_components(spec, loaded.source, annotations)
     if not any(isinstance(each, SymbolicSortSize) for each in diagnostics):
         diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
@@ -161,6 +164,28 @@ def _own_classes(
     for cls in reversed(spec.spec_class.__mro__):
         if cls.__module__ == loaded.name and cls.__name__ in dependencies.classes:
             yield dependencies.classes[cls.__name__]
+
+
+def _reject_container_options(
+    loaded: LoadedFile, dependencies: Dependencies
+) -> Iterator[Diagnostic]:
+    """Report a symbolic `maxlen` or default factory: the IR has only their concrete values."""
+    for node in ast.walk(loaded.tree):
+        if not isinstance(node, ast.Call):
+            continue
+        name = ast.unparse(node.func).rpartition(".")[2]
+        callee = loaded.namespace.get(name, getattr(collections, name, None))
+        if callee is not collections.deque and callee is not collections.defaultdict:
+            continue
+        for option in (
+            *(node.args[1:] if callee is collections.deque else node.args),
+            *node.keywords,
+        ):
+            if parameters := dependencies.parameters_in(option):
+                what, span = f"this `{name}`", loaded.source.span(option)
+                yield UnsupportedDependency(
+                    what, format_names(parameters), ast.unparse(option), span=span
+                )
 
 
 def _reject_components(

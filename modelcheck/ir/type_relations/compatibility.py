@@ -47,6 +47,7 @@ def is_assignable(source: Type, target: Type) -> bool:
         case MapType() as source_arg, MapType() as target_arg:
             return (
                 source_arg.frozen == target_arg.frozen
+                and source_arg.default == target_arg.default
                 and is_assignable(source_arg.key, target_arg.key)
                 and is_assignable(source_arg.value, target_arg.value)
             )

@@ -71,9 +71,7 @@ def has_iteration_order(type_: Type) -> bool:
     This looks only at the type; `modelcheck.ir.iteration_order` also looks at the expression.
     """
     match type_:
-        case ListType():
-            return True
-        case IterableType(ordered=ordered):
+        case ListType(ordered=ordered) | IterableType(ordered=ordered):
             return ordered
         case _:
             return False

@@ -16,6 +16,10 @@ from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
+from modelcheck.frontend.lowering.calls.starred_arguments import (
+    expand_starred_arguments,
+    lower_variadic_call,
+)
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect, may_mutate
@@ -95,9 +99,9 @@ def called_method(node: ast.Call, scope: Scope) -> object:
 
 def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower a call, allowing helpers with side effects (see `CallStmt`)."""
-    for argument in node.args:
-        if isinstance(argument, ast.Starred):
-            raise LoweringError(StarredArgument(span=scope.span(argument)))
+    if (folded := lower_variadic_call(node, scope)) is not None:
+        return folded
+    node = expand_starred_arguments(node, scope)
     for keyword in node.keywords:
         if keyword.arg is None:
             raise LoweringError(StarredArgument(span=scope.span(keyword)))

@@ -14,6 +14,7 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuples import as_variadic
 from modelcheck.frontend.lowering.core.type_error_messages import (
     collection_name,
     format_type,
@@ -21,11 +22,13 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
 )
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
-from modelcheck.frontend.lowering.primitives import counters, dicts, lists, sets
+from modelcheck.frontend.lowering.primitives import counters, deques, dicts, lists, sets
+from modelcheck.frontend.lowering.primitives.collections import MethodTable
 from modelcheck.frontend.lowering.resolution.name_resolution import spelling_hint
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import (
     BagType,
+    ListKind,
     ListType,
     MapType,
     RecordType,
@@ -60,7 +63,7 @@ def lower_method_call(
         return lower_record_update(operand, type_, node, scope)
     if (call := lower_record_method(operand, name, node, scope)) is not None:
         return call
-    value = _lower_pure_method(name, operand, node, scope)
+    value = _lower_pure_method(name, as_variadic(operand), node, scope)
     if value is not None:
         return value
     if name in mutating_method_names(operand.type):
@@ -99,11 +102,19 @@ def mutating_method_names(type_: Type) -> tuple[str, ...]:
         case MapType(frozen=False):
             return tuple(dicts.MUTATING_METHODS)
         case ListType() if is_mutable(type_):
-            return tuple(lists.MUTATING_METHODS)
+            return tuple(_mutating_list_methods(type_))
         case BagType():
-            return tuple(counters.MUTATING_METHODS)
+            return (*counters.MUTATING_METHODS, "subtract")
         case _:
             return ()
+
+
+def _mutating_list_methods(type_: ListType) -> MethodTable[ListType]:
+    return deques.MUTATING_METHODS if type_.kind is ListKind.DEQUE else lists.MUTATING_METHODS
+
+
+def _pure_list_methods(type_: ListType) -> MethodTable[ListType]:
+    return lists.PURE_METHODS if is_mutable(type_) else lists.TUPLE_METHODS
 
 
 def _pure_method_names(type_: Type) -> tuple[str, ...]:
@@ -113,7 +124,7 @@ def _pure_method_names(type_: Type) -> tuple[str, ...]:
         case MapType():
             return tuple(dicts.PURE_METHODS)
         case ListType():
-            return tuple(lists.PURE_METHODS)
+            return tuple(_pure_list_methods(type_))
         case BagType():
             return tuple(counters.PURE_METHODS)
         case _:
@@ -142,15 +153,10 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
 
 
 _METHOD_HINTS: Final[Mapping[tuple[str, str], str]] = {
-    ("set", "pop"): "sets have no order: choose with `oneof(...)`, then `remove` it",
     ("dict", "popitem"): "dicts have no order: choose a key with `oneof(...)`, then `pop` it",
-    ("Counter", "elements"): "loop over the elements, and count with `bag[x]`",
-    ("Counter", "most_common"): "compare the counts: `bag[x]`",
-    ("Counter", "subtract"): "write `bag[x] -= n`, which is checked, or `bag - other`",
     ("set", "append"): "sets have no order: write `add`",
     ("list", "add"): "write `append`, or declare a `set`",
     ("list", "push"): "write `append`",
-    ("list", "reverse"): "assign `list(reversed(items))`",
 }
 
 
@@ -161,7 +167,7 @@ def _lower_pure_method(name: str, operand: Expr, node: ast.Call, scope: Scope) -
             return sets.PURE_METHODS[name](operand, type_, node, scope)
         case MapType() as type_ if name in dicts.PURE_METHODS:
             return dicts.PURE_METHODS[name](operand, type_, node, scope)
-        case ListType() as type_ if name in lists.PURE_METHODS:
+        case ListType() as type_ if name in _pure_list_methods(type_):
             return lists.PURE_METHODS[name](operand, type_, node, scope)
         case BagType() as type_ if name in counters.PURE_METHODS:
             return counters.PURE_METHODS[name](operand, type_, node, scope)
@@ -179,8 +185,8 @@ def lower_mutating_method(name: str, receiver: Expr, node: ast.Call, scope: Scop
             return sets.MUTATING_METHODS[name](receiver, type_, node, scope)
         case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
             return dicts.MUTATING_METHODS[name](receiver, type_, node, scope)
-        case ListType() as type_ if is_mutable(type_) and name in lists.MUTATING_METHODS:
-            return lists.MUTATING_METHODS[name](receiver, type_, node, scope)
+        case ListType() as type_ if is_mutable(type_) and name in _mutating_list_methods(type_):
+            return _mutating_list_methods(type_)[name](receiver, type_, node, scope)
         case BagType() as type_ if name in counters.MUTATING_METHODS:
             return counters.MUTATING_METHODS[name](receiver, type_, node, scope)
         case _:

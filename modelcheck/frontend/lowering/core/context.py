@@ -76,6 +76,7 @@ class LoweringContext:
     )
     """Cache of lowered helpers."""
     records_in_progress: tuple[type, ...] = ()
+    has_defaultdicts: bool = False
 
     def report(self, diagnostic: Diagnostic) -> None:
         """Record a diagnostic, dropping duplicates from a body that is lowered twice."""

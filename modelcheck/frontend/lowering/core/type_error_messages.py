@@ -136,13 +136,13 @@ def operand_types_error(
         case "-", ListType(), _:
             hint = "keep the others: `[x for x in items if ...]`"
         case "*", ListType(), _:
-            hint = "write the elements out, or `[x for _ in range(n)]`"
+            hint = "make an object for each element: `[x for _ in range(n)]`"
         case "+", MapType(), MapType():
             hint = "write `|`, by which the right side's values win"
         case _, BagType(), SetType() | ListType():
             hint = "write `Counter(...)` around the right side"
-        case "&" | "|" | "^", IntType(), IntType():
-            hint = "use a set, or a `bool` per bit"
+        case "+", ListType(kind=kind), ListType() | RecordType(by_class=False):
+            hint = f"write `{kind.value}(...)` around the right side"
         case _, EnumType() | SortType(), _:
             hint = f"a {format_type(left)} is not a number: compare it with `==`"
         case _:
@@ -166,7 +166,7 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
             (SetType(element=element), SetType())
             | (ListType(element=element), ListType())
             | (BagType(element=element), BagType())
-        ) if collection_name(wanted) == collection_name(actual):
+        ) if collection_name(wanted) == collection_name(actual) != "deque":
             return f"give it elements of type {format_type(element)}"
         case SetType(frozen=frozen), MapType(key=NeverType()):
             return f"write `{'frozenset' if frozen else 'set'}()`: `{{}}` is an empty dict"
@@ -174,7 +174,10 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
             return "write `set(...)` around it, with elements of that type"
         case SetType(frozen=True), SetType() | ListType() | IterableType():
             return "write `frozenset(...)` around it, with elements of that type"
-        case ListType(), SetType() | ListType() | IterableType():
+        case ListType(kind=kind, maxlen=maxlen), ListType() | RecordType(by_class=False):
+            option = "" if maxlen is None else f", maxlen={maxlen}"
+            return f"write `{kind.value}(...{option})` around it, with elements of that type"
+        case ListType(), SetType() | IterableType():
             return "write a list, as `[x, y]`, with elements of that type"
         case BagType(), _:
             return "write `Counter(xs)`, with the elements one by one"

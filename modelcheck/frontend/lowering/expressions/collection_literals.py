@@ -15,11 +15,10 @@ from operator import itemgetter
 from typing import Final
 
 from modelcheck.frontend.errors.calls import StarredArgument
-from modelcheck.frontend.errors.typing import NestedMutableType, UnsupportedType
+from modelcheck.frontend.errors.typing import NestedMutableType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import collection_name, format_type
 from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations.accessors import union_members
@@ -27,6 +26,7 @@ from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
     NEVER,
+    ListKind,
     ListType,
     MapType,
     RecordType,
@@ -66,21 +66,21 @@ def lower_collection_literal(
 
 
 def _lower_tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, span: Span) -> Expr:
-    """Lower a tuple literal to an anonymous record."""
+    """Lower a tuple literal to an anonymous record; the empty tuple is a sequence."""
+    variadic = expected_list_type(expected)
     if not nodes:
-        raise LoweringError(UnsupportedType("()", "write an empty list", span=span))
+        element = variadic.element if variadic else NEVER
+        return ListLiteral((), ListType(element, kind=ListKind.TUPLE), span=span)
     hints: tuple[Type | None, ...] = next(
         (
             tuple(type_ for _, type_ in each.fields)
             for each in _union_members(expected)
             if isinstance(each, RecordType) and each.name == tuple_name(len(nodes))
         ),
-        (None,) * len(nodes),
+        (variadic and variadic.element,) * len(nodes),
     )
     pairs = zip(nodes, hints, strict=True)
-    items = tuple(
-        reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each, hint in pairs
-    )
+    items = tuple(dispatch.lower_expr(each, scope, hint) for each, hint in pairs)
     for item in items:
         check_hashable(item.type, "a part of a tuple", item)
     types = (infer_element_type((item,), hint) for item, hint in zip(items, hints, strict=True))
@@ -101,9 +101,7 @@ def _lower_dict(
         items.append(
             (
                 dispatch.lower_expr(key, scope, hint.key if hint else None),
-                reject_tuple_constant(
-                    dispatch.lower_expr(value, scope, hint.value if hint else None)
-                ),
+                dispatch.lower_expr(value, scope, hint.value if hint else None),
             )
         )
     key_type = infer_element_type(tuple(key for key, _ in items), hint.key if hint else None)
@@ -116,7 +114,7 @@ def _lower_dict(
 
 
 def _lower_elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[Expr, ...]:
-    return tuple(reject_tuple_constant(dispatch.lower_expr(each, scope, hint)) for each in nodes)
+    return tuple(dispatch.lower_expr(each, scope, hint) for each in nodes)
 
 
 def infer_element_type(items: tuple[Expr, ...], hint: Type | None) -> Type:
@@ -141,7 +139,9 @@ def check_hashable(type_: Type, role: str, expr: Expr) -> None:
 _HASHABLE_HINTS: Final = {
     "set": "`frozenset(...)` around it",
     "dict": "`Map(...)` around it",
-    "list": "a `NamedTuple` with a field per position",
+    "list": "`tuple(...)` around it",
+    "deque": "`tuple(...)` around it",
+    "defaultdict": "`Map(...)` around it",
     "Counter": "a `Map` from elements to counts",
 }
 """Hashable replacements for mutable collections."""
@@ -163,13 +163,15 @@ def _union_members(expected: Type | None) -> tuple[Type, ...]:
     return () if expected is None else union_members(expected)
 
 
-def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict) -> ast.expr | None:
+def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict | ast.Tuple) -> ast.expr | None:
     """Rewrite a literal with `*` or `**` to `+` or `|` of its segments, else return `None`."""
     match node:
         case ast.Dict(keys=keys) if None in keys:
             segments = _dict_segments(node)
         case ast.List(elts=elements) | ast.Set(elts=elements) if any(map(_is_starred, elements)):
             segments = _sequence_segments(node)
+        case ast.Tuple(elts=elements) if any(map(_is_starred, elements)):
+            return _copy_call("tuple", ast.copy_location(ast.List(elements, ast.Load()), node))
         case _:
             return None
     op = ast.Add() if isinstance(node, ast.List) else ast.BitOr()

@@ -19,7 +19,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.core.tuples import as_variadic
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
@@ -31,7 +31,6 @@ from modelcheck.frontend.lowering.expressions.collection_literals import (
 )
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.ir.expr import (
-    Attribute,
     Expr,
     Generator,
     Keys,
@@ -48,12 +47,10 @@ from modelcheck.ir.types import (
     IterableType,
     ListType,
     MapType,
-    RecordType,
     SetType,
     Type,
     UnionType,
 )
-from modelcheck.ir.values import is_tuple
 
 _T = TypeVar("_T")
 
@@ -101,7 +98,7 @@ def lower_comprehension(
 
 
 def _lower_element(node: ast.expr, scope: Scope, hint: Type | None) -> Expr:
-    return reject_tuple_constant(dispatch.lower_expr(node, scope, hint))
+    return dispatch.lower_expr(node, scope, hint)
 
 
 def _expected_element_type(expected: Type | None) -> Type | None:
@@ -196,7 +193,12 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
     Raises: `LoweringError` (MC213) if the value is not iterable.
     """
     iterable = dispatch.lower_expr(tuple_literal_as_list(node), scope)
-    iterable = strings.as_text(tuple_as_iterable(iterable), scope)
+    return as_iterable(strings.as_text(iterable, scope))
+
+
+def as_iterable(value: Expr) -> Expr:
+    """Like `lower_iterable`, for a lowered value."""
+    iterable = as_variadic(value)
     if isinstance(iterable.type, UnionType):
         raise LoweringError(NotNarrowed(format_type(iterable.type), "elements", span=iterable.span))
     element = try_element_type(iterable.type)
@@ -205,17 +207,6 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
     if isinstance(iterable.type, MapType):
         return Keys(iterable, IterableType(element, ordered=False), span=iterable.span)
     return iterable
-
-
-def tuple_as_iterable(operand: Expr) -> Expr:
-    """Convert a tuple to a list of its items for iteration; return anything else unchanged."""
-    type_ = operand.type
-    if not (isinstance(type_, RecordType) and is_tuple(type_.name)):
-        return operand
-    items = tuple(
-        Attribute(operand, name, item_type, span=operand.span) for name, item_type in type_.fields
-    )
-    return ListLiteral(items, ListType(infer_element_type(items, None)), span=operand.span)
 
 
 def tuple_literal_as_list(node: ast.expr) -> ast.expr:

@@ -43,7 +43,16 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
-from modelcheck.ir.types import INT, BagType, ListType, MapType, RecordType, Type, UnionType
+from modelcheck.ir.types import (
+    INT,
+    BagType,
+    ListType,
+    MapType,
+    RecordType,
+    Type,
+    UnionType,
+    is_mutable,
+)
 
 _COMPONENT_ASSIGNMENT_HINT: Final = (
     "components, and what they are given, are set where they are made, and stay"
@@ -187,7 +196,7 @@ def _key_and_item_types(base: Place, scope: Scope, node: ast.expr) -> tuple[Type
     match place_type(base, scope):
         case MapType(key=key, value=value, frozen=False):
             return key, value
-        case ListType(element=element):
+        case ListType(element=element) as type_ if is_mutable(type_):
             return INT, element
         case BagType(element=element):
             return element, INT

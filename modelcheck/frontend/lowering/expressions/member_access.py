@@ -8,13 +8,14 @@ from typing import Final
 
 from modelcheck.frontend.errors.calls import InvalidOldArgument, OldOutsideStep
 from modelcheck.frontend.errors.components import ComponentAsValue
-from modelcheck.frontend.errors.expressions import SliceStep, UnknownField
+from modelcheck.frontend.errors.expressions import UnknownField
 from modelcheck.frontend.errors.typing import (
     NotNarrowed,
     UnknownAttribute,
     UnknownMember,
 )
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.builders import as_list, integer
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
@@ -26,6 +27,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     not_indexable_error,
 )
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.sequences import lower_slice, ranked_count
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,
@@ -45,7 +47,7 @@ from modelcheck.ir.expr import (
     ListLiteral,
     Literal,
     Lookup,
-    Slice,
+    Range,
 )
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
@@ -64,6 +66,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import Atom
 from modelcheck.lang import old as old_intrinsic
+from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.span import Span
 
 _LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
@@ -228,6 +231,8 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
             raise LoweringError(element_by_index_error(operand.type, span))
         case EnumType(name, members) if type(operand.type) is EnumType:
             hint = f"compare it with its members, as in `== {name}.{members[0]}`"
+        case ListType(maxlen=int(maxlen)) if node.attr == "maxlen" and is_total(operand):
+            return integer(maxlen, span)
         case SetType() | ListType() | MapType() | BagType() if node.attr in _LENGTH_ALIASES:
             hint = f"write `len({ast.unparse(node.value)})`"
         case SetType() | ListType() | MapType() | BagType():
@@ -287,15 +292,11 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     if (string := strings.lower_string_subscript(operand, node, scope)) is not None:
         return string
     if isinstance(node.slice, ast.Slice):
-        if not isinstance(operand.type, ListType):
-            raise LoweringError(
-                not_indexable_error(operand.type, ast.unparse(node.value), operand.span)
-            )
-        if node.slice.step is not None:
-            raise LoweringError(SliceStep(span=scope.span(node.slice.step)))
-        start = dispatch.lower_int(node.slice.lower, scope) if node.slice.lower else None
-        stop = dispatch.lower_int(node.slice.upper, scope) if node.slice.upper else None
-        return Slice(operand, start, stop, ListType(operand.type.element), span=span)
+        return lower_slice(operand, node, node.slice, scope)
+    if _literal_index(node.slice) == 1 and (count := ranked_count(operand)) is not None:
+        return count
+    if isinstance(operand, Range):
+        operand = as_list(operand)
     match operand.type:
         case MapType(key=key_type, value=value):
             key = dispatch.lower_as(node.slice, scope, key_type)

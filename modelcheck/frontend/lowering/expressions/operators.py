@@ -9,7 +9,6 @@ from typing import Final
 
 from modelcheck.frontend.errors.expressions import IdentityTest, UnsupportedOperator
 from modelcheck.frontend.errors.typing import (
-    BoolAsInt,
     NonOverlappingComparison,
     NotIterable,
     NotNarrowed,
@@ -17,15 +16,13 @@ from modelcheck.frontend.errors.typing import (
     TypeMismatch,
 )
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.builders import arith, as_int, integer
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.mistakes import are_never_equal
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import (
-    is_tuple_constant,
-    reject_tuple_constant,
-)
+from modelcheck.frontend.lowering.core.tuples import as_variadic, coerce_tuple, is_variadic_tuple
 from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     operand_types_error,
@@ -35,9 +32,11 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import (
-    tuple_as_iterable,
+    as_iterable,
     tuple_literal_as_list,
 )
+from modelcheck.frontend.lowering.expressions.integers import build_integer_op
+from modelcheck.frontend.lowering.expressions.sequences import build_sequence_op, extend
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -45,7 +44,7 @@ from modelcheck.ir.expr import (
     BagBinary,
     BagOp,
     Compare,
-    Concat,
+    Constant,
     Convert,
     Domain,
     Expr,
@@ -75,6 +74,7 @@ from modelcheck.ir.types import (
     NONE,
     BagType,
     BoolType,
+    DefaultFactory,
     EnumType,
     IntType,
     IterableType,
@@ -85,6 +85,7 @@ from modelcheck.ir.types import (
     SortType,
     Type,
     UnionType,
+    is_mutable,
     is_text,
 )
 
@@ -122,12 +123,7 @@ _IDENTITY_AS_EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
 """Enum members are singletons, so identity and equality agree on them."""
 _UNSUPPORTED_OPERATORS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
     ast.Div: ("/", "write `//`: integers stay integers"),
-    ast.Pow: ("**", "write the product, or a constant at the module's top"),
-    ast.LShift: ("<<", "write a product with a power of two"),
-    ast.RShift: (">>", "write `//` with a power of two"),
     ast.MatMult: ("@", "write the sum of the products"),
-    ast.Invert: ("~", "write `not` for conditions, `-x - 1` for integers"),
-    ast.UAdd: ("+", "leave it out"),
 }
 
 
@@ -162,11 +158,10 @@ def build_binary_op(
         raise LoweringError(UnsupportedOperator(operator_text, hint, span=span))
     match left.type, right.type:
         case IntType() | BoolType(), IntType() | BoolType():
-            for operand in (left, right):
-                if isinstance(operand.type, BoolType):
-                    raise LoweringError(_bool_operand_diagnostic(kind, operand))
             if kind in _ARITH_OPS:
-                return Arith(_ARITH_OPS[kind], left, right, span=span)
+                return Arith(_ARITH_OPS[kind], as_int(left), as_int(right), span=span)
+            if (number := build_integer_op(left, op, right, span)) is not None:
+                return number
         case SetType(), SetType() if kind in _SET_OPS:
             return SetBinary(
                 _SET_OPS[kind],
@@ -187,19 +182,16 @@ def build_binary_op(
                 assignable_join(left.type.key, right.type.key),
                 assignable_join(left.type.value, right.type.value),
                 frozen=left.type.frozen,
+                default=_default_of_union(left.type, right.type, node),
             )
             return Merge(left, right, type_, span=span)
-        case ListType(), ListType() if kind is ast.Add and not (
-            is_tuple_constant(left) or is_tuple_constant(right)
+        case ListType(), _ if (
+            kind is ast.Add and isinstance(node, ast.stmt) and is_mutable(left.type)
         ):
-            return Concat(
-                left,
-                right,
-                ListType(assignable_join(left.type.element, right.type.element)),
-                span=span,
-            )
+            return extend(left, left.type, as_iterable(right), span)
         case _:
-            pass
+            if (sequence := build_sequence_op(left, op, right, span)) is not None:
+                return sequence
     for operand in (left, right):
         if isinstance(operand.type, UnionType):
             raise LoweringError(
@@ -214,17 +206,11 @@ def _supports_dict_union(left: MapType, right: MapType, node: ast.expr | ast.stm
     return left.frozen or not right.frozen or isinstance(node, ast.stmt)
 
 
-def _bool_operand_diagnostic(
-    kind: type[ast.operator], operand: Expr
-) -> UnsupportedOperator | BoolAsInt:
-    replacements = {
-        ast.BitAnd: ("&", "write `and`"),
-        ast.BitOr: ("|", "write `or`"),
-        ast.BitXor: ("^", "write `!=`"),
-    }
-    if kind in replacements:
-        return UnsupportedOperator(*replacements[kind], span=operand.span)
-    return BoolAsInt(span=operand.span)
+def _default_of_union(
+    left: MapType, right: MapType, node: ast.expr | ast.stmt
+) -> DefaultFactory | None:
+    """Return the factory of `left | right`, which is a `defaultdict` if either operand is."""
+    return left.default or (None if left.frozen or isinstance(node, ast.stmt) else right.default)
 
 
 def _set_op_result_type(left: SetType, right: SetType, kind: type[ast.operator]) -> SetType:
@@ -234,11 +220,12 @@ def _set_op_result_type(left: SetType, right: SetType, kind: type[ast.operator])
 
 
 def lower_negation(node: ast.UnaryOp, scope: Scope) -> Expr:
-    """Lower `-operand`, rejecting the other arithmetic unary operators."""
-    span = scope.span(node)
-    if not isinstance(node.op, ast.USub):
-        raise LoweringError(UnsupportedOperator(*_UNSUPPORTED_OPERATORS[type(node.op)], span=span))
-    operand = dispatch.lower_int(node.operand, scope)
+    """Lower `-operand`, `+operand` or `~operand`."""
+    span, operand = scope.span(node), dispatch.lower_int(node.operand, scope)
+    if isinstance(node.op, ast.UAdd):
+        return operand
+    if isinstance(node.op, ast.Invert):
+        return arith(integer(-1, span), "-", operand)
     if isinstance(operand, Literal) and isinstance(operand.value, int):
         return Literal(-operand.value, IntType(-operand.value, -operand.value), span=span)
     return Negate(operand, span=span)
@@ -252,14 +239,18 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
     left = dispatch.lower_expr(node.left, scope)
     comparisons: list[Expr] = []
     for index, (op, right_node) in enumerate(zip(node.ops, node.comparators, strict=True)):
+        # A tuple constant takes its form from the other side.
+        hint_type = (
+            NEVER if isinstance(left, Constant) and is_variadic_tuple(left.type) else left.type
+        )
         if isinstance(op, ast.In | ast.NotIn):
             right = dispatch.lower_expr(
-                tuple_literal_as_list(right_node), scope, _expected_container_type(left.type)
+                tuple_literal_as_list(right_node), scope, _expected_container_type(hint_type)
             )
             if index == 0 and isinstance(node.left, ast.Name):  # a tuple constant may be an element
                 left = dispatch.lower_expr(node.left, scope, try_element_type(right.type))
         else:
-            right = dispatch.lower_expr(right_node, scope, left.type)
+            right = dispatch.lower_expr(right_node, scope, hint_type)
         if index and is_nondeterministic(left):
             hint = "choose in a statement of its own before"
             raise LoweringError(
@@ -291,7 +282,12 @@ def _build_comparison(
     span = scope.span(node)
     left, right = strings.unify_operands(left, op, right, scope)
     if not isinstance(op, ast.In | ast.NotIn):
-        left, right = _keys_as_sets(left, right)
+        left, right = _keys_as_sets(coerce_tuple(left, right.type), coerce_tuple(right, left.type))
+        if not isinstance(op, ast.Is | ast.IsNot) and {type(left.type), type(right.type)} == {
+            BoolType,
+            IntType,
+        }:
+            left, right = as_int(left), as_int(right)
     match op:
         case ast.In() | ast.NotIn():
             test = build_membership_test(left, right, scope, node)
@@ -316,25 +312,14 @@ def _build_comparison(
                     return Literal(isinstance(op, ast.IsNot), BOOL, span=span)
                 raise LoweringError(
                     NonOverlappingComparison(
-                        _format_operand(left), _format_operand(right), span=span, is_mistake=False
+                        format_type(left.type), format_type(right.type), span=span, is_mistake=False
                     )
                 )
             relation = Relation.EQ if isinstance(op, ast.Is) else Relation.NE
             return Compare(relation, left, right, span=span)
         case ast.Eq() | ast.NotEq():
             _reject_iterator_equality(left, right)
-            if is_tuple_constant(left) != is_tuple_constant(right) and isinstance(
-                left.type, type(right.type)
-            ):
-                hint = "write `list(...)` around the tuple"
-                raise LoweringError(
-                    NonOverlappingComparison(
-                        _format_operand(left), _format_operand(right), hint, span=span
-                    )
-                )
-            if not is_comparable(left.type, right.type) or is_tuple_constant(
-                left
-            ) != is_tuple_constant(right):
+            if not is_comparable(left.type, right.type):
                 sides = erase_bounds(left.type), erase_bounds(right.type)
                 if all(isinstance(each, RecordType) for each in sides) and may_compare_equal(
                     *sides
@@ -398,10 +383,6 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
 _WRAP_IN_SET_HINT: Final = "write `set(...)` around it"
 
 
-def _format_operand(side: Expr) -> str:
-    return "a tuple" if is_tuple_constant(side) else format_type(side.type)
-
-
 def _is_none(expr: Expr) -> bool:
     return isinstance(expr, Literal) and expr.value is None
 
@@ -419,7 +400,7 @@ def build_membership_test(element: Expr, container: Expr, scope: Scope, node: as
     substring = strings.lower_substring_test(element, container, scope, scope.span(node))
     if substring is not None:
         return substring
-    container = tuple_as_iterable(container)
+    container = as_variadic(container)
     item_type = try_element_type(container.type)
     if item_type is None:
         if isinstance(container.type, UnionType):
@@ -427,9 +408,9 @@ def build_membership_test(element: Expr, container: Expr, scope: Scope, node: as
                 NotNarrowed(format_type(container.type), "elements", span=container.span)
             )
         raise LoweringError(NotIterable(format_type(container.type), span=container.span))
+    element = coerce_tuple(element, item_type)
     if not is_comparable(element.type, item_type):
         raise LoweringError(type_mismatch_error(item_type, element.type, element.span))
-    reject_tuple_constant(element)
     if isinstance(container, Keys) or isinstance(container.type, MapType | BagType):
         check_hashable(element.type, "a key", element)  # a set lookup accepts an unhashable set
     return Membership(element, container, span=scope.span(node))

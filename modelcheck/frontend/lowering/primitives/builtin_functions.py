@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import ast
-from collections import Counter
-from itertools import combinations, permutations, product
+from collections import Counter, defaultdict, deque
 from typing import Final
 
-from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, TypeMismatch
+from modelcheck.frontend.errors.typing import NotACondition, TypeMismatch
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
+from modelcheck.frontend.lowering.core.builders import bind, iterator, make_tuple
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuples import as_variadic
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
@@ -21,18 +23,33 @@ from modelcheck.frontend.lowering.expressions.collection_literals import (
     expected_map_type,
     expected_set_type,
 )
-from modelcheck.frontend.lowering.expressions.comprehensions import lower_generators, lower_iterable
+from modelcheck.frontend.lowering.expressions.comprehensions import (
+    as_iterable,
+    lower_generators,
+    lower_iterable,
+)
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
+from modelcheck.frontend.lowering.primitives import numbers
+from modelcheck.frontend.lowering.primitives.deques import lower_deque_call
+from modelcheck.frontend.lowering.primitives.dicts import lower_defaultdict_call
+from modelcheck.frontend.lowering.primitives.higher_order import (
+    as_generator_expression,
+    located,
+    lower_map_or_filter,
+)
 from modelcheck.frontend.lowering.primitives.intrinsics import CallLowering
 from modelcheck.frontend.lowering.primitives.iterator_builtins import (
-    lower_combinations,
     lower_enumerate,
     lower_min_max_by_key,
     lower_next,
-    lower_permutations,
     lower_zip,
 )
-from modelcheck.frontend.lowering.primitives.key_functions import is_descending, lower_sorted_by
+from modelcheck.frontend.lowering.primitives.itertools_functions import ITERTOOLS
+from modelcheck.frontend.lowering.primitives.key_functions import (
+    is_descending,
+    lower_sorted_by,
+    tuples_as_records,
+)
 from modelcheck.frontend.lowering.resolution.name_resolution import resolve_class_type
 from modelcheck.ir.expr import (
     Convert,
@@ -40,9 +57,13 @@ from modelcheck.ir.expr import (
     Extremum,
     Generator,
     IsInstance,
+    Items,
+    ListComprehension,
     ListLiteral,
     Literal,
     Local,
+    Lookup,
+    MapComprehension,
     MapLiteral,
     MinMax,
     Quantified,
@@ -52,21 +73,21 @@ from modelcheck.ir.expr import (
     SetLiteral,
     Size,
     Sorted,
-    Sum,
 )
-from modelcheck.ir.type_relations.accessors import element_type, union_members
+from modelcheck.ir.type_relations.accessors import element_type, item_types, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.type_relations.ordering import has_iteration_order
 from modelcheck.ir.types import (
     NEVER,
     BagType,
-    BoolType,
     IntType,
     IterableType,
+    ListKind,
     ListType,
     MapType,
     SetType,
+    TupleType,
     Type,
     UnionType,
 )
@@ -84,7 +105,7 @@ def _all_any_lowering(quantifier: Quantifier) -> CallLowering:
         del expected
         usage = f"{quantifier.value}(... for x in xs)"
         (operand,), _ = match_arguments(node, scope, usage, min_args=1)
-        span = scope.span(node)
+        span, operand = scope.span(node), as_generator_expression(operand, scope)
         if isinstance(operand, ast.GeneratorExp):
             generators, body = lower_generators(
                 operand.generators, scope, lambda: dispatch.lower_condition(operand.elt, scope)
@@ -107,31 +128,20 @@ def _lower_bool(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return dispatch.lower_condition(operand, scope)
 
 
-def _lower_sum(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    del expected
-    (operand,), _ = match_arguments(node, scope, "sum(n for x in xs)", min_args=1)
-    items = lower_iterable(operand, scope)
-    if not is_assignable(element_type(items.type), IntType()):
-        if isinstance(element_type(items.type), BoolType):
-            raise LoweringError(BoolAsInt(span=items.span))
-        raise LoweringError(type_mismatch_error(IntType(), element_type(items.type), items.span))
-    return Sum(items, span=scope.span(node))
-
-
 def _min_max_lowering(extremum: Extremum) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         usage = f"{extremum.value}(xs, default=) or {extremum.value}(a, b)"
         operands, keywords = match_arguments(
             node, scope, usage, min_args=1, max_args=99, keywords=("default", "key")
         )
-        if len(operands) > 1 and keywords:
+        if len(operands) > 1 and "default" in keywords:
             raise signature_error(node, scope, usage)
         if "key" in keywords:
             return lower_min_max_by_key(extremum, keywords, node, scope)
         span = scope.span(node)
         default: Expr | None = None
         if len(operands) == 1:
-            operand = lower_iterable(operands[0], scope)
+            operand = tuples_as_records(lower_iterable(operands[0], scope))
             if keywords:
                 default = dispatch.lower_expr(
                     keywords["default"], scope, element_type(operand.type)
@@ -183,6 +193,18 @@ def _lower_list_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
     return Convert(items, ListType(element_type(items.type)), span=span)
 
 
+def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    operands, _ = match_arguments(node, scope, "tuple(xs)", min_args=0, max_args=1)
+    if not operands:
+        return dispatch.lower_expr(located(ast.Tuple([], ast.Load()), node), scope, expected)
+    items = tuples_as_records(lower_iterable(operands[0], scope))
+    check_hashable(element_type(items.type), "a part of a tuple", items)
+    type_ = ListType(element_type(items.type), kind=ListKind.TUPLE)
+    if isinstance(element_type(items.type), TupleType):
+        raise signature_error(node, scope, "tuple(xs), with immutable elements")
+    return Convert(items, type_, span=scope.span(node))
+
+
 def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operands, _ = match_arguments(node, scope, "dict(x)", min_args=0, max_args=1)
     span = scope.span(node)
@@ -192,9 +214,15 @@ def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
             (), MapType(hint.key, hint.value) if hint else MapType(NEVER, NEVER), span=span
         )
     items = dispatch.lower_expr(operands[0], scope, hint)
-    if not isinstance(items.type, MapType):
-        raise signature_error(node, scope, "dict(x), with a dict or Map")
-    return Convert(items, MapType(items.type.key, items.type.value), span=span)
+    if isinstance(items.type, MapType):
+        return Convert(items, MapType(items.type.key, items.type.value), span=span)
+    types = item_types(element_type(items.type)) or ()
+    if len(types) != 2 or isinstance(items.type, BagType):  # noqa: PLR2004  # pairs
+        raise signature_error(node, scope, "dict(x), with a dict, a Map or pairs")
+    key, value = Local("the key", types[0], span=span), Local("the value", types[1], span=span)
+    check_hashable(key.type, "a key", items)
+    generator = Generator((key.name, value.name), True, items, (), span=span)
+    return MapComprehension(key, value, (generator,), MapType(key.type, value.type), span=span)
 
 
 def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -203,9 +231,9 @@ def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> 
     if not operands:
         element = expected.element if isinstance(expected, BagType) else NEVER
         return Convert(SetLiteral((), SetType(element), span=span), BagType(element), span=span)
-    if isinstance(operands[0], ast.Dict | ast.DictComp):
-        raise signature_error(node, scope, "Counter(xs), with the elements one by one")
     operand = dispatch.lower_expr(operands[0], scope)
+    if isinstance(operand.type, MapType):
+        raise signature_error(node, scope, "Counter(xs), with the elements one by one")
     if isinstance(operand.type, BagType):
         return Convert(operand, operand.type, span=span)
     items = lower_iterable(operands[0], scope)
@@ -223,14 +251,28 @@ def _lower_sorted(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     items = lower_iterable(operand, scope)
     if "key" in keywords:
         return lower_sorted_by(items, keywords["key"], node, scope, descending=descending)
+    if isinstance(items, Items) and not is_nondeterministic(items):
+        return _sorted_items(items, descending=descending)
     check_orderable(element_type(items.type), items)
     return Sorted(items, descending, ListType(element_type(items.type)), span=scope.span(node))
+
+
+def _sorted_items(view: Items, *, descending: bool) -> Expr:
+    """Sort the items of a dict.  Keys are distinct, so the values are never compared."""
+    span, keys = view.span, as_iterable(view.operand)
+    key_type, value_type = item_types(view.type.element) or ()
+    check_orderable(key_type, view)
+    key, generator = bind("the key", Sorted(keys, descending, ListType(key_type), span=span))
+    pair = make_tuple((key, Lookup(view.operand, key, value_type, span=span)), span)
+    if isinstance(pair.type, TupleType):
+        return iterator(pair, [generator], span)
+    return ListComprehension(pair, (generator,), ListType(pair.type), span=span)
 
 
 def _lower_reversed(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     (operand,), _ = match_arguments(node, scope, "reversed(items)", min_args=1)
-    items = dispatch.lower_expr(operand, scope)
+    items = as_variadic(dispatch.lower_expr(operand, scope))
     if not isinstance(items.type, ListType) and not (
         isinstance(items.type, IterableType) and has_iteration_order(items.type)
     ):
@@ -284,13 +326,20 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (len, _lower_len),
     (all, _all_any_lowering(Quantifier.ALL)),
     (any, _all_any_lowering(Quantifier.ANY)),
-    (sum, _lower_sum),
+    (sum, numbers.lower_sum),
+    (abs, numbers.lower_abs),
+    (divmod, numbers.lower_divmod),
+    (int, numbers.lower_int_call),
+    (pow, numbers.lower_pow),
     (min, _min_max_lowering(Extremum.MIN)),
     (max, _min_max_lowering(Extremum.MAX)),
     (set, _set_constructor_lowering(frozen=False)),
     (frozenset, _set_constructor_lowering(frozen=True)),
     (list, _lower_list_call),
+    (tuple, _lower_tuple_call),
+    (deque, lower_deque_call),
     (dict, _lower_dict_call),
+    (defaultdict, lower_defaultdict_call),
     (Counter, _lower_counter_call),
     (sorted, _lower_sorted),
     (reversed, _lower_reversed),
@@ -300,26 +349,19 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (enumerate, lower_enumerate),
     (next, lower_next),
     (zip, lower_zip),
-    (permutations, lower_permutations),
-    (combinations, lower_combinations),
+    (map, lower_map_or_filter),
+    (filter, lower_map_or_filter),
+    *ITERTOOLS,
 )
 """The supported builtins and their lowerings."""
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
-    (abs, "write `max(x, -x)`"),
-    (int, "write `1 if ... else 0` for a condition; other values are integers already"),
     (float, "use integers with bounds"),
-    (tuple, "write a list, or the parts: `(a, b)`"),
     (print, "call it as a statement, with no `file`"),
-    (map, "write a comprehension"),
-    (product, "write a `for` for each: `for x in xs for y in ys`"),
-    (filter, "write a comprehension with `if`"),
     (iter, "write `the(...)` for the only element, `oneof(...)` for any"),
     (type, "write `isinstance(...)` or `match`"),
     (hash, "compare the values themselves"),
     (id, "values have no identity: compare with `==`"),
-    (divmod, "write `//` and `%`"),
-    (pow, "write the product"),
     (round, "integers need no rounding"),
     (input, "make it a parameter of an action: every value is explored"),
     (open, "a step has nothing to read: make it a parameter of an action"),

@@ -6,14 +6,15 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.lowering.core import dispatch
-from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
+from modelcheck.frontend.lowering.expressions.collection_literals import expected_map_type
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
     clear_lowering,
     lower_copy,
 )
+from modelcheck.frontend.lowering.resolution.container_options import OptionReader, factory_result
 from modelcheck.ir.expr import (
     Conditional,
     Expr,
@@ -28,8 +29,29 @@ from modelcheck.ir.expr import (
     Removed,
     Store,
 )
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.types import NONE, IterableType, MapType, TupleType
+from modelcheck.ir.types import NEVER, NONE, IterableType, MapType, TupleType, Type
+
+
+def lower_defaultdict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    """Lower `defaultdict(factory)`; the factory becomes part of the type."""
+    usage = "defaultdict(list) or defaultdict(lambda: 0), with a constant default"
+    (function,), _ = match_arguments(node, scope, usage, min_args=1)
+    hint, reader = expected_map_type(expected), OptionReader.in_scope(scope)
+    result = factory_result(function)
+    item = hint.value if hint and hint.value != NEVER else None
+    default = dispatch.lower_expr(result, scope, item)
+    if item is None or not is_assignable(default.type, item):
+        item = erase_bounds(default.type)
+    factory = reader.factory(function, item)
+    if factory is None:
+        raise signature_error(node, scope, usage)
+    scope.context.has_defaultdicts = True
+    return MapLiteral(
+        (), MapType(hint.key if hint else NEVER, item, default=factory), span=scope.span(node)
+    )
 
 
 def _lower_get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
@@ -37,7 +59,7 @@ def _lower_get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> E
     span = scope.span(node)
     key = dispatch.lower_as(arguments[0], scope, type_.key)
     if len(arguments) > 1:
-        default = reject_tuple_constant(dispatch.lower_expr(arguments[1], scope, type_.value))
+        default = dispatch.lower_expr(arguments[1], scope, type_.value)
     else:
         default = Literal(None, NONE, span=span)
     return GetOr(operand, key, default, assignable_join(type_.value, default.type), span=span)
@@ -73,7 +95,8 @@ def _lower_update(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) 
     (argument,), _ = match_arguments(node, scope, "d.update(other)", min_args=1)
     other = dispatch.lower_expr(argument, scope, type_)
     frozen = isinstance(other.type, MapType) and other.type.frozen
-    dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen))
+    default = other.type.default if isinstance(other.type, MapType) else None
+    dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen, default=default))
     return Merge(receiver, other, type_, span=scope.span(node))
 
 

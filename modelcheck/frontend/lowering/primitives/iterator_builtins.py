@@ -1,9 +1,10 @@
-"""Desugar `zip`, `enumerate`, `next` and `itertools` calls to comprehensions."""
+"""Desugar `zip`, `enumerate`, `next` and keyed extrema to comprehensions."""
 
 from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from itertools import dropwhile
 
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import (
@@ -11,24 +12,25 @@ from modelcheck.frontend.lowering.core.arguments import (
     require_deterministic,
     signature_error,
 )
+from modelcheck.frontend.lowering.core.builders import as_list, make_tuple
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
     expected_map_type,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
-from modelcheck.frontend.lowering.expressions.operators import check_orderable
-from modelcheck.frontend.lowering.primitives.key_functions import lower_key_function
+from modelcheck.frontend.lowering.primitives.higher_order import as_generator_expression, located
+from modelcheck.frontend.lowering.primitives.key_functions import (
+    lower_key_function,
+    tuples_as_records,
+)
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
-from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
     Compare,
     Concat,
     Conditional,
-    Convert,
-    Domain,
     Expr,
     Extremum,
     Generator,
@@ -37,8 +39,6 @@ from modelcheck.ir.expr import (
     ListLiteral,
     Literal,
     Local,
-    MakeRecord,
-    MakeTuple,
     MapComprehension,
     MinMax,
     Range,
@@ -46,7 +46,6 @@ from modelcheck.ir.expr import (
     Size,
     UniqueElement,
 )
-from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.type_relations.accessors import try_element_type
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
@@ -56,14 +55,11 @@ from modelcheck.ir.types import (
     IterableType,
     ListType,
     MapType,
-    TupleType,
     Type,
     is_mutable,
-    tuple_type,
 )
 from modelcheck.source.span import Span
 
-_MAX_TUPLE_LENGTH = 8
 _INDEX_VARIABLE = "the place"
 _BEST_KEY_VARIABLE = "the best"
 """Generated loop variables; the space prevents clashes with user names."""
@@ -79,7 +75,9 @@ def lower_enumerate(node: ast.Call, scope: Scope, expected: Type | None) -> Expr
     if len(operands) + len(keywords) > 2:  # noqa: PLR2004  # the start is given twice
         raise signature_error(node, scope, usage)
     span = scope.span(node)
-    items = _as_list(require_deterministic(lower_iterable(operands[0], scope), node, scope))
+    items = as_list(
+        tuples_as_records(require_deterministic(lower_iterable(operands[0], scope), node, scope))
+    )
     index: Expr = Local(_INDEX_VARIABLE, INT, span=span)
     item = Index(items, index, try_element_type(items.type) or NEVER, span=span)
     start = [*operands[1:], *keywords.values()]
@@ -104,7 +102,7 @@ def lower_zip(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     length_rule = Extremum.MAX if strict.value else Extremum.MIN
     span = scope.span(node)
     lists = [
-        _as_list(require_deterministic(lower_iterable(each, scope), node, scope))
+        as_list(require_deterministic(lower_iterable(each, scope), node, scope))
         for each in operands
     ]
     index = Local(_INDEX_VARIABLE, INT, span=span)
@@ -122,10 +120,7 @@ def _zip_by_index(items: tuple[Expr, ...], count: Expr, span: Span) -> Expr:
     """
     zero, one = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
     indexes = Range(zero, count, one, IterableType(INT, ordered=True), span=span)
-    types = tuple(each.type for each in items)
-    element: Expr = MakeTuple(items, TupleType(types), span=span)
-    if not any(map(is_mutable, types)):
-        element = MakeRecord(items, tuple_type(types), span=span)
+    element = make_tuple(items, span)
     generator = Generator((_INDEX_VARIABLE,), False, indexes, (), span=span)
     iterable_type = IterableType(element.type, ordered=True)
     return ListComprehension(element, (generator,), iterable_type, span=span)
@@ -135,16 +130,21 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower `next` to the first item of a generator, or the default if it is empty."""
     usage = "next((x for x in xs if ...), default)"
     operands, _ = match_arguments(node, scope, usage, min_args=1, max_args=2)
-    match operands[0]:
+    match as_generator_expression(operands[0], scope):
         case ast.GeneratorExp() as source:
             pass
         case ast.Call(func=func, args=[source], keywords=[]) if (
             lookup_qualified(func, scope) is iter
         ):
             pass
+        case ast.Call(func=func) as source if lookup_qualified(func, scope) in (
+            reversed,
+            dropwhile,
+        ):
+            pass
         case _:
             raise signature_error(node, scope, usage)
-    span, items = scope.span(node), _as_list(lower_iterable(source, scope))
+    span, items = scope.span(node), as_list(lower_iterable(source, scope))
     element, zero = try_element_type(items.type) or NEVER, Literal(0, IntType(0, 0), span=span)
     if len(operands) == 1:
         return Index(items, zero, element, span=span)
@@ -152,54 +152,6 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     type_ = assignable_join(element, default.type)
     fallback = ListLiteral((default,), ListType(type_), span=span)
     return Index(Concat(items, fallback, ListType(type_), span=span), zero, type_, span=span)
-
-
-def lower_permutations(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    """Lower `permutations` of a sort or enum; the length defaults to its size."""
-    del expected
-    return _filtered_product(node, scope, "permutations(Sort, 2)", Relation.NE)
-
-
-def lower_combinations(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
-    """Lower `combinations` of an ordered sort to strictly increasing tuples."""
-    del expected
-    return _filtered_product(node, scope, "combinations(Sort, 2)", Relation.LT)
-
-
-def _filtered_product(node: ast.Call, scope: Scope, usage: str, relation: Relation) -> Expr:
-    """Build the tuples of a domain in which each item has `relation` to every later one."""
-    operands, _ = match_arguments(node, scope, usage, min_args=1, max_args=2)
-    span, elements = scope.span(node), lower_iterable(operands[0], scope)
-    if not isinstance(elements, Domain):
-        raise signature_error(node, scope, f"{usage}, with a sort or enum")
-    if relation is Relation.LT:
-        check_orderable(elements.of, elements)
-    count = cardinality(elements.of)
-    if len(operands) > 1:
-        number = dispatch.lower_int(operands[1], scope)
-        if not (isinstance(number, Literal) and isinstance(number.value, int)):
-            raise signature_error(node, scope, f"{usage}, with a number that is written there")
-        count = number.value
-    if not 1 <= count <= _MAX_TUPLE_LENGTH:
-        raise signature_error(node, scope, f"{usage}, with up to {_MAX_TUPLE_LENGTH} places")
-    items = tuple(
-        Local(f"{_INDEX_VARIABLE} {index}", elements.of, span=span) for index in range(count)
-    )
-    generators = tuple(
-        Generator(
-            (item.name,),
-            False,
-            elements,
-            tuple(Compare(relation, each, item, span=span) for each in items[:index]),
-            span=span,
-        )
-        for index, item in enumerate(items)
-    )
-    item_type = tuple_type((elements.of,) * count)
-    iterable_type = IterableType(item_type, ordered=False)
-    return ListComprehension(
-        MakeRecord(items, item_type, span=span), generators, iterable_type, span=span
-    )
 
 
 def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -227,7 +179,10 @@ def lower_min_max_by_key(
 ) -> Expr:
     """Lower `min` or `max` with `key=` to the first item that has the extreme key."""
     span = scope.span(node)
-    keyed = lower_key_function(lower_iterable(node.args[0], scope), keywords["key"], node, scope)
+    operand = (
+        node.args[0] if len(node.args) == 1 else located(ast.List(node.args, ast.Load()), node)
+    )
+    keyed = lower_key_function(lower_iterable(operand, scope), keywords["key"], node, scope)
     key_type, element = keyed.key.type, keyed.item.type
     values = ListComprehension(
         keyed.key, (keyed.generator(),), IterableType(key_type, ordered=True), span=span
@@ -247,7 +202,7 @@ def lower_min_max_by_key(
         keyed.generator_for_key(Local(_BEST_KEY_VARIABLE, key_type, span=span)),
     )
     type_ = element if default is None else assignable_join(element, default.type)
-    if not has_defined_order(keyed.items):
+    if not keyed.is_ordered:
         matches: Expr = ListComprehension(
             keyed.item, generators, IterableType(element, ordered=False), span=span
         )
@@ -257,9 +212,3 @@ def lower_min_max_by_key(
         fallback = ListLiteral((default,), ListType(type_), span=span)
         matches = Concat(matches, fallback, ListType(type_), span=span)
     return Index(matches, zero, type_, span=span)
-
-
-def _as_list(items: Expr) -> Expr:
-    if isinstance(items.type, ListType):
-        return items
-    return Convert(items, ListType(try_element_type(items.type) or NEVER), span=items.span)

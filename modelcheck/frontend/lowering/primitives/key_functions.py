@@ -14,25 +14,29 @@ from typing import TYPE_CHECKING
 from modelcheck.frontend.errors.checks import OrderDependentList
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import (
-    has_one_parameter,
     require_deterministic,
     signature_error,
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.iterable_properties import has_distinct_elements
+from modelcheck.frontend.lowering.core.scope import FunctionKind
 from modelcheck.frontend.lowering.core.type_error_messages import format_type_with_article
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
+from modelcheck.frontend.lowering.primitives.higher_order import inline_function
 from modelcheck.ir.expr import (
     Attribute,
     Compare,
     Expr,
+    FieldRead,
     Generator,
     Items,
+    Keys,
     ListComprehension,
     Literal,
     Local,
     MakeRecord,
+    MapValues,
     Narrow,
     Negate,
     Not,
@@ -43,15 +47,18 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.type_relations.accessors import element_type
+from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     IterableType,
     ListType,
     RecordType,
     SetType,
     TupleType,
+    Type,
     is_mutable,
     tuple_type,
 )
+from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -81,6 +88,8 @@ class KeyedItems:
     items: Expr
     name: str
     key: Expr
+    is_ordered: bool
+    """Whether ties go to the first item; otherwise there are none."""
 
     @property
     def item(self) -> Local:
@@ -101,29 +110,64 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
 
     Raises: `LoweringError` if keys are unordered, or could tie between unordered items.
     """
-    if not (isinstance(key, ast.Lambda) and has_one_parameter(key.args)):
-        raise signature_error(node, scope, f"{ast.unparse(node.func)}(..., key=lambda x: ...)")
+    (name,), body = inline_function(_total_lookup(key, node), 1, node, scope)
     iterable = require_deterministic(items, node, scope)
-    items = _tuples_as_records(iterable)
-    element, name = element_type(items.type), key.args.args[0].arg
+    items = tuples_as_records(iterable)
+    element = element_type(items.type)
     with scope.nested_bindings({name: element}):
-        value = require_deterministic(dispatch.lower_expr(key.body, scope), node, scope)
+        value = require_deterministic(dispatch.lower_expr(body, scope), node, scope)
     check_orderable(value.type, value)
-    if not has_defined_order(items) and not (
-        has_distinct_elements(iterable) and _is_injective(value, name, iterable)
-    ):
-        hint = f"let the key end with the element: `key=lambda {name}: (..., {name})`"
-        raise LoweringError(
-            OrderDependentList(format_type_with_article(items.type), hint, span=scope.span(node))
-        )
-    return KeyedItems(items, name, value)
+    if has_defined_order(items):
+        return KeyedItems(items, name, value, is_ordered=True)
+    if has_distinct_elements(iterable) and _is_injective(value, name, iterable):
+        return KeyedItems(items, name, value, is_ordered=False)
+    if isinstance(iterable, Keys | Items | MapValues) and isinstance(iterable.operand, FieldRead):
+        # The order analysis decides: the dict's insertion order may be fixed.
+        return KeyedItems(items, name, value, is_ordered=True)
+    hint = _tie_hint(name, body, element, node, scope)
+    raise LoweringError(
+        OrderDependentList(format_type_with_article(items.type), hint, span=scope.span(node))
+    )
+
+
+def _total_lookup(key: ast.expr, node: ast.Call) -> ast.expr:
+    """Rewrite the key of `max(d, key=d.get)` to a subscript, which is never `None`."""
+    match key, node.args:
+        case ast.Attribute(table, "get"), [items] if ast.unparse(items) in {
+            ast.unparse(table),
+            f"{ast.unparse(table)}.keys()",
+        }:
+            return ast.copy_location(ast.Attribute(table, "__getitem__", ast.Load()), key)
+        case _:
+            return key
+
+
+def _tie_hint(name: str, key: ast.expr, element: Type, node: ast.Call, scope: Scope) -> str:
+    """Suggest how to make the result independent of ties between keys."""
+    variable = name if name.isidentifier() else "x"
+    text, function = ast.unparse(key).replace(name, variable), ast.unparse(node.func)
+    if unorderable_component(element) is None:
+        return f"break ties by the element: `key=lambda {variable}: ({text}, {variable})`"
+    if function not in {"min", "max"}:
+        return "these elements have no order: choose one with `oneof(...)`, or sort only the keys"
+    clause = f"for {variable} in {ast.unparse(node.args[0])}"
+    ties = f"{variable} {clause} if {text} == {function}({text} {clause})"
+    if scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
+        return f"make the claim for every tie: `all(... {ties.removeprefix(f'{variable} ')})`"
+    return f"explore every tie: `oneof({ties})` (`from modelcheck import oneof`)"
 
 
 def lower_sorted_by(
     items: Expr, key: ast.expr, node: ast.Call, scope: Scope, *, descending: bool
 ) -> Expr:
     """Lower `sorted(items, key=key)`, as in the module docstring."""
-    span, keyed = scope.span(node), lower_key_function(items, key, node, scope)
+    return sorted_by(
+        lower_key_function(items, key, node, scope), scope.span(node), descending=descending
+    )
+
+
+def sorted_by(keyed: KeyedItems, span: Span, *, descending: bool) -> Expr:
+    """Build the list of the items, sorted stably by their keys."""
     type_ = keyed.key.type
     check_hashable(type_, "a key of `sorted`", keyed.key)
     key_set = SetComprehension(keyed.key, (keyed.generator(),), SetType(type_), span=span)
@@ -131,7 +175,7 @@ def lower_sorted_by(
     key_generator = Generator((_KEY_VARIABLE,), False, keys, (), span=span)
     item_generator = keyed.generator_for_key(Local(_KEY_VARIABLE, type_, span=span))
     item, list_type = keyed.item, ListType(keyed.item.type)
-    if has_defined_order(keyed.items):
+    if keyed.is_ordered:
         return ListComprehension(item, (key_generator, item_generator), list_type, span=span)
     matches = ListComprehension(
         item, (item_generator,), IterableType(item.type, ordered=False), span=span
@@ -141,7 +185,7 @@ def lower_sorted_by(
     )
 
 
-def _tuples_as_records(items: Expr) -> Expr:
+def tuples_as_records(items: Expr) -> Expr:
     """Convert unpack-only tuples, such as dict items, to storable records."""
     element = element_type(items.type)
     if not isinstance(element, TupleType) or any(map(is_mutable, element.items)):

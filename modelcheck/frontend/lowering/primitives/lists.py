@@ -10,6 +10,7 @@ from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
+from modelcheck.frontend.lowering.expressions.sequences import reverse
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
     clear_lowering,
@@ -57,9 +58,11 @@ def _lower_pop(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) ->
 
 
 def lower_pop_index(node: ast.Call, scope: Scope) -> Expr:
-    """Lower the index of `items.pop(index)`, which defaults to -1."""
+    """Lower the index of `items.pop(index)`, which defaults to -1, or of `popleft()`."""
     if node.args:
         return dispatch.lower_int(node.args[0], scope)
+    if isinstance(node.func, ast.Attribute) and node.func.attr == "popleft":
+        return Literal(0, IntType(0, 0), span=scope.span(node))
     return Literal(-1, IntType(-1, -1), span=scope.span(node))
 
 
@@ -83,10 +86,19 @@ def _lower_insert(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope)
 
 def _lower_extend(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
     (argument,), _ = match_arguments(node, scope, "items.extend(xs)", min_args=1)
-    items = lower_iterable(argument, scope)
+    return Concat(receiver, lower_elements(argument, type_, scope), type_, span=scope.span(node))
+
+
+def lower_elements(node: ast.expr, type_: ListType, scope: Scope) -> Expr:
+    """Lower an iterable as a list of elements that a sequence of `type_` can hold."""
+    items = lower_iterable(node, scope)
     added = Convert(items, ListType(element_type(items.type)), span=items.span)
-    dispatch.check_type(added, ListType(type_.element))
-    return Concat(receiver, added, type_, span=scope.span(node))
+    return dispatch.check_type(added, ListType(type_.element))
+
+
+def _lower_reverse(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "items.reverse()", min_args=0)
+    return reverse(receiver, type_)
 
 
 def _lower_sort(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
@@ -106,6 +118,7 @@ PURE_METHODS: Final[MethodTable[ListType]] = {
     "index": _lower_index,
     "copy": lower_copy,
 }
+TUPLE_METHODS: Final[MethodTable[ListType]] = {"count": _lower_count, "index": _lower_index}
 
 MUTATING_METHODS: Final[MethodTable[ListType]] = {
     "append": _lower_append,
@@ -115,5 +128,6 @@ MUTATING_METHODS: Final[MethodTable[ListType]] = {
     "remove": _lower_remove,
     "clear": clear_lowering(lambda type_, span: ListLiteral((), type_, span=span)),
     "sort": _lower_sort,
+    "reverse": _lower_reverse,
 }
 """Methods that mutate in place; allowed only as statements."""

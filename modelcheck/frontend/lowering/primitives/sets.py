@@ -8,6 +8,7 @@ from typing import Final
 
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.builders import as_list, integer, item_at
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
@@ -114,6 +115,16 @@ def _lower_remove(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) 
     return Removed(receiver, element, type_, span=scope.span(node))
 
 
+def arbitrary_member(members: Expr) -> Expr:
+    """Build `list(members)[0]`, which the order analysis accepts for a singleton."""
+    return item_at(as_list(members), integer(0, members.span))
+
+
+def _lower_pop(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
+    match_arguments(node, scope, "s.pop()", min_args=0)
+    return Removed(receiver, arbitrary_member(receiver), type_, span=scope.span(node))
+
+
 PURE_METHODS: Final[MethodTable[SetType]] = {
     "union": _set_operation_lowering(SetOp.UNION),
     "intersection": _set_operation_lowering(SetOp.INTERSECTION),
@@ -129,6 +140,7 @@ MUTATING_METHODS: Final[MethodTable[SetType]] = {
     "add": _element_update_lowering(SetOp.UNION),
     "discard": _element_update_lowering(SetOp.DIFFERENCE),
     "remove": _lower_remove,
+    "pop": _lower_pop,
     "clear": clear_lowering(lambda type_, span: SetLiteral((), type_, span=span)),
     "update": _bulk_update_lowering(SetOp.UNION),
     "difference_update": _bulk_update_lowering(SetOp.DIFFERENCE),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import is_dataclass, replace
 from enum import Enum
 from types import FunctionType
@@ -23,6 +23,7 @@ from typing import (
 
 from modelcheck.ir.types import (
     BagType,
+    ListType,
     MapType,
     SetType,
     Type,
@@ -35,14 +36,11 @@ _REPLACEMENTS: Final[Mapping[object, str]] = {
     complex: "use integers with bounds",
     bytes: "use a bounded list of bounded integers",
     object: "name the type itself",
-    tuple: "say of what: `tuple[T, U]`; of any number, write `Annotated[list[T], MaxLen(n)]`",
+    tuple: "say of what: `tuple[T, U]`, or `tuple[T, ...]` for any number",
+    deque: "say of what: `deque[T]`",
+    defaultdict: "say of what: `defaultdict[K, V]`",
     Literal: 'list the values: `Literal["idle", "busy"]`',
     Callable: "functions are not values: use an `Enum` of cases",
-    Sequence: "use a bounded list: `Annotated[list[T], MaxLen(n)]`",
-    Iterable: "use a bounded list: `Annotated[list[T], MaxLen(n)]`",
-    Mapping: "use `dict[K, V]`, or `Map[K, V]` inside of sets and records",
-    deque: "use a bounded list, with `append` and `pop(0)`",
-    defaultdict: "use `dict[K, V]`, and give every key a value in @init",
     Final: "declare constants at the module's top",
     ClassVar: "declare constants at the module's top",
     list: "say of what: `Annotated[list[T], MaxLen(n)]`",
@@ -111,5 +109,7 @@ def suggest_immutable_type(type_: Type) -> str:
             return f"`{show_type(replace(type_, frozen=True))}`"
         case BagType(element=element):
             return f"`Map[{show_type(element)}, Annotated[int, Interval(ge=1, le=...)]]`"
+        case ListType(element):
+            return f"`tuple[{show_type(element)}, ...]`"
         case _:
             return "a `NamedTuple` with a field per position, or a `Map` from positions"

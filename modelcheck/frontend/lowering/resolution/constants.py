@@ -24,6 +24,7 @@ from modelcheck.ir.types import (
     NEVER,
     NONE,
     STR,
+    ListKind,
     ListType,
     MapType,
     RecordType,
@@ -67,7 +68,7 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
             record = cast("tuple[object, ...]", obj)
             return _record_constant(type(record), record, context, span)
         case tuple():
-            return _list_constant(cast("tuple[object, ...]", obj), context, span)
+            return _list_constant(cast("tuple[object, ...]", obj), context, span, ListKind.TUPLE)
         case list() if type(obj) is list:
             return _list_constant(tuple(cast("list[object]", obj)), context, span)
         case frozenset() | set():
@@ -120,7 +121,10 @@ def _record_constant(
 
 
 def _list_constant(
-    collection: tuple[object, ...], context: LoweringContext, span: Span
+    collection: tuple[object, ...],
+    context: LoweringContext,
+    span: Span,
+    kind: ListKind = ListKind.LIST,
 ) -> tuple[Value, Type] | None:
     converted = [to_nested_constant(each, context, span) for each in collection]
     element: Type = NEVER
@@ -130,14 +134,14 @@ def _list_constant(
             return None
         values.append(item[0])
         element = assignable_join(element, item[1])
-    return tuple(values), ListType(element)
+    return tuple(values), ListType(element, kind=kind)
 
 
 def to_nested_constant(
     obj: object, context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     """Convert a constant nested in another, where a tuple stays a tuple instead of a list."""
-    if type(obj) is not tuple:
+    if type(obj) is not tuple or obj == ():
         return to_ir_constant(obj, context, span)
     converted = [
         to_nested_constant(each, context, span) for each in cast("tuple[object, ...]", obj)

@@ -5,8 +5,16 @@ from __future__ import annotations
 import ast
 import types
 import typing
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import (
+    Collection,
+    Iterable,
+    Mapping,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+    Sequence,
+)
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass, replace
 from enum import Enum, Flag
@@ -63,6 +71,7 @@ from modelcheck.ir.types import (
     BagType,
     EnumType,
     IntType,
+    ListKind,
     ListType,
     MapType,
     RecordType,
@@ -89,11 +98,19 @@ _ARITY: Final[Mapping[object, int]] = {
     set: 1,
     frozenset: 1,
     list: 1,
+    deque: 1,
     Counter: 1,
     dict: 2,
     Map: 2,
 }
 """Number of type arguments of each collection, which Python does not check at run time."""
+
+_CONCRETE_CLASSES: Final[Mapping[object, type]] = {
+    **dict.fromkeys((Sequence, MutableSequence, Collection, Iterable), list),
+    **dict.fromkeys((Mapping, MutableMapping, defaultdict), dict),
+    MutableSet: set,
+}
+"""The class that an annotation stands for; a `defaultdict` gets its factory from its value."""
 
 
 def analyse_annotation(
@@ -261,6 +278,7 @@ class _TypeAnalyser:
     def _analyse_generic(
         self, annotation: object, origin: object, arguments: tuple[object, ...]
     ) -> Type:
+        origin = _CONCRETE_CLASSES.get(origin, origin)
         if len(arguments) != _ARITY.get(origin, len(arguments)):
             raise LoweringError(
                 UnsupportedType(
@@ -272,7 +290,7 @@ class _TypeAnalyser:
             return SetType(
                 self._analyse_immutable(arguments[0], "a member of a set"), frozen=frozen
             )
-        if origin is dict or origin is Map or (origin is Mapping and not self.bounded):
+        if origin is dict or origin is Map:
             key = self._analyse_immutable(arguments[0], "a key")
             frozen = origin is Map
             value = (
@@ -281,9 +299,12 @@ class _TypeAnalyser:
                 else self.analyse(arguments[1])
             )
             return MapType(key, value, frozen=frozen)
-        sequence = origin is Sequence or origin is Iterable
-        if origin is list or (sequence and not self.bounded):
-            return ListType(self.analyse(arguments[0]))
+        if origin is list or origin is deque:
+            kind = ListKind.LIST if origin is list else ListKind.DEQUE
+            return ListType(self.analyse(arguments[0]), kind=kind)
+        if origin is tuple and arguments[1:] == (...,):
+            element = self._analyse_immutable(arguments[0], "a part of a tuple")
+            return ListType(element, kind=ListKind.TUPLE)
         if origin is tuple and arguments and ... not in arguments:
             return tuple_type(
                 tuple(self._analyse_immutable(each, "a part of a tuple") for each in arguments)
@@ -299,6 +320,8 @@ class _TypeAnalyser:
         )
 
     def _analyse_immutable(self, annotation: object, role: str) -> Type:
+        if get_origin(annotation) is Sequence:
+            return self._analyse_generic(annotation, tuple, (*get_args(annotation), ...))
         result = self.analyse(annotation)
         mutable = [option for option in union_members(result) if is_mutable(option)]
         if mutable:

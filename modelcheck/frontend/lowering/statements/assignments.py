@@ -21,7 +21,6 @@ from modelcheck.frontend.lowering.core.access_paths import read_place
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     missing_annotation_error,
@@ -40,7 +39,9 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
 )
 from modelcheck.frontend.lowering.expressions.operators import build_binary_op, strip_narrowing
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
+from modelcheck.frontend.lowering.resolution.container_options import OptionReader
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.lowering.statements.collection_updates import lower_slice_update
 from modelcheck.frontend.lowering.statements.mutating_calls import (
     is_mutating_call,
     lower_mutation,
@@ -91,6 +92,8 @@ def lower_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
     if len(node.targets) > 1:
         return _lower_chained_assignment(node, scope)
     target = node.targets[0]
+    if isinstance(target, ast.Subscript) and isinstance(target.slice, ast.Slice):
+        return lower_slice_update(target.value, target.slice, node.value, node, scope)
     if isinstance(target, ast.Tuple | ast.List):
         return _lower_unpacking_assignment(target, node.value, scope, node)
     return _lower_single_assignment(target, node.value, scope, node)
@@ -112,7 +115,7 @@ def _lower_chained_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
 
 def _save(value: Expr, statements: list[Stmt], scope: Scope, name: str = "name") -> Local:
     """Append an assignment of `value` to a new temporary, and return a read of it."""
-    _check_not_iterator(reject_tuple_constant(value))
+    _check_not_iterator(value)
     type_ = erase_bounds(value.type)
     if is_mutable(type_) and is_partial_type(type_):
         raise LoweringError(missing_annotation_error(type_, name, value.span))
@@ -177,7 +180,7 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         return place
     check_assignable_name(target.id, scope, target)
     name = local_name_for(target.id, value.type, scope)
-    _check_not_iterator(reject_tuple_constant(value))
+    _check_not_iterator(value)
     span = scope.span(target)
     declared = scope.locals.get(name)
     if declared is None:
@@ -405,6 +408,7 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
         scope.locals[name] = type_
         scope.assigned.discard(name)
         return []
+    type_ = OptionReader.in_scope(scope).refine(type_, node.value)
     declared = scope.locals.get(name, type_)
     if declared != type_:
         raise LoweringError(redefinition_error(name, declared, type_, scope.span(node.target)))

@@ -7,11 +7,10 @@ from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass, replace
 
-from modelcheck.frontend.errors.statements import LoopOverUnordered
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
+from modelcheck.frontend.lowering.core.builders import as_list
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.iterable_properties import has_distinct_elements
 from modelcheck.frontend.lowering.core.narrowing import (
     TypeMap,
     narrowing_maps,
@@ -19,7 +18,6 @@ from modelcheck.frontend.lowering.core.narrowing import (
 )
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
-    format_type_with_article,
     redefinition_error,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
@@ -28,7 +26,8 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
     local_name_for,
 )
-from modelcheck.ir.expr import Expr, Items, Keys, MapValues
+from modelcheck.ir.expr import Expr, Items, MapValues
+from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.stmt import For, If, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
@@ -100,10 +99,7 @@ def lower_if(node: ast.If, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
 
 
 def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
-    """Lower a `for` without its `else`; also return the locals that are assigned at each `break`.
-
-    Raises: `LoweringError` for an unordered iterable that may have duplicates.
-    """
+    """Lower a `for` without its `else`; also return the locals assigned at each `break`."""
     iterable = lower_iterable(node.iter, scope)
     if isinstance(iterable, MapValues) and isinstance(table := iterable.operand.type, MapType):
         # The keys tell the iterations apart.
@@ -112,8 +108,8 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
         key = ast.copy_location(ast.Name(fresh_local_name("key", scope), ast.Store()), node.target)
         node = copy(node)
         node.target = ast.copy_location(ast.Tuple([key, node.target], ast.Store()), node.target)
-    if not (has_iteration_order(iterable.type) or has_distinct_elements(iterable)):
-        raise LoweringError(LoopOverUnordered(_describe_iterable(iterable), span=iterable.span))
+    if has_defined_order(iterable) and not has_iteration_order(iterable.type):
+        iterable = as_list(iterable)
     names, nested = loop_targets(node.target, iterable, scope)
     before = save_flow_state(scope)
     _invalidate_narrowing(node, scope)
@@ -156,18 +152,6 @@ def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> N
         raise LoweringError(redefinition_error(name, declared, type_, scope.span(target)))
     scope.declare(name, declared)
     scope.invalidate_narrowing("local", name)
-
-
-def _describe_iterable(iterable: Expr) -> str:
-    match iterable:
-        case Keys():
-            return "the keys of a dict"
-        case MapValues():
-            return "the values of a dict"
-        case Items():
-            return "the items of a dict"
-        case _:
-            return format_type_with_article(iterable.type)
 
 
 def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:

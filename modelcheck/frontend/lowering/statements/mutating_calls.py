@@ -17,7 +17,6 @@ from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
     hoist_choices,
@@ -25,6 +24,8 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     place_type,
 )
 from modelcheck.frontend.lowering.primitives.lists import lower_pop_index
+from modelcheck.frontend.lowering.primitives.sets import arbitrary_member
+from modelcheck.frontend.lowering.statements.collection_updates import lower_subtract
 from modelcheck.ir.expr import (
     Constant,
     Expr,
@@ -42,7 +43,7 @@ from modelcheck.ir.stmt import Assign, KeyPlace, LocalPlace, Place, Stmt
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.types import INT, BagType, IntType, ListType, MapType
+from modelcheck.ir.types import INT, BagType, IntType, ListType, MapType, SetType
 
 
 def lower_mutation(node: ast.Call, function: ast.Attribute, scope: Scope) -> tuple[Stmt, ...]:
@@ -50,6 +51,8 @@ def lower_mutation(node: ast.Call, function: ast.Attribute, scope: Scope) -> tup
 
     Raises: `LoweringError` if the place is immutable or has no such method.
     """
+    if function.attr == "subtract":
+        return lower_subtract(function.value, node, scope)
     if function.attr == "pop" and len(node.args) > 1:
         return _lower_discarded_pop(node, function, scope)
     prelude, place = hoist_choices(lower_place(function.value, scope, "changed in place"), scope)
@@ -140,7 +143,7 @@ def lower_pop(
             )
             key = dispatch.lower_as(arguments[0], scope, key_type)
             if len(arguments) > 1:
-                default = reject_tuple_constant(dispatch.lower_expr(arguments[1], scope, value))
+                default = dispatch.lower_expr(arguments[1], scope, value)
                 popped = GetOr(
                     current, key, default, assignable_join(value, default.type), span=span
                 )
@@ -149,9 +152,11 @@ def lower_pop(
         case ListType(element=element):
             arguments, _ = match_arguments(node, scope, "items.pop(index)", min_args=0, max_args=1)
             popped = Index(current, lower_pop_index(node, scope), element, span=span)
+        case SetType():
+            popped = arbitrary_member(current)
         case _:
             raise unknown_method_error(current.type, function, scope)
-    updated = lower_mutating_method("pop", current, node, scope)
+    updated = lower_mutating_method(function.attr, current, node, scope)
     if updated is None:
         raise unknown_method_error(current.type, function, scope)
     return [*prelude, *hoisted], popped, Assign(place, updated, in_place=True, span=span)

@@ -1,0 +1,53 @@
+"""Convert fixed tuples, which are records, to the sequences of type `tuple[T, ...]`."""
+
+from __future__ import annotations
+
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.ir.expr import Attribute, Expr, ListLiteral, MakeRecord
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.type_relations.joins import assignable_join
+from modelcheck.ir.types import NEVER, ListKind, ListType, RecordType, Type
+from modelcheck.ir.values import is_tuple
+
+
+def is_fixed_tuple(type_: Type) -> bool:
+    return isinstance(type_, RecordType) and is_tuple(type_.name)
+
+
+def is_variadic_tuple(type_: Type) -> bool:
+    return isinstance(type_, ListType) and type_.kind is ListKind.TUPLE
+
+
+def tuple_items(expr: Expr) -> tuple[Expr, ...] | None:
+    """Return the items of a fixed tuple or `NamedTuple`, unless that would duplicate a choice."""
+    type_ = expr.type
+    if not isinstance(type_, RecordType) or type_.by_class:
+        return None
+    if isinstance(expr, MakeRecord):
+        return expr.values
+    if is_nondeterministic(expr):
+        return None
+    return tuple(Attribute(expr, name, item, span=expr.span) for name, item in type_.fields)
+
+
+def as_variadic(expr: Expr) -> Expr:
+    """Convert a fixed tuple or `NamedTuple` to a sequence; return anything else unchanged."""
+    items = tuple_items(expr)
+    if items is None:
+        return expr
+    element: Type = NEVER
+    for each in items:
+        element = assignable_join(element, each.type)
+    return ListLiteral(items, ListType(element, kind=ListKind.TUPLE), span=expr.span)
+
+
+def coerce_tuple(expr: Expr, expected: Type | None) -> Expr:
+    """Convert a fixed tuple to a sequence if `expected` asks for one that can hold its items."""
+    if expected is None or not is_fixed_tuple(expr.type) or is_assignable(expr.type, expected):
+        return expr
+    for member in filter(is_variadic_tuple, union_members(expected)):
+        converted = as_variadic(expr)
+        if is_assignable(converted.type, member) or is_assignable(member, converted.type):
+            return converted
+    return expr

@@ -1,0 +1,1 @@
+"""Rewrites of the typed IR that make implicit orders and effects explicit for the checks."""
