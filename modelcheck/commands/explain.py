@@ -59,7 +59,17 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *EXPORT_DIAGNOSTICS,
 )
 
-RETIRED_CODES: tuple[str, ...] = ("MC107", "MC157", "MC201", "MC202", "MC271", "MC276", "MC283")
+RETIRED_CODES: tuple[str, ...] = (
+    "MC107",
+    "MC131",
+    "MC157",
+    "MC197",
+    "MC201",
+    "MC202",
+    "MC271",
+    "MC276",
+    "MC283",
+)
 """Codes that only earlier versions report.  They keep a page, and are never reused."""
 
 

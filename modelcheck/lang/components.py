@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Protocol, TypeVar
+from typing import Protocol, Self, TypeVar
+
+from modelcheck.lang.defaults import assign_defaults
 
 _E_co = TypeVar("_E_co", covariant=True)
 
@@ -18,8 +20,19 @@ class Component:
 
     Declare one as `links: PerfectLinks[Process, Message]` and create it in `@init` with `self.links
     = PerfectLinks(Process, deliver=self.delivered)`. `__init__` must store each argument under its
-    parameter's name and assign every field.
+    parameter's name and assign every field that has no default.
     """
+
+    def __new__(cls, *_arguments: object, **_keywords: object) -> Self:
+        """Create a component with its own copy of the data attributes of its class."""
+        component = super().__new__(cls)
+        names = (name for each in cls.__mro__ for name in vars(each) if not name.startswith("__"))
+        assign_defaults(component, (name for name in names if _is_data(getattr(cls, name))))
+        return component
+
+
+def _is_data(attribute: object) -> bool:
+    return not callable(attribute) and not hasattr(attribute, "__get__")
 
 
 class Elements(Protocol[_E_co]):

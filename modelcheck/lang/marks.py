@@ -10,6 +10,7 @@ from typing import Literal, TypeVar, overload
 from modelcheck.lang.formulas import Formula
 
 MARK = "__modelcheck_mark__"
+NO_INIT = "_start_with_defaults"
 VARIANT = "__modelcheck_variant__"
 
 _Step = TypeVar("_Step", bound=Callable[..., None])
@@ -68,6 +69,9 @@ class Spec:
 
     Do not instantiate it: only the Python engine and the debugger create instances.
     """
+
+    def _start_with_defaults(self) -> None:
+        """Stand in for the `@init` of a spec whose fields all have defaults."""
 
 
 @overload

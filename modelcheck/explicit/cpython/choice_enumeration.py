@@ -23,6 +23,7 @@ from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to
 from modelcheck.explicit.cpython.value_interning import TypeMismatch
 from modelcheck.ir.tuple_values import as_declared
 from modelcheck.lang import Disabled
+from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.source.diagnostic import InternalError
@@ -67,8 +68,10 @@ class InstanceFactory:
         return instance
 
     def blank_instance(self) -> PyObject:
-        """Return a new instance without any fields."""
-        return object.__new__(self._blank_class)
+        """Return a new instance with only the fields that have defaults."""
+        instance = object.__new__(self._blank_class)
+        assign_defaults(instance, self._shape.fields)
+        return instance
 
     def state_after_action(self, state: InternedState, instance: PyObject) -> InternedState:
         """Return the state of an instance over `state` after an action has run on it.

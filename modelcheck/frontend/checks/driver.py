@@ -15,11 +15,9 @@ from modelcheck.frontend.checks.parameter_binding_limit import check_binding_lim
 from modelcheck.frontend.checks.purity import check_purity
 from modelcheck.frontend.checks.type_overlap import check_type_overlap
 from modelcheck.frontend.errors.checks import (
-    ActionChangesNothing,
     ChoiceInUnordered,
     CollidingKeys,
     OrderDependentList,
-    SharedObjectChanged,
     SymmetricLoopRead,
     SymmetricLoopWrite,
     UnorderedLoopEarlyExit,
@@ -43,9 +41,6 @@ def run_checks(module: Typed) -> tuple[Diagnostic, ...]:
     call_graph = CallGraph()
     aliasing = check_aliasing(module, call_graph)
     purity = check_purity(module, call_graph)
-    if any(isinstance(each, SharedObjectChanged) for each in aliasing):
-        # An action that writes the state only through an alias is reported as aliasing.
-        purity = tuple(each for each in purity if not isinstance(each, ActionChangesNothing))
     diagnostics = (
         *check_definite_assignment(module),
         *purity,

@@ -1,4 +1,4 @@
-"""Check that claims are pure and deterministic, and that actions have an effect."""
+"""Check that claims are pure and deterministic."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import Final
 
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.errors.checks import (
-    ActionChangesNothing,
     ActionIntrinsicInClaim,
     AssumptionReadsState,
     ClaimChangesState,
@@ -15,9 +14,9 @@ from modelcheck.frontend.errors.checks import (
 from modelcheck.frontend.errors.temporal import MisplacedActionPredicate
 from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import Call, FieldRead, Literal, OneOf, Possible
+from modelcheck.ir.expr import Call, FieldRead, OneOf, Possible
 from modelcheck.ir.module import Claim, Module
-from modelcheck.ir.stmt import Assign, CallStmt, Fail, FieldPlace, Function, Require
+from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, Function, Require
 from modelcheck.ir.traversal import Node
 from modelcheck.source.diagnostic import Diagnostic
 
@@ -28,32 +27,13 @@ _HINTS: Final = {
 
 
 def check_purity(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
-    """Report impure claims (MC196, MC198, MC199) and actions without effect (MC197)."""
+    """Report impure claims (MC196, MC198, MC199)."""
     diagnostics: list[Diagnostic] = []
-    for action in module.actions:
-        function = action.function
-        if not any(
-            _has_effect(node)
-            for each in call_graph.reachable(function)
-            for node in call_graph.nodes(each)
-        ):
-            diagnostics.append(ActionChangesNothing(function.name, span=function.span))
     for function in (module.init, *(each.function for each in module.actions)):
         diagnostics.extend(_possible_calls_in_action(function, call_graph))
     for claim in module.claims:
         diagnostics.extend(_check_claim(claim, call_graph))
     return tuple(dict.fromkeys(diagnostics))
-
-
-def _has_effect(node: Node) -> bool:
-    """Return whether a node is a field write, a failure or `require(False)`."""
-    match node:
-        case Assign(place) | CallStmt(_, place) if place is not None:
-            return isinstance(root_place(place), FieldPlace)
-        case Fail() | Require(Literal(False)):
-            return True
-        case _:
-            return False
 
 
 def _possible_calls_in_action(function: Function, call_graph: CallGraph) -> Iterator[Diagnostic]:

@@ -257,20 +257,6 @@ class ClaimChangesState(Diagnostic):
     name: str
 
 
-class ActionChangesNothing(NotCompilable):
-    """An action assigns no field."""
-
-    code: ClassVar[str] = "MC197"
-    message_template: ClassVar[str] = (
-        "the action `{name}` assigns no field: its steps change nothing"
-    )
-    help_template: ClassVar[str] = (
-        "assign what it changes, or make it a claim; a variant's empty action says `require(False)`"
-    )
-
-    name: str
-
-
 class ActionIntrinsicInClaim(Diagnostic):
     """A claim uses `require`, `oneof` or `fail`."""
 
@@ -315,7 +301,6 @@ STATIC_CHECK_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     FieldsUnset,
     FieldReadBeforeSet,
     ClaimChangesState,
-    ActionChangesNothing,
     ActionIntrinsicInClaim,
     AssumptionReadsState,
 )

@@ -21,6 +21,7 @@ from modelcheck.frontend.errors.statements import (
     WithStatement,
 )
 from modelcheck.frontend.lowering.calls.call_expressions import lower_call_allowing_effects
+from modelcheck.frontend.lowering.calls.closures import define_closure
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.assigned_names import assigned_names
@@ -28,11 +29,14 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.type_error_messages import type_mismatch_error
 from modelcheck.frontend.lowering.expressions.lvalues import (
     encapsulation_error,
     invalidate_mutated,
     lower_place,
 )
+from modelcheck.frontend.lowering.inference.type_merging import merge_types
+from modelcheck.frontend.lowering.inference.variables import observe_skipped_blocks, observe_stores
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.statements.assignments import (
     lower_annotated_assignment,
@@ -51,9 +55,9 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
 )
 from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
 from modelcheck.frontend.lowering.statements.while_loops import lower_while
-from modelcheck.ir.expr import Call, Expr
+from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
-from modelcheck.ir.types import NEVER
+from modelcheck.ir.types import NEVER, NONE, ListType
 from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
 
@@ -89,6 +93,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             lowered, falls_through = lower_statement(node, scope)
         except LoweringError as error:
             scope.context.report_error(error)
+            observe_skipped_blocks(node, scope)
             for name in assigned_names(node):
                 if name not in scope.locals:
                     scope.poisoned.add(name)
@@ -119,6 +124,9 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
 
 def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
     span = scope.span(node)
+    if define_closure(node, scope):
+        return (), True
+    observe_stores(node, scope)
     match node:
         case ast.Assign():
             return tuple(lower_assignment(node, scope)), True
@@ -269,6 +277,26 @@ def _lower_return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tup
         raise LoweringError(
             UnexpectedReturnValue(scope.function_kind.value, hint, span=scope.span(value))
         )
+    if scope.infers_result:
+        return (Return(_lower_inferred_result(value or node, scope), span=span),)
     if value is None:
         raise LoweringError(MissingReturn(scope.call_stack[-1].rpartition(".")[2], span=span))
+    if scope.facts.definition is not None and scope.facts.definition.returns is None:
+        return (Return(dispatch.lower_condition(value, scope), span=span),)  # a claim
     return (Return(dispatch.lower_as(value, scope, scope.return_type), span=span),)
+
+
+def _lower_inferred_result(node: ast.expr | ast.Return, scope: Scope) -> Expr:
+    """Lower a returned value, and extend the function's result type by it."""
+    known, span = scope.return_type or NEVER, scope.span(node)
+    if isinstance(node, ast.Return):
+        value: Expr = Literal(None, NONE, span=span)
+    else:
+        value = dispatch.lower_expr(node, scope, None if known == NEVER else known)
+    merged = merge_types(known, value.type)
+    if merged is None:
+        raise LoweringError(
+            type_mismatch_error(ListType(NEVER) if known == NEVER else known, value.type, span)
+        )
+    scope.return_type = merged
+    return value

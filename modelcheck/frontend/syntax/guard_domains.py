@@ -58,8 +58,11 @@ def find_domains(
     if len(definition.args.args) < 2:  # noqa: PLR2004  # `self` and a parameter
         return {}
     finder = _DomainFinder(definition, site, leading_guards(definition, site, role))
-    domains = ((name, finder.domain(name)) for name in finder.parameters)
-    return {name: domain for name, domain in domains if domain is not None}
+    domains = finder.domains()
+    if role is not Role.ACTION:  # only constant domains of claims can be compiled
+        finder.guards = [e for e in finder.guards if finder.self_name not in names_in(e.test)]
+        domains |= {name: each for name, each in finder.domains().items() if each.is_constant}
+    return domains
 
 
 def compile_domain(
@@ -91,9 +94,13 @@ class _DomainFinder:
         self.site = site
         self.guards = guards
 
-    def domain(self, name: str) -> GuardDomain | None:
+    def domains(self) -> dict[str, GuardDomain]:
         names = list(self.parameters)
-        return self._domain(name, frozenset(names[: names.index(name)]), frozenset({name}))
+        return {
+            name: domain
+            for index, name in enumerate(names)
+            if (domain := self._domain(name, frozenset(names[:index]), frozenset({name})))
+        }
 
     def _domain(
         self, name: str, known: frozenset[str], pending: frozenset[str]

@@ -31,6 +31,17 @@ def names_in_functions(tree: ast.Module) -> frozenset[str]:
     return frozenset(each.id for each in nodes if isinstance(each, ast.Name))
 
 
+def returned_values(definition: ast.FunctionDef) -> Iterator[ast.expr]:
+    """Yield what a function's own `return` statements return, other than `None`."""
+    pending: list[ast.AST] = [*definition.body]
+    for node in pending:  # grows during iteration
+        if isinstance(node, ast.Return) and node.value is not None:
+            if not (isinstance(node.value, ast.Constant) and node.value.value is None):
+                yield node.value
+        elif not isinstance(node, ast.FunctionDef | ast.ClassDef | ast.expr):
+            pending += child_nodes(node)
+
+
 def child_nodes(node: ast.AST) -> list[ast.AST]:
     """Return the direct children of `node`, without `ctx` nodes."""
     children: list[ast.AST] = []

@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.calls import (
 from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.calls.closures import lower_closure_call
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.calls.starred_arguments import (
     expand_starred_arguments,
@@ -109,6 +110,8 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
         instance = scope.resolve_instance(node.func.value)
         if instance is not None:
             _check_method_exists(node.func, instance, scope)
+    if isinstance(node.func, ast.Name) and node.func.id in scope.closures:
+        return lower_closure_call(scope.closures[node.func.id], node, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
         return helper_calls.lower_helper_call(helper, node, scope)

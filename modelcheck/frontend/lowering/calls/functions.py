@@ -8,11 +8,17 @@ from modelcheck.frontend.errors.statements import MissingReturn
 from modelcheck.frontend.lowering.calls.parameter_copies import copy_assigned_parameters
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import function_locals
+from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.inference import LocalFacts
+from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.source_lookup import read_docstring
-from modelcheck.ir.expr import Expr
-from modelcheck.ir.stmt import Function, Parameter
-from modelcheck.ir.types import Type
+from modelcheck.frontend.syntax.traversal import returned_values
+from modelcheck.ir.expr import Expr, Literal
+from modelcheck.ir.stmt import Assign, Function, LocalPlace, Parameter, Return, Stmt
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.types import NEVER, NONE, Type
 from modelcheck.lang import Component
 
 
@@ -32,6 +38,37 @@ def _qualified_name(definition: ast.FunctionDef, scope: Scope) -> str:
     )
 
 
+def unannotated_result(definition: ast.FunctionDef) -> Type | None:
+    """Return `None` if a function returns no value, else `NEVER`, to infer its type."""
+    return NEVER if any(returned_values(definition)) else None
+
+
+def parameter_type(argument: Expr) -> Type:
+    """Return the type of a parameter that has no annotation.
+
+    Raises: `LoweringError` for an iterator, which a second use finds empty.
+    """
+    reject_iterator(argument)
+    return erase_bounds(argument.type)
+
+
+def check_result_is_known(function: Function) -> None:
+    """Raise a `LoweringError` if errors in a function, already reported, left its result open."""
+    if function.result == NEVER:
+        raise LoweringError(None)
+
+
+def _declare_unbound(definition: ast.FunctionDef, scope: Scope) -> tuple[Stmt, ...]:
+    """Set the locals that may be read before they are assigned to `None`."""
+    span = scope.unit.source.name_span(definition)
+    scope.assigned |= scope.facts.unbound
+    none = Literal(None, NONE, span=span)
+    places = (
+        LocalPlace(each, scope.locals[each], span=span) for each in sorted(scope.facts.unbound)
+    )
+    return tuple(Assign(each, none, span=span) for each in places)
+
+
 def lower_function(
     definition: ast.FunctionDef,
     parameters: tuple[tuple[str, Type], ...],
@@ -41,8 +78,18 @@ def lower_function(
 ) -> Function:
     """Lower a function in `scope`, reporting diagnostics to the scope's context.
 
-    `result` is the return type, or `None`; `domains` bounds record parameters.
+    `result` is the return type, `NEVER` to infer it, or `None`; `domains` bounds parameters.
     """
+    key = (
+        scope.unit.source,
+        definition.lineno,
+        definition.col_offset,
+        parameters,
+        scope.call_stack[-1:],
+    )
+    scope.facts = scope.context.inference.functions.setdefault(key, LocalFacts(definition))
+    definition = scope.facts.definition or definition
+    scope.infers_result = result == NEVER
     scope.parameters = frozenset(name for name, _ in parameters)
     scope.return_type = result
     scope.local_names = function_locals(definition) - scope.parameters
@@ -50,7 +97,17 @@ def lower_function(
     for name, type_ in parameters:
         scope.declare(name, type_)
     scope.statements = statements = copy_assigned_parameters(definition, scope)
+    scope.locals |= scope.facts.types
+    prologue = _declare_unbound(definition, scope)
     body, falls_through = dispatch.lower_block(statements, scope)
+    body = (*prologue, *body)
+    if scope.infers_result:
+        result = scope.return_type or NEVER
+        if falls_through and result != NEVER and not _has_diagnostic(definition.body[-1], scope):
+            span, falls_through = scope.unit.source.name_span(definition), False
+            result = merge_types(result, NONE)
+            body = (*body, Return(Literal(None, NONE, span=span), span=span))
+        falls_through = falls_through and result != NEVER
     if result is not None and falls_through and not _has_diagnostic(definition.body[-1], scope):
         span = scope.unit.source.name_span(definition)
         scope.report(MissingReturn(definition.name, span=span))

@@ -5,17 +5,17 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from inspect import Parameter, signature
+from inspect import Parameter, getattr_static, signature
 from types import FunctionType
-from typing import Never, NoReturn, TypeVar
+from typing import Any, Never, NoReturn, TypeVar
 
-from modelcheck.frontend.errors.calls import RecursiveHelper, UnsupportedSuper
-from modelcheck.frontend.errors.classes import WrongSignature
+from modelcheck.frontend.errors.calls import RecursiveHelper, UnsupportedCall, UnsupportedSuper
 from modelcheck.frontend.errors.components import ComponentNotInstantiated, PreconditionAlwaysFails
 from modelcheck.frontend.errors.temporal import FormulaAsValue
 from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.calls.component_preconditions import violated_precondition
+from modelcheck.frontend.lowering.calls.field_defaults import lower_defaults
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
 from modelcheck.frontend.lowering.core.assigned_names import function_locals
@@ -23,7 +23,10 @@ from modelcheck.frontend.lowering.core.component_instances import Callback, Inst
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.member_access import resolve_instance
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    evaluated_annotations,
+    returns_formula,
+)
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
@@ -31,6 +34,7 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
 )
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.frontend.lowering.resolution.open_annotations import is_open
 from modelcheck.frontend.lowering.resolution.record_classes import find_member
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     annotation_spans,
@@ -72,7 +76,11 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
     """
     match node.func:
         case ast.Attribute(value=value, attr=name) if resolved := resolve_instance(value, scope):
-            return _resolve_method(name, *resolved)
+            return _resolve_method(name, node, *resolved, scope)
+        case ast.Attribute(value=value, attr=name) if function := _static_method(
+            value, name, scope
+        ):
+            return Helper(function, None, scope.instance)
         case ast.Attribute(value=ast.Call(func=ast.Name(id="super"), args=super_args), attr=name):
             if not super_args and (helper := _resolve_record_super(name, node, scope)):
                 return helper
@@ -81,9 +89,7 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
             owner = _defining_class(name, bases)
             if super_args or owner is None or not issubclass(owner, Spec | Component):
                 raise LoweringError(_bad_super_diagnostic(name, node, scope))
-            return Helper(
-                vars(owner)[name], owner, scope.instance, reads_pre_state=scope.reads_pre_state
-            )
+            return _member_helper(name, owner, node, scope.instance, scope.reads_pre_state, scope)
         case ast.Name(id="super") if lookup_qualified(node.func, scope) is super:
             problem = "`super()` is only for calling a method"
             hint = "call the method that this one overrides, as `super().name(...)`"
@@ -98,18 +104,40 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
 
 
 def _resolve_method(
-    name: str, instance: Instance, old: bool
+    name: str, node: ast.Call, instance: Instance, old: bool, scope: Scope
 ) -> Helper | None:  # unpacked from a tuple
     """Look up a method of an instance; a callback resolves to the method that was passed."""
     argument = instance.arguments.get(name)
     if isinstance(argument, Callback):
         instance, name = argument.instance, argument.name
     owner = _defining_class(name, instance.cls.__mro__)
-    return (
-        Helper(vars(owner)[name], owner, instance, reads_pre_state=old)
-        if owner is not None
-        else None
+    return owner and _member_helper(name, owner, node, instance, old, scope)
+
+
+def _member_helper(
+    name: str, owner: type, node: ast.Call, instance: Instance, old: bool, scope: Scope
+) -> Helper:
+    """Return the method, static method or property getter that `owner` defines."""
+    member = vars(owner)[name]
+    if isinstance(member, staticmethod):
+        return Helper(getattr(owner, name), None, instance)
+    if isinstance(member, property) and member.fget is not None:
+        if scope.span(node) != scope.span(node.func):  # not the call that stands for a read
+            raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
+        member = member.fget
+    return Helper(member, owner, instance, reads_pre_state=old)
+
+
+def _static_method(node: ast.expr, name: str, scope: Scope) -> FunctionType | None:
+    """Return the function that `Class.name` is, if it is a static method of the user's."""
+    cls = lookup_qualified(node, scope) if isinstance(node, ast.Name) else None
+    if not isinstance(cls, type) or not isinstance(getattr_static(cls, name, None), staticmethod):
+        return None
+    function = getattr(cls, name)
+    is_local = isinstance(function, FunctionType) and scope.context.loaded.local_module(
+        function.__module__
     )
+    return function if is_local else None
 
 
 def _bad_super_diagnostic(name: str, node: ast.Call, scope: Scope) -> UnsupportedSuper:
@@ -140,7 +168,8 @@ def _resolve_record_super(name: str, node: ast.Call, scope: Scope) -> Helper | N
 
 
 def _defining_class(name: str, mro: tuple[type, ...]) -> type | None:
-    return next((cls for cls in mro if callable(vars(cls).get(name))), None)
+    members = ((cls, vars(cls).get(name)) for cls in mro)
+    return next((cls for cls, each in members if callable(each) or type(each) is property), None)
 
 
 @dataclass(frozen=True)
@@ -176,7 +205,7 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     """
     span = scope.span(node)
     bound_call = _bind_call(helper, node, scope)
-    if bound_call.return_annotation is Formula:
+    if returns_formula(helper.function, scope.context):
         raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
     result = _return_type(
         bound_call.return_annotation,
@@ -186,6 +215,7 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
         bound_call.unit,
     )
     function = _specialise_helper(helper, bound_call, result, scope)
+    functions.check_result_is_known(function)
     if helper.instance not in {scope.instance, scope.context.root}:
         reason = violated_precondition(function, bound_call.arguments)
         if reason is not None:
@@ -218,7 +248,7 @@ def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     if calls[-1] in scope.call_stack:
         path = " -> ".join(each.rpartition(".")[2] for each in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
-    hints = _required_annotations(helper.function, definition, names, unit, scope)
+    hints = _annotations(helper.function, names, scope)
     type_arguments = dict(helper.instance.type_arguments)
     spans = annotation_spans(definition, unit)
     arguments, types = _lower_arguments(helper, node, scope, names, hints, type_arguments, spans)
@@ -237,6 +267,8 @@ def _return_type(
 ) -> Type | None:
     if annotation in {None, type(None), Never, NoReturn}:
         return None
+    if is_open(annotation):
+        return functions.unannotated_result(definition)
     span = annotation_spans(definition, unit)["return"]
     return _signature_type(
         analyse_annotation(annotation, scope.context, span, bounded=False, variables=type_arguments)
@@ -258,25 +290,11 @@ def _parameter_names(
     return names[1:] if is_method else names
 
 
-def _required_annotations(
-    function: Callable[..., object],
-    definition: ast.FunctionDef,
-    names: list[str],
-    unit: SourceUnit,
-    scope: Scope,
+def _annotations(
+    function: Callable[..., object], names: list[str], scope: Scope
 ) -> dict[str, object]:
-    span = unit.source.name_span(definition)
-    hints = evaluated_annotations(function, scope.context)
-    for name in (*names, "return"):
-        if name not in hints:
-            subject = "a result" if name == "return" else f"the parameter `{name}`"
-            problem = f"`{definition.name}` has {subject} without a type"
-            raise LoweringError(
-                WrongSignature(
-                    problem, "annotate parameters and result", span=span, is_mistake=False
-                )
-            )
-    return hints
+    """Return the annotations of the parameters and the result, with `Any` for missing ones."""
+    return dict.fromkeys((*names, "return"), Any) | evaluated_annotations(function, scope.context)
 
 
 def _lower_arguments(
@@ -311,7 +329,9 @@ def _lower_arguments(
         annotation = hints[parameter]
         unify(annotation, argument.type, type_arguments)
         type_arguments |= helper.instance.type_arguments
-        if not is_abstract_collection(annotation):
+        if is_open(annotation):
+            types.append(functions.parameter_type(argument))
+        elif not is_abstract_collection(annotation):
             annotation_span = spans[parameter]
             declared = analyse_annotation(
                 annotation, scope.context, annotation_span, bounded=False, variables=type_arguments
@@ -417,7 +437,9 @@ def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[
     call = instance.qualified_name(qualified_name(vars(owner)[CONSTRUCTOR]))
     callee_scope = scope.callee_scope(instance, unit, definition, owner, old=False, call=call)
     callee_scope.init_arguments = instance.arguments
+    defaults = lower_defaults(instance, scope.context)
     initialiser = functions.lower_function(definition, (), None, callee_scope)
+    initialiser = replace(initialiser, body=(*defaults, *initialiser.body))
     return [CallStmt(Call(initialiser, (), False, NONE, span=span), None, span=span)]  # `old`
 
 
@@ -457,11 +479,13 @@ def standalone_signature(
     outer = Scope(
         context, instance, method.unit, FunctionKind.HELPER, method.owner, None, allows_old=True
     )
-    hints = _required_annotations(method.function, method.definition, names, method.unit, outer)
+    hints = _annotations(method.function, names, outer)
     bound_variables = method.instance.type_arguments.keys()
     if any(
-        is_abstract_collection(each) or not bound_variables >= _type_variables(each)
-        for each in hints.values()
+        is_abstract_collection(each)
+        or not bound_variables >= _type_variables(each)
+        or (is_open(each) and (name != "return" or returns_formula(method.function, context)))
+        for name, each in hints.items()
     ):
         return None
     spans = annotation_spans(method.definition, method.unit)

@@ -33,6 +33,14 @@ class Instance:
     """Type arguments of a generic component."""
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
     """The instance's own fields, by unqualified name."""
+    inferred_fields: set[str] = field(default_factory=set[str])
+    """The fields whose types are inferred, in part or in whole."""
+    defaults: dict[str, tuple[type, ast.expr]] = field(
+        default_factory=dict[str, tuple[type, ast.expr]]
+    )
+    """The default of each field that has one, with the class that gives it."""
+    constants: set[str] = field(default_factory=set[str])
+    """The class attributes that are not fields."""
     poisoned: set[str] = field(default_factory=set[str])
     """Members that already have a diagnostic; their uses are not reported again."""
     arguments: dict[str, object] = field(default_factory=dict[str, object])

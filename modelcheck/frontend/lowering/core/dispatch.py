@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import enum_value
@@ -15,7 +16,19 @@ from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
-from modelcheck.ir.expr import And, Compare, Conditional, Expr, Literal, Narrow, Or, Relation, Size
+from modelcheck.ir.expr import (
+    And,
+    Compare,
+    Conditional,
+    Expr,
+    IsInstance,
+    Literal,
+    Narrow,
+    Not,
+    Or,
+    Relation,
+    Size,
+)
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -49,7 +62,7 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     `expected` is only a hint, for empty collection literals; `lower_as` enforces a type.
     Raises: `LoweringError` at the first unsupported construct.
     """
-    return scope.context.visitors.expression(node, scope, expected)
+    return narrow_operand(scope.context.visitors.expression(node, scope, expected), node, scope)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
@@ -119,6 +132,10 @@ def _lower_non_boolean_and_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Ex
         if_short_circuits, if_continues = if_continues, if_short_circuits
     with scope.nested_bindings({}, if_short_circuits):
         narrowed_first = apply_narrowing(first, scope)
+    present = tuple(each for each in union_members(narrowed_first.type) if each != NONE)
+    if isinstance(node.op, ast.Or) and 0 < len(present) < len(union_members(narrowed_first.type)):
+        truthy = present[0] if len(present) == 1 else UnionType(present)
+        narrowed_first = Narrow(first, truthy, span=first.span)
     with scope.nested_bindings({}, if_continues):
         other = lower_expr(rest, scope, narrowed_first.type)
     then, otherwise = (
@@ -152,8 +169,15 @@ def truth_test(value: Expr) -> Expr | None:
             each == NONE or _is_always_truthy(each) for each in options
         ):
             return Compare(Relation.NE, value, Literal(None, NONE, span=span), span=span)
-        case _ if any(isinstance(each, EnumType) for each in union_members(value.type)):
-            return _differs_from_falsy_values(value)
+        case _ if test := _differs_from_falsy_values(value):
+            return test
+        case _ if value.type == NONE or _is_always_truthy(value.type):
+            is_instance = IsInstance(value, (value.type,), span=span)  # evaluates `value`
+            return Not(is_instance, span=span) if value.type == NONE else is_instance
+        case UnionType((only, NoneType()) | (NoneType(), only)) if not is_nondeterministic(value):
+            test = truth_test(Narrow(value, only, span=span))
+            is_present = Compare(Relation.NE, value, Literal(None, NONE, span=span), span=span)
+            return test and And((is_present, test), span=span)
         case _:
             return None
 
@@ -163,7 +187,7 @@ def _differs_from_falsy_values(value: Expr) -> Expr | None:
     tests: list[Expr] = []
     for option in union_members(value.type):
         match option:
-            case NoneType():
+            case NoneType() if option != value.type:
                 falsy: Value = None
             case StrType():
                 falsy = ""

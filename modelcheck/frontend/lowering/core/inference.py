@@ -5,6 +5,7 @@ Lowering uses the facts of the previous round.  If it learns more, the spec is l
 
 from __future__ import annotations
 
+import ast
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -16,7 +17,19 @@ from modelcheck.ir.types import NEVER, STR, TEXT, MapType, Type
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
 
-_MAX_ROUNDS: Final = 8
+_MAX_ROUNDS: Final = 16
+
+
+@dataclass
+class LocalFacts:
+    """What earlier rounds found about the locals of one specialisation of a function."""
+
+    definition: ast.FunctionDef | None = None
+    """The function, after locals that are reused at another type have been renamed."""
+    types: dict[str, Type] = field(default_factory=dict[str, Type])
+    """The locals whose first value does not determine their type."""
+    unbound: set[str] = field(default_factory=set[str])
+    """The locals that may be read before they are assigned.  `None` stands for unbound."""
 
 
 @dataclass
@@ -33,6 +46,9 @@ class Inference:
         default_factory=dict[tuple[type, str], Type]
     )
     """The join of the values passed for each field of a `collections.namedtuple`."""
+    fields: dict[str, Type] = field(default_factory=dict[str, Type])
+    """The types of the fields whose annotations are open or missing."""
+    functions: dict[object, LocalFacts] = field(default_factory=dict[object, LocalFacts])
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
     rounds: int = 0

@@ -8,8 +8,10 @@ from modelcheck.ir.expr import (
     And,
     Attribute,
     Compare,
+    Constant,
     Expr,
     FieldRead,
+    Index,
     IsInstance,
     Literal,
     Local,
@@ -84,8 +86,9 @@ def is_narrowable(expr: Expr) -> bool:
             return True
         case Attribute(operand=operand) | Narrow(operand=operand):
             return is_narrowable(operand)
-        case Lookup(operand=operand, key=key):
-            return is_narrowable(operand) and (is_narrowable(key) or isinstance(key, Literal))
+        case Lookup(operand, key) | Index(operand, key):
+            is_fixed = is_narrowable(key) or isinstance(key, Literal | Constant)
+            return is_narrowable(operand) and is_fixed
         case _:
             return False
 
@@ -99,7 +102,7 @@ def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:
             return frozenset({("local", name)})
         case Attribute(operand=operand) | Narrow(operand=operand):
             return referenced_variables(operand)
-        case Lookup(operand=operand, key=key):
+        case Lookup(operand, key) | Index(operand, key):
             return referenced_variables(operand) | referenced_variables(key)
         case _:
             return frozenset()

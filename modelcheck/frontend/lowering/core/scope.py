@@ -11,6 +11,7 @@ from enum import Enum
 from modelcheck.frontend.lowering.core.access_paths import may_read_item
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, SourceUnit
+from modelcheck.frontend.lowering.core.inference import LocalFacts
 from modelcheck.frontend.lowering.core.narrowing import TypeMap, referenced_variables
 from modelcheck.ir.expr import Expr, Local
 from modelcheck.ir.stmt import Place
@@ -78,6 +79,11 @@ class Scope:
     """The references whose narrowed types a mutation has invalidated so far."""
     breaks: list[set[str]] = field(default_factory=list[set[str]])
     """The locals that are assigned at each `break` of the innermost loop so far."""
+    facts: LocalFacts = field(default_factory=LocalFacts)
+    infers_result: bool = False
+    """Whether `return_type` is the join of the results so far, not a declaration."""
+    closures: dict[str, ast.FunctionDef] = field(default_factory=dict[str, ast.FunctionDef])
+    """The nested functions that are defined at this point."""
     call_stack: tuple[str, ...] = ()
     """The helpers being lowered, outermost first."""
     init_arguments: Mapping[str, object] = field(default_factory=dict[str, object])

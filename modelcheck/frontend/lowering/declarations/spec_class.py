@@ -5,11 +5,13 @@ An error in one method is recorded, and lowering continues with the next.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.frontend.errors.classes import NoActions, NoInit, SeveralInits
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.frontend.lowering.calls import helper_calls
+from modelcheck.frontend.lowering.calls.field_defaults import lower_defaults
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.declarations.decorated_methods import (
     PyDomain,
@@ -28,15 +30,18 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.temporal import FairnessConstraint, Temporal
-from modelcheck.lang.marks import Mark, Role
+from modelcheck.lang.marks import NO_INIT, Mark, Role
 
 _CLAIM_KIND_BY_ROLE: Final = {Role(each.value): each for each in ClaimKind if each.has_decorator}
 
 
 def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext) -> Function | None:
-    """Lower the spec's `@init`, reporting a diagnostic unless there is exactly one."""
+    """Lower the spec's `@init`, reporting a diagnostic if there is none although one is needed."""
     inits = members.with_role(Role.INIT)
+    defaults = lower_defaults(context.root, context)
     if not inits:
+        if members.fields and len(context.root.defaults) == len(members.fields):
+            return Function(NO_INIT, (), defaults, None, span=spec.span)
         if not context.root.poisoned:
             context.report(NoInit(spec.name, span=spec.span))
         return None
@@ -45,10 +50,11 @@ def lower_spec_init(members: Members, spec: SpecClass, context: LoweringContext)
         names = ", ".join(f"`{each.name}`" for each, _ in inits)
         context.report(SeveralInits(spec.name, names, span=others[0][0].span))
     try:
-        return lower_init(first, context)
+        init = lower_init(first, context)
     except LoweringError as error:
         context.report_error(error)
         return None
+    return replace(init, body=(*defaults, *init.body))
 
 
 def lower_actions(

@@ -10,7 +10,7 @@ from typing import Final
 from modelcheck.frontend.errors.classes import UncalledMethod
 from modelcheck.frontend.lowering.core.context import LoweringContext
 from modelcheck.frontend.lowering.resolution.class_members import Members, Method
-from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.frontend.syntax.traversal import returned_values, walk
 from modelcheck.lang.marks import Role
 from modelcheck.source.span import SourceFile
 
@@ -65,11 +65,7 @@ def _uncalled_method_diagnostic(method: Method) -> UncalledMethod:
 def _suggested_decorators(method: Method) -> str | None:
     """Guess the missing decorator from what the method returns."""
     returns = method.definition.returns
-    results = [
-        each.value
-        for each in walk(method.definition)
-        if isinstance(each, ast.Return) and each.value is not None
-    ]
+    results = returned_values(method.definition)
     shapes = set(map(_result_shape, results)) if returns is None else {ast.unparse(returns)}
     if "bool" in shapes:
         return "`@invariant`, `@cover`, `@final`, ..."
@@ -80,8 +76,6 @@ def _suggested_decorators(method: Method) -> str | None:
 
 def _result_shape(result: ast.expr) -> str:
     match result:
-        case ast.Constant(value=None):
-            return "None"
         case ast.Compare() | ast.BoolOp() | ast.UnaryOp(op=ast.Not()) | ast.Constant(value=bool()):
             return "bool"
         case ast.Call(func=ast.Name(id="all" | "any")):

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from modelcheck.frontend.errors.calls import InvalidOldArgument, OldOutsideStep
+from modelcheck.frontend.errors.classes import ClassAttribute
 from modelcheck.frontend.errors.components import ComponentAsValue
 from modelcheck.frontend.errors.expressions import UnknownField
 from modelcheck.frontend.errors.typing import (
@@ -16,6 +17,7 @@ from modelcheck.frontend.errors.typing import (
 )
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.builders import as_list, integer
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked, without_none
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
@@ -32,6 +34,7 @@ from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,
     lookup_qualified,
+    lower_class_attribute,
     lower_component_argument,
     lower_domain,
     lower_global,
@@ -54,6 +57,7 @@ from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
     NEVER,
+    NONE,
     BagType,
     EnumType,
     ListType,
@@ -65,6 +69,7 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom
+from modelcheck.lang import Component, Spec
 from modelcheck.lang import old as old_intrinsic
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.span import Span
@@ -88,6 +93,12 @@ def lower_attribute(
     owner = lookup_qualified(node.value, scope)
     if is_sort_or_enum(owner):
         return _lower_enum_member(node, owner, scope)
+    if (
+        isinstance(owner, type)
+        and issubclass(owner, Spec | Component)
+        and hasattr(owner, node.attr)
+    ):
+        return lower_class_attribute(node, owner, scope)
     value = lookup_qualified(node, scope)
     if value is not MISSING:
         return lower_global(node, ast.unparse(node), value, scope)
@@ -121,6 +132,13 @@ def _lower_instance_attribute(
 ) -> Expr:
     if node.attr in instance.arguments and not isinstance(instance.arguments[node.attr], Callback):
         return lower_component_argument(node, node.attr, instance, scope)
+    if node.attr in instance.constants:
+        return lower_class_attribute(node, instance.cls, scope)
+    if (
+        node.attr not in instance.poisoned
+        and type(getattr(instance.cls, node.attr, None)) is property
+    ):
+        return dispatch.lower_expr(ast.copy_location(ast.Call(node, [], []), node), scope)
     type_ = field_type(node, instance, scope)
     return FieldRead(instance.qualified_name(node.attr), old, type_, span=scope.span(node))
 
@@ -134,6 +152,8 @@ def field_type(node: ast.Attribute, instance: Instance, scope: Scope) -> Type:
         raise LoweringError(None)
     if node.attr in instance.components:
         raise LoweringError(ComponentAsValue(ast.unparse(node), span=scope.span(node)))
+    if node.attr in instance.constants or type(getattr(instance.cls, node.attr, None)) is property:
+        raise LoweringError(ClassAttribute(node.attr, span=scope.attribute_span(node)))
     type_ = instance.fields.get(node.attr)
     if type_ is None:
         raise LoweringError(unknown_field_diagnostic(node, instance, scope))
@@ -210,6 +230,12 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
         if _record_field_type(each, node.attr) is not None
     ]
     if isinstance(operand.type, UnionType) and members_with_field:
+        others = (each for each in operand.type.options if each not in members_with_field)
+        if all(
+            each == NONE or lacks_attribute(each, node.attr, scope.context.classes)
+            for each in others
+        ):
+            operand = narrow_checked(operand, members_with_field)
         if len(members_with_field) < len(union_members(operand.type)):
             description = f"a field `{node.attr}`"
             raise LoweringError(
@@ -282,6 +308,14 @@ def _literal_index(node: ast.expr) -> int | None:
             return None
 
 
+def _lower_key(node: ast.expr, table: MapType, scope: Scope) -> Expr:
+    """Lower the key of a dict lookup, where `None` is a `KeyError` unless it can be a key."""
+    key = dispatch.lower_expr(node, scope, table.key)
+    if table.default is None and NONE not in union_members(table.key):
+        key = without_none(key)
+    return dispatch.check_type(key, table.key)
+
+
 def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     """Lower `operand[key]` or `operand[start:stop]`.
 
@@ -298,8 +332,8 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     if isinstance(operand, Range):
         operand = as_list(operand)
     match operand.type:
-        case MapType(key=key_type, value=value):
-            key = dispatch.lower_as(node.slice, scope, key_type)
+        case MapType(value=value):
+            key = _lower_key(node.slice, operand.type, scope)
             return Lookup(operand, key, value, span=span)
         case ListType(element=element):
             return Index(operand, dispatch.lower_int(node.slice, scope), element, span=span)

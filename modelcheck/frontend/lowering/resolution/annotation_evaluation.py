@@ -61,10 +61,14 @@ def evaluated_annotations(
 
 
 def returns_formula(function: object, context: LoweringContext) -> bool:
-    """Return whether `function` is a function annotated to return `Formula`."""
+    """Return whether `function` is annotated to return `Formula`, or else builds one."""
     if not isinstance(function, FunctionType):
         return False
-    return evaluated_annotations(function, context).get("return") is Formula
+    annotations = evaluated_annotations(function, context)
+    if "return" in annotations:
+        return annotations["return"] is Formula
+    called = map(function.__globals__.get, function.__code__.co_names)
+    return any(getattr(each, "__module__", None) == Formula.__module__ for each in called)
 
 
 def _type_parameters(

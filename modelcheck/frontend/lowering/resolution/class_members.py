@@ -6,7 +6,7 @@ import ast
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from types import FunctionType
-from typing import Final, Generic
+from typing import Any, ClassVar, Final, Generic, get_origin
 
 from modelcheck.frontend.errors.classes import (
     ClassAttribute,
@@ -23,7 +23,9 @@ from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
+from modelcheck.frontend.lowering.core.type_error_messages import missing_annotation_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    evaluate_annotation,
     evaluated_annotations,
     raw_annotations,
 )
@@ -31,20 +33,29 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
     annotated_component_class,
     instantiate_component,
+    is_implicit_init,
+)
+from modelcheck.frontend.lowering.resolution.open_annotations import (
+    UNKNOWN,
+    fill_open_parts,
+    is_open,
+)
+from modelcheck.frontend.lowering.resolution.self_attributes import (
+    changed_attributes,
+    initialised_attributes,
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.module import Field
-from modelcheck.ir.types import show_type
+from modelcheck.ir.type_relations.accessors import is_partial_type
+from modelcheck.ir.types import NEVER, show_type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
 _DECORATOR_HINTS: Final = {
-    "property": "leave it out, and call the method: `self.name()`",
-    "staticmethod": "write a function of the module, or a method with `self`",
     "classmethod": "write a function of the module, or a method with `self`",
     "cache": "leave it out: it changes no result",
     "lru_cache": "leave it out: it changes no result",
@@ -151,6 +162,17 @@ def _defined_names(statement: ast.stmt) -> set[str]:
             return set()
 
 
+def _is_constant_annotation(annotation: object) -> bool:
+    return any(each is (get_origin(annotation) or annotation) for each in (Final, ClassVar))
+
+
+def _is_plain_descriptor(node: ast.FunctionDef, cls: type) -> bool:
+    """Return whether a method is a read-only property or a static method, and nothing else."""
+    member = vars(cls).get(node.name)
+    is_getter = type(member) is property and member.fset is None and member.fdel is None
+    return len(node.decorator_list) == 1 and (is_getter or type(member) is staticmethod)
+
+
 def _find_class_definition(
     cls: type, context: LoweringContext, span: Span
 ) -> tuple[SourceUnit, ast.ClassDef]:
@@ -202,6 +224,9 @@ class _MemberCollector:
         self.methods: dict[str, Method] = {}
         self.components: dict[str, tuple[object, Span]] = {}
         self.declarations: dict[str, _FirstDeclaration] = {}
+        self.definitions: dict[ast.FunctionDef, tuple[type, SourceUnit]] = {}
+        self.attributes: dict[str, tuple[ast.Name, ast.expr, type, SourceUnit]] = {}
+        """The class attributes without an annotation, which are fields if they are changed."""
 
     def collect(self, enclosing: tuple[type, ...]) -> Members:
         """Collect the instance's members; `enclosing` lists the components that contain it."""
@@ -214,6 +239,7 @@ class _MemberCollector:
                     continue
                 self._check_bases(cls, unit, node)
                 self._collect_class(cls, unit, node)
+        self._collect_undeclared_fields()
         nested = [self._collect_component(name, enclosing) for name in self.components]
         return Members(
             (*self.fields.values(), *(each for component in nested for each in component.fields)),
@@ -233,6 +259,7 @@ class _MemberCollector:
     def _collect_class(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
         annotations = evaluated_annotations(cls, self.context)
         last = {each.name: each for each in node.body if isinstance(each, ast.FunctionDef)}
+        self.definitions |= dict.fromkeys(last.values(), (cls, unit))
         for statement in node.body:
             try:
                 _check_unique_name(statement, cls, unit, self.declarations)
@@ -248,11 +275,24 @@ class _MemberCollector:
         match statement:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
                 return
-            case ast.AnnAssign(target=ast.Name(id=name), value=None, annotation=annotation):
+            case ast.AnnAssign(target=ast.Name(id=name), value=ast.expr()) if (
+                _is_constant_annotation(annotations.get(name)) and name not in self.fields
+            ):
+                self.instance.constants.add(name)
+            case ast.AnnAssign(ast.Name(id=name) as target, annotation, value):
+                if value is not None:
+                    self._set_default(target, value, cls, unit)
                 if annotated_component_class(annotations.get(name)) is not None:
                     self.components[name] = annotations[name], unit.span(annotation)
                 elif name not in self.instance.arguments and not self._is_redeclared(name, cls):
-                    self._collect_field(statement, name, cls, unit, annotations.get(name))
+                    spans = unit.span(target), unit.span(annotation)
+                    self._collect_field(name, cls, annotations.get(name), *spans)
+            case ast.Assign(targets=[ast.Name(id=name) as target], value=value):
+                self._set_default(target, value, cls, unit)
+                self.attributes[name] = target, value, cls, unit
+            case ast.FunctionDef(name=name) if _is_plain_descriptor(statement, cls):
+                if name in self.methods and self.methods.pop(name).mark is not None:
+                    raise _unknown_decorator_error(statement, unit)
             case ast.FunctionDef(name=name) if name == CONSTRUCTOR and self.base_class is Component:
                 return
             case ast.FunctionDef(name=name):
@@ -265,6 +305,50 @@ class _MemberCollector:
                 text = ast.unparse(statement).split("\n")[0]
                 raise LoweringError(ClassAttribute(text, span=unit.span(statement)))
 
+    def _set_default(self, target: ast.Name, value: ast.expr, cls: type, unit: SourceUnit) -> None:
+        name = target.id
+        is_code = callable(vars(cls).get(name)) or hasattr(vars(cls).get(name), "__get__")
+        is_taken = name in self.methods or name in self.instance.arguments
+        if (
+            is_code
+            or is_taken
+            or name.startswith("__")
+            or isinstance(getattr(cls, name), Component)
+        ):
+            raise LoweringError(ClassAttribute(name, span=unit.span(target)))
+        self.instance.defaults[name] = cls, value
+
+    def _collect_undeclared_fields(self) -> None:
+        """Add the fields that only a default or the initialiser introduces."""
+        instance = self.instance
+        undeclared: dict[str, tuple[type, object, Span]] = {}
+        if self.attributes:
+            changed = {name for each in self.definitions for name in changed_attributes(each)}
+            for name, (target, _, cls, unit) in self.attributes.items():
+                if name in changed:
+                    undeclared[name] = cls, Any, unit.span(target)
+                elif name not in self.fields:
+                    instance.constants.add(name)
+                    del instance.defaults[name]
+        by_name: dict[str, list[ast.FunctionDef]] = {}
+        for each in self.definitions:
+            by_name.setdefault(each.name, []).append(each)
+        initialisers = [e.definition for e in self.methods.values() if e.mark == Mark(Role.INIT)]
+        for initialiser in initialisers or by_name.get(CONSTRUCTOR, [])[-1:]:
+            for definition, node, text in initialised_attributes(initialiser, by_name):
+                cls, unit = self.definitions[definition]
+                annotation = text and evaluate_annotation(ast.unparse(text), unit.namespace)
+                if not hasattr(instance.cls, node.attr):
+                    undeclared.setdefault(node.attr, (cls, annotation or Any, unit.span(node)))
+        declared = {*self.fields, *self.components, *instance.arguments, *instance.poisoned}
+        for name, (cls, annotation, span) in undeclared.items():
+            if name not in declared:
+                try:
+                    self._collect_field(name, cls, annotation, span, span)
+                except LoweringError as error:
+                    self.context.report_error(error)
+        instance.defaults = {n: each for n, each in instance.defaults.items() if n in self.fields}
+
     def _is_redeclared(self, name: str, cls: type) -> bool:
         """Return whether a subclass of the component `cls` redeclares the field with bounds."""
         mro = self.instance.cls.__mro__ if self.base_class is Component else ()
@@ -272,16 +356,21 @@ class _MemberCollector:
         return any(name in raw_annotations(each) for each in derived)
 
     def _collect_field(
-        self, node: ast.AnnAssign, name: str, cls: type, unit: SourceUnit, annotation: object
+        self, name: str, cls: type, annotation: object, name_span: Span, annotation_span: Span
     ) -> None:
-        type_arguments, name_span = self.instance.type_arguments, unit.span(node.target)
+        type_arguments = {**self.instance.type_arguments, UNKNOWN: NEVER}
         # A library component's type can only be wrong through the user's declaration.
         is_user_class = not is_component_module(cls.__module__)
-        span = unit.span(node.annotation) if is_user_class else self.span
+        span = annotation_span if is_user_class else self.span
         self.instance.poisoned.add(name)
         type_ = analyse_annotation(
-            annotation, self.context, span, bounded=True, variables=type_arguments
+            fill_open_parts(annotation), self.context, span, bounded=True, variables=type_arguments
         )
+        if is_open(annotation):
+            self.instance.inferred_fields.add(name)
+            type_ = self.context.inference.fields.get(self.instance.qualified_name(name), type_)
+            if is_partial_type(type_):
+                self.context.report(missing_annotation_error(type_, name, span))
         self.instance.poisoned.discard(name)
         type_ = self.context.field_types.get(self.instance.qualified_name(name), type_)
         type_ = self.context.inference.field_type(self.instance.qualified_name(name), type_)
@@ -318,6 +407,8 @@ class _MemberCollector:
         function = vars(cls).get(node.name)
         previous = self.methods.get(node.name)
         span = unit.source.name_span(node)
+        if node.name == CONSTRUCTOR and is_implicit_init(function, self.instance.cls):
+            return Method(self.instance, node.name, cls, function, Mark(Role.INIT), unit, node)
         if node.name.startswith("__") and node.name.endswith("__"):
             raise LoweringError(ReservedMethod(node.name, span=span))
         mark = getattr(function, MARK, None)

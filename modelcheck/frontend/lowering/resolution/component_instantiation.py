@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from types import FunctionType
 from typing import Final, TypeGuard, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.components import (
@@ -114,6 +115,7 @@ def _initialiser_bodies(
         for name, function in list(vars(cls).items()):
             mark = getattr(function, MARK, None)
             is_init = isinstance(mark, Mark) and mark.role is Role.INIT
+            is_init = is_init or (name == CONSTRUCTOR and is_implicit_init(function, owner.cls))
             if not (is_init if owner.wiring is None else name == CONSTRUCTOR and cls is not object):
                 continue
             unit, node = find_definition(function, context, span, name)
@@ -128,6 +130,14 @@ def _initialiser_bodies(
                 init_arguments=owner.arguments,
             )
             yield scope, node.body
+
+
+def is_implicit_init(constructor: object, spec: type) -> TypeGuard[FunctionType]:
+    """Return whether an `__init__` stands in for the `@init` that the spec does not have."""
+    members = (each for cls in spec.__mro__ for each in vars(cls).values())
+    has_init = any(getattr(each, MARK, None) == Mark(Role.INIT) for each in members)
+    is_plain = isinstance(constructor, FunctionType) and not hasattr(constructor, "__wrapped__")
+    return is_plain and not has_init
 
 
 def find_constructor(

@@ -27,8 +27,11 @@ from modelcheck.frontend.lowering.resolution.constants import (
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.syntax.language_imports import import_hint
+from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
-from modelcheck.ir.types import INT, EnumType, IntType, IterableType, SortType, Type
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.joins import make_optional
+from modelcheck.ir.types import INT, NONE, EnumType, IntType, IterableType, SortType, Type
 from modelcheck.lang import Ordered, Symmetric
 from modelcheck.source.span import Span
 from modelcheck.source.spelling import did_you_mean
@@ -49,6 +52,7 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         raise LoweringError(None)
     if node.id in scope.locals:
         if node.id not in scope.assigned:
+            _observe_unbound(node.id, scope, span)
             raise LoweringError(undefined_local_error(node.id, scope, span))
         return Local(node.id, scope.locals[node.id], span=span)
     if node.id in scope.init_arguments:
@@ -62,6 +66,28 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
             raise LoweringError(element_by_index_error(lower_domain(sort, scope, span).of, span))
         raise LoweringError(UnknownName(node.id, _unknown_name_hint(node.id, scope), span=span))
     return lower_global(node, node.id, obj, scope, expected)
+
+
+def _observe_unbound(name: str, scope: Scope, span: Span) -> None:
+    """Make a local optional in the next round, with `None` for unbound, if that is unambiguous."""
+    nodes = [each for statement in scope.statements for each in walk(statement)]
+    plain = {t for each in nodes if isinstance(each, ast.Assign) for t in walk(each.targets[0])}
+    is_plain = all(
+        each in plain or isinstance(getattr(each, "ctx", None), ast.Load)
+        for each in nodes
+        if name in (getattr(each, attribute, None) for attribute in ("id", "arg", "name"))
+    )
+    facts, type_ = scope.facts, scope.locals[name]
+    if is_plain and facts.definition is not None and NONE not in union_members(type_):
+        facts.unbound.add(name)
+        facts.types[name] = make_optional(type_)
+        scope.context.inference.unsettled = undefined_local_error(name, scope, span)
+
+
+def lower_class_attribute(node: ast.Attribute, cls: type, scope: Scope) -> Expr:
+    """Lower a read of a constant that a spec or component class defines."""
+    owner = next(each for each in cls.__mro__ if node.attr in vars(each))
+    return lower_global(node, f"{owner.__name__}.{node.attr}", vars(owner)[node.attr], scope)
 
 
 def lower_component_argument(node: ast.expr, name: str, instance: Instance, scope: Scope) -> Expr:

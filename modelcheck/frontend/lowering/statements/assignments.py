@@ -9,7 +9,6 @@ from modelcheck.frontend.errors.statements import (
     InvalidAssignmentTarget,
     UnpackMismatch,
 )
-from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.call_expressions import (
     check_returns_value,
@@ -20,6 +19,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
+from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
@@ -38,8 +38,11 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     narrow_after_assignment,
 )
 from modelcheck.frontend.lowering.expressions.operators import build_binary_op, strip_narrowing
+from modelcheck.frontend.lowering.inference.variables import rebinding_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
 from modelcheck.frontend.lowering.resolution.container_options import OptionReader
+from modelcheck.frontend.lowering.resolution.name_resolution import undefined_local_error
+from modelcheck.frontend.lowering.resolution.open_annotations import is_open
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.statements.collection_updates import lower_slice_update
 from modelcheck.frontend.lowering.statements.mutating_calls import (
@@ -51,15 +54,12 @@ from modelcheck.ir.expr import (
     Attribute,
     Call,
     Compare,
-    Conditional,
     Expr,
     Index,
-    ListComprehension,
     ListLiteral,
     Literal,
     Local,
     Relation,
-    Reversed,
     Size,
     Slice,
 )
@@ -68,14 +68,14 @@ from modelcheck.ir.type_relations.accessors import (
     element_type,
     is_partial_type,
     item_types,
-    try_element_type,
+    union_members,
 )
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     NEVER,
+    NONE,
     IntType,
-    IterableType,
     ListType,
     RecordType,
     Type,
@@ -115,7 +115,7 @@ def _lower_chained_assignment(node: ast.Assign, scope: Scope) -> list[Stmt]:
 
 def _save(value: Expr, statements: list[Stmt], scope: Scope, name: str = "name") -> Local:
     """Append an assignment of `value` to a new temporary, and return a read of it."""
-    _check_not_iterator(value)
+    reject_iterator(value)
     type_ = erase_bounds(value.type)
     if is_mutable(type_) and is_partial_type(type_):
         raise LoweringError(missing_annotation_error(type_, name, value.span))
@@ -180,38 +180,21 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         return place
     check_assignable_name(target.id, scope, target)
     name = local_name_for(target.id, value.type, scope)
-    _check_not_iterator(value)
+    reject_iterator(value)
     span = scope.span(target)
     declared = scope.locals.get(name)
     if declared is None:
-        if is_partial_type(value.type):
-            raise LoweringError(missing_annotation_error(value.type, name, value.span))
         declared = erase_bounds(value.type)
         scope.unnarrowed_types[name] = strip_narrowing(value).type
     elif not is_assignable(value.type, declared):
-        raise LoweringError(redefinition_error(name, declared, value.type, value.span))
+        raise rebinding_error(name, declared, value.type, target, scope)
+    if name in scope.facts.unbound and NONE in union_members(value.type):
+        raise LoweringError(undefined_local_error(name, scope, span))
+    if is_partial_type(declared):
+        scope.facts.types.setdefault(name, declared)
+        scope.report(missing_annotation_error(declared, name, value.span))
     scope.declare(name, declared)
     return LocalPlace(name, declared, span=span)
-
-
-def _check_not_iterator(value: Expr) -> None:
-    """Check that a local is not assigned a one-shot iterator.
-
-    Raises: `LoweringError` for a generator or `reversed(...)`, which a second use finds empty.
-    """
-    match value:
-        case Conditional(then=then, otherwise=otherwise):
-            _check_not_iterator(then)
-            _check_not_iterator(otherwise)
-        case ListComprehension() | Reversed() if isinstance(value.type, IterableType):
-            element = try_element_type(value.type) or NEVER
-            hint = "make a list of it: `[... for ...]`, or `list(...)`"
-            description = "what gives its elements only once"
-            raise LoweringError(
-                TypeMismatch(format_type(ListType(element)), description, hint, span=value.span)
-            )
-        case _:
-            pass
 
 
 def _lower_pop_assignment(
@@ -391,6 +374,9 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
 
     Raises: `LoweringError` if the target is not a local or the type is unsupported.
     """
+    is_field = isinstance(node.target, ast.Attribute) and scope.is_self(node.target.value)
+    if node.value and (is_field or is_open(_evaluate_local_annotation(node.annotation, scope))):
+        return _lower_single_assignment(node.target, node.value, scope, node)
     if not isinstance(node.target, ast.Name):
         hint = "declare fields in the class, as `name: Type`; here only locals have types"
         raise LoweringError(

@@ -10,22 +10,19 @@ from dataclasses import dataclass, replace
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.builders import as_list
-from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.narrowing import (
     TypeMap,
     narrowing_maps,
     referenced_variables,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import (
-    redefinition_error,
-)
 from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
     fresh_local_name,
     local_name_for,
 )
+from modelcheck.frontend.lowering.inference.variables import rebinding_error
 from modelcheck.ir.expr import Expr, Items, MapValues
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.stmt import For, If, Stmt
@@ -149,7 +146,7 @@ def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> N
     check_assignable_name(name, scope, target)
     declared = scope.locals.get(name, erase_bounds(type_))
     if not is_assignable(type_, declared):
-        raise LoweringError(redefinition_error(name, declared, type_, scope.span(target)))
+        raise rebinding_error(name, declared, type_, target, scope)
     scope.declare(name, declared)
     scope.invalidate_narrowing("local", name)
 
