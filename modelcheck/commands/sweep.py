@@ -24,6 +24,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Point, Sweep
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Violated
@@ -151,7 +152,7 @@ def _check_cell(
 
 
 def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
-    result = outcome.result
+    result, note = outcome.result, python_tier_note(outcome)
     return Cell(
         point,
         _CELL_VERDICTS[outcome.verdict],
@@ -170,6 +171,7 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
         reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.statistics,
         seconds=outcome.seconds.total,
+        note=None if note is None else f"{outcome.module.name} is {note.text}",
     )
 
 

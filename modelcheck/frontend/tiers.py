@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.classes import (
     NestedSpec,
     NoActions,
     NoInit,
+    SourceNotFound,
     UncalledMethod,
 )
 from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
@@ -80,7 +81,11 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
             declare(file, name, tuple(limits))
         except SpecError as error:
             lines = {_line(each) for each in errors}
-            errors += [each for each in error.diagnostics if _line(each) not in lines]
+            errors += [
+                each
+                for each in error.diagnostics
+                if _line(each) not in lines and not isinstance(each, SourceNotFound)
+            ]
     raise SpecError(*errors)
 
 

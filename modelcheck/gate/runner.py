@@ -60,7 +60,7 @@ from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.toml import TomlValue
 
 if TYPE_CHECKING:
-    from modelcheck.manifests.manifest import Manifest
+    from modelcheck.manifests.manifest import Expectation, Manifest
 
 GateObserver: TypeAlias = Callable[[Collection[GateRow], int], None]
 """Called with the finished rows, in any order, and the total number of jobs."""
@@ -144,6 +144,8 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     notes = [] if unreduced.result.note is None else [unreduced.result.note]
     if (note := python_tier_note(unreduced)) is not None and expected.holds is not None:
         notes.append(f"`{job.spec}` is {note.text}")
+    if note is not None:
+        expected = _without_unchecked_vacuity(expected, unreduced.result)
     lacks_orbits = _has_orbits(job, unreduced.module) and orbits is None
     if lacks_orbits:
         expected = replace(expected, orbits=None)
@@ -178,6 +180,16 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     if not lacks_orbits:
         store_cached_row(job, row, unreduced.spec_hash)
     return row
+
+
+def _without_unchecked_vacuity(expected: Expectation, result: Result) -> Expectation:
+    """Drop the declared vacuity that was not found, since its check may not have run."""
+    found = {each.name for each in result.untested}
+    untested, vacuous = (
+        None if names is None else tuple(each for each in names if each in found)
+        for names in (expected.untested, expected.vacuous)
+    )
+    return replace(expected, untested=untested, vacuous=vacuous)
 
 
 def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:

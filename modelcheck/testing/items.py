@@ -100,6 +100,8 @@ class SpecTest(pytest.Item):
         if self.claim is None:
             # A variant is broken on purpose, so a vacuous clause says nothing about the spec.
             if self.variant is None and result.breaks is None:
+                if result.not_compiled:
+                    self._warn_without_failing(UntestedWarning(f"{self.spec} is {result.note}"))
                 for each in result.untested:
                     if each in result.vacuous:
                         self._warn_without_failing(UntestedWarning(f"vacuous liveness: {each}"))

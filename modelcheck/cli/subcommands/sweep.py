@@ -103,6 +103,8 @@ def command(
     )
     progress.clear()
     _print_rejected_cells(result)
+    if note := next(filter(None, (cell.note for cell in result.cells)), None):
+        print_error(f"note: {note}")
     writer.append_to_file(_render_sweep(result, writer.file_format, RenderOptions()))
     writer.finish()
     is_brief = writer.stdout_format == "summary"

@@ -137,7 +137,7 @@ for (const panel of document.querySelectorAll(".body")) {
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
       ...(never.length ? [element("p", "never", "always empty: " + never.join(", "))] : []),
       ...claimTimelines(trace, i),
-      ...(step.ran.length ? [element("h3", "", "executed lines"), ...sourceSnippets(trace, step)] : []));
+      ...(step.ran.length ? [element("h3", "", step.ran.some(([, lines]) => lines.length) ? "executed lines" : "source"), ...sourceSnippets(trace, step)] : []));
     if (link) panel.querySelector("li.on").scrollIntoView({block: "nearest"});
     if (link) history.replaceState(null, "", `#${encodeURIComponent(name)}/${i}`);
   };

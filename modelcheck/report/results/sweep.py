@@ -55,6 +55,8 @@ class Cell:
     figures: Statistics | None = None
     seconds: float = 0.0
     findings: tuple[Diagnostic, ...] = ()
+    note: str | None = None
+    """The note on a spec that is outside the compiled subset."""
 
     @property
     def is_decided(self) -> bool:

@@ -1,0 +1,171 @@
+"""Every command works on a spec outside the compiled subset, or names the line that stops it."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import modelcheck
+from modelcheck.cli.main import run
+
+SPEC = '''\
+"""Nodes ask a server for a loan."""
+
+from dataclasses import dataclass
+
+from modelcheck.lang import *
+
+LIMIT: int = 1
+
+
+class Node(Symmetric, size=2):
+    """Clients."""
+
+
+@dataclass(frozen=True)
+class Ask:
+    sender: Node
+
+
+class Bank(Spec):
+    """A server that lends to everyone who asks."""
+
+    network: set[Ask]
+    loans: dict[Node, float]
+
+    @init
+    def start(self) -> None:
+        self.network = set()
+        self.loans = {n: 0.0 for n in Node}
+
+    @action
+    def ask(self, n: Node) -> None:
+        """Send a request."""
+        require(self.loans[n] == 0 and Ask(n) not in self.network)
+        self.network.add(Ask(n))
+
+    @action(by="the server", fair="weak")
+    def grant(self, m: Ask) -> None:
+        require(m in self.network)
+        self.network.remove(m)
+        self.loans[m.sender] += oneof([0.25, 0.5])
+
+    @final
+    def done(self) -> bool:
+        return all(self.loans.values())
+
+    @invariant
+    def within_limit(self) -> bool:
+        """The loans never exceed the limit."""
+        total = sum(self.loans.values())
+        return total <= LIMIT
+
+    @cover
+    def lent(self, n: Node) -> bool:
+        return self.loans[n] > 0
+
+    @temporal
+    def answered(self, n: Node) -> Formula:
+        return leads_to(lambda: Ask(n) in self.network, lambda: self.loans[n] > 0)
+
+
+@variant(breaks="within_limit")
+class Generous(Bank):
+    @action(by="the server", fair="weak")
+    def grant(self, m: Ask) -> None:
+        require(m in self.network)
+        self.network.remove(m)
+        self.loans[m.sender] += oneof([0.25, 0.75])
+
+
+@variant(breaks="answered")
+class Lazy(Bank):
+    @action(by="the server")
+    def grant(self, m: Ask) -> None:
+        super().grant(m)
+'''
+PLACE = "bank.py:23"
+"""The field of floats."""
+
+
+@pytest.fixture(autouse=True)
+def _in_folder_with_spec(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "200")
+    Path("bank.py").write_text(SPEC, encoding="utf-8")
+
+
+def mc(command: str, capfd: pytest.CaptureFixture[str]) -> tuple[int, str, str]:
+    code = run(command.split())
+    return code, *capfd.readouterr()
+
+
+def test_a_spec_and_its_variants_get_one_note(capfd: pytest.CaptureFixture[str]) -> None:
+    code, out, err = mc("check bank.py --variant all", capfd)
+    assert (code, err, out.count(PLACE), out.count("as declared")) == (0, "", 1, 3)
+    assert "16 distinct" in out  # Each of two nodes is idle, asking, or has one of two loans.
+    assert "without symmetry reduction" in out
+    assert "for full speed: " in out
+    assert "unreached clauses, unused parameters, vacuous liveness" in out
+
+
+def test_a_violation_quotes_the_claim_and_its_fields(capfd: pytest.CaptureFixture[str]) -> None:
+    code, out, _ = mc("check bank.py::Generous", capfd)
+    assert code == 12
+    assert "return total <= LIMIT" in out
+    assert "self.loans    {Node1: 0.75, Node2: 0.75}" in out
+
+
+@pytest.mark.parametrize("form", ["html", "junit", "sarif"])
+def test_a_report_has_the_note(form: str, capfd: pytest.CaptureFixture[str]) -> None:
+    code, out, _ = mc(f"check bank.py::Lazy --report {form}", capfd)
+    assert code == 13
+    assert "not compiled, so checked by the slower Python engine" in out
+
+
+@pytest.mark.parametrize("variant", ["Generous", "Lazy"])
+def test_a_saved_trace_is_replayed_and_explained(
+    variant: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    mc(f"check bank.py::{variant} --report json -o run.json", capfd)
+    report = json.loads(Path("run.json").read_text(encoding="utf-8"))
+    assert [(each["code"], each["line"]) for each in report["not_compiled"]] == [("MC203", 23)]
+    assert ("vacuous_liveness" in report["skipped_checks"]) == (variant == "Lazy")
+    assert mc(f"replay bank.py::{variant} run.json", capfd)[1].startswith("allowed")
+    assert "this is false:" in mc("why run.json", capfd)[1]
+
+
+@pytest.mark.parametrize(
+    "command", ["simulate bank.py::Generous", "sweep bank.py::Generous -p Node=1..2"]
+)
+def test_other_searches_find_the_violation(command: str, capfd: pytest.CaptureFixture[str]) -> None:
+    code, out, err = mc(command, capfd)
+    assert (code, (out + err).count(PLACE)) == (12, 1)
+
+
+@pytest.mark.parametrize(
+    "command", ["check --engine native", "prove", "bmc", "export", "dump", "mutate", "doc"]
+)
+def test_a_command_that_needs_the_ir_names_the_line(
+    command: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    code, _, err = mc(f"{command} bank.py", capfd)
+    assert code == 150
+    assert "error[MC299]" in err
+    assert f"--> {PLACE}:" in err
+
+
+def test_the_gate_writes_a_manifest_and_passes(capfd: pytest.CaptureFixture[str]) -> None:
+    assert mc("gate . --write --yes", capfd)[0] == 0
+    assert "distinctStates = 16" in Path("bank.toml").read_text(encoding="utf-8")
+    code, _, err = mc("gate .", capfd)
+    assert (code, err.count(PLACE)) == (0, 1)
+
+
+def test_the_api_returns_the_verdict_and_the_note() -> None:
+    result = modelcheck.check("bank.py::Generous")
+    assert result.claims["within_limit"].verdict == "violated"
+    assert [(each.code, each.line) for each in result.not_compiled] == [("MC203", 23)]
+    assert PLACE in str(result.note)
