@@ -13,6 +13,7 @@ from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.thoroughness import fuzz_spec_count
 
+from support.oracles.engine_comparison import forced_sparse
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
@@ -25,6 +26,7 @@ from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violate
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 20
+SPARSE_SPECS: Final = 6
 SEED: Final = 3
 """Most of this seed's specs have symmetries."""
 LIMITS: Final = Limits(states=3000, depth=3)
@@ -111,3 +113,15 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
     assert outcomes["counted"] + outcomes["equal"] + outcomes[
         "raising"
     ] >= MIN_COMPARED * fuzz_spec_count(SPECS)
+
+
+def test_symmetry_reduction_is_exact_on_sparse_collections(tmp_path: Path) -> None:
+    outcomes: Counter[str] = Counter()
+
+    def check_spec(generated: GeneratedSpec) -> None:
+        number = outcomes.total() + 1
+        with forced_sparse((0, 3)[number % 2]):
+            outcomes[compare_with_and_without_symmetry(generated, tmp_path, number)] += 1
+
+    run_on_generated_specs(check_spec, SPARSE_SPECS, SEED)
+    assert outcomes["counted"] > 0

@@ -8,10 +8,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from fuzz.source.specs import GeneratedSpec
 
+from modelcheck.ir import sparse
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.cache import Cache
@@ -77,10 +78,15 @@ def compare_engines(
 
 @contextmanager
 def forced_sparse(max_dense_bits: int = 0) -> Generator[None]:
-    """Box every collection wider than `max_dense_bits`, and start with room for one entry."""
+    """Box every collection wider than `max_dense_bits`, and start with room for one entry.
+
+    With the limit 0, the state has arrays even where bit vectors would be smaller.
+    """
+    prefers_dense = sparse.is_dense_smaller if max_dense_bits else Mock(return_value=False)
     with (
         patch("modelcheck.ir.sparse.MAX_DENSE_BITS", max_dense_bits),
         patch("modelcheck.ir.sparse.MIN_CAPACITY", 1),
+        patch("modelcheck.ir.sparse.is_dense_smaller", prefers_dense),
         patch("support.engines.default_cache", lambda: Cache(None)),  # its keys ignore the limit
     ):
         yield
@@ -88,7 +94,7 @@ def forced_sparse(max_dense_bits: int = 0) -> Generator[None]:
 
 def compare_engines_sparse(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:
     """Run `compare_engines` with sparse collections; which ones varies with `number`."""
-    with forced_sparse((0, 2, 4, 9)[number % 4]):
+    with forced_sparse((0, 2, 0, 4, 9)[number % 5]):
         return compare_engines(spec, folder, number)
 
 

@@ -1,0 +1,99 @@
+"""The native engine's sparse collections agree with the Python engine and with brute force."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from compare_engines import compare_all
+from support.engines import explore_native, load_program
+from support.oracles.engine_comparison import compare_engines_sparse
+from support.thoroughness import fuzz_spec_count
+
+from support.engines import native_options
+from support.oracles.brute_force_orbits import all_permutations, reachable_states
+from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.symmetry.group import symmetry_group
+from modelcheck.explicit.symmetry.value_permutation import permute_state
+from modelcheck.ir.sparse import storage_type, value_type
+from modelcheck.ir.sparse_types import SparseSetType
+from modelcheck.ir.types import IntType, SetType
+from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
+from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
+from support.oracles.engine_comparison import forced_sparse
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.ir.sparse import sparsify
+from modelcheck.semantics.results.verdict import Holds, Limits, Violated
+
+MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
+NESTED: Final = MESSAGES.with_name("nested.py")
+SPECS: Final = fuzz_spec_count(16)
+
+
+@pytest.mark.parametrize("name", ["Exchange", "Chattering"])
+@pytest.mark.parametrize("states", [17, 700])
+def test_the_engines_agree_on_sparse_sets_of_messages(name: str, states: int) -> None:
+    program = load_program(MESSAGES, name)
+    options = Options(Limits(states=states), keep_going=True)
+    result = explore_native(program, options, 1)
+    assert result == explore(program, options)
+    assert result.statistics.distinct == states
+
+
+def test_temporal_claims_may_read_sparse_sets() -> None:
+    program = load_program(MESSAGES, "Delivery")
+    result = explore_native(program, Options(), 1, opt_levels=(OptLevel.NONE,))
+    assert result == explore(program, Options())
+    verdicts = {each.name: type(each.verdict) for each in result.properties}
+    assert verdicts == {"one_is_heard": Holds, "all_stay": Violated}
+
+
+def test_the_engines_agree_on_generated_specs_with_sparse_collections() -> None:
+    tally = compare_all(seed=0, specs=SPECS, compare=compare_engines_sparse)
+    assert tally["different"] == 0  # failing specs are printed
+    assert tally["equal"] >= SPECS // 2
+
+
+def test_a_spec_without_large_sets_is_unchanged() -> None:
+    module = load_program(MESSAGES.parents[1] / "orders.py", "Lists").module
+    assert sparsify(module) is module
+
+
+@pytest.mark.parametrize("name", ["Replication", "Families", "Flooding", "Forgetful", "Tally"])
+def test_the_engines_agree_on_nested_collections(name: str) -> None:
+    program, options = load_program(NESTED, name), Options(Limits(states=400), keep_going=True)
+    assert explore_native(program, options, 2, (OptLevel.NONE,)) == explore(program, options)
+
+
+@pytest.mark.parametrize(
+    ("name", "depth"), [("Replication", 5), ("Families", 4), ("Flooding", None), ("Tally", None)]
+)
+def test_symmetry_reduction_keeps_one_state_per_orbit(name: str, depth: int | None) -> None:
+    program = load_program(NESTED, name)
+    permutations = list(all_permutations(symmetry_group(program.module)))
+    orbits = {
+        frozenset(permute_state(state, each) for each in permutations)
+        for state in reachable_states(program, depth)
+    }
+    options = Options(Limits(depth=depth), keep_going=True)
+    result = explore_natively(program, options, native_options(opt_level=OptLevel.NONE))
+    assert (result.statistics.distinct, result.note) == (len(orbits), None)
+
+
+def test_a_large_set_is_stored_in_the_smaller_form() -> None:
+    numbers = SetType(IntType(0, 1023))
+    assert storage_type(numbers, lambda _: 8) == SparseSetType(IntType(0, 1023), capacity=8)
+    assert storage_type(numbers, lambda _: 200) == numbers
+    assert value_type(storage_type(numbers, lambda _: 8)) == numbers
+
+
+def test_samples_for_lemma_inference_are_dense(tmp_path: Path) -> None:
+    path = tmp_path / "nested.py"
+    path.write_text(NESTED.read_text().replace("1_000_000", "500"))
+    program = load_program(path, "Growing")
+    native = native_options(is_symmetric=False, opt_level=OptLevel.NONE)
+    samples = native_reachable_states(program, Limits(), native)
+    assert (samples.size, len(samples.cells)) == (2**3, 506 * 3)
+    assert samples.packed == reference_reachable_states(program, Limits()).packed
