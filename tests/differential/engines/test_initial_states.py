@@ -166,14 +166,14 @@ def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> Non
     body = """
         self.shows = {w: oneof(range(3)) for w in Wheel}
         self.loose = set()
-        require(len({a * 100 for a in range(100)}) > 1)"""
+        require(len({a * 9223372036854775808 for a in range(3)}) > 1)"""
     program, options = load_lock_spec(tmp_path, body), Options()
     result = explore(program, options, native_options(is_symmetric=False))
     assert result.note is not None
     assert result.note.startswith(
-        "Lock: the Python engine enumerates the initial states, which is slow: a `"
+        "Lock: the Python engine enumerates the initial states, which is slow: `9223372036854775808`"
     )
-    assert result.note.endswith(", in line 26; use tighter integer bounds")
+    assert result.note.endswith(", in line 26; keep integers below 2**63")
     assert replace(result, engine="python", note=None) == explore_in_python(program, options)
 
 

@@ -13,6 +13,9 @@ from unittest.mock import patch
 import pytest
 from support.engines import load_program, native_options
 
+from support.engines import explore_native
+from modelcheck.semantics.results.verdict import Limits
+from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.entry_points import compile_actions
 from modelcheck.explicit.engines.native import explore
@@ -45,11 +48,6 @@ class Pair(NamedTuple):
     right: Cell
 
 
-class Entry(NamedTuple):
-    key: Pair
-    value: Cell
-
-
 class Board(Spec):
     held: {type}
 
@@ -64,49 +62,19 @@ class Board(Spec):
 '''
 PAIR: Final = "Pair(min(Cell), c)"
 HIGH: Final = "Annotated[int, Interval(ge=0, le={high})]"
-FEW: Final = "if it holds few elements at a time, use a sorted `{few}`"
-FEW_KEYS: Final = (
-    "if it holds few keys at a time, use a sorted `Annotated[list[Entry], MaxLen(8)]` of "
-    "key-value records"
-)
+LARGE: Final = {
+    "a bag": ("Annotated[Counter[Pair], Interval(le=1)]", "Counter()", f"self.held[{PAIR}] = 1"),
+    "a dict": ("dict[Pair, Cell]", "{}", f"self.held[{PAIR}] = c"),
+    "a long list": ("Annotated[list[Pair], MaxLen(1000)]", "[]", f"self.held.append({PAIR})"),
+    "sets in a set": ("set[frozenset[Part]]", "set()", "self.held.add(frozenset(Part))"),
+}
+"""Per case: the field type, initial value and update of a collection with a huge dense layout."""
 REASONS: Final = {
-    "a bag": (
-        ("Annotated[Counter[Pair], Interval(le=1)]", "Counter()", f"self.held[{PAIR}] = 1"),
-        "a `set[Pair]` takes 10,000 bits, and the limit is 8,192",
-        FEW.format(few="Annotated[list[Pair], MaxLen(8)]"),
-        ("Annotated[list[Pair], MaxLen(8)]", "[]", f"self.held = sorted([*self.held, {PAIR}])"),
-    ),
     "a number of more than 64 bits": (
         (HIGH.format(high="2**70"), "0", "self.held = 5"),
         "`0..1180591620717411303424` does not fit in the 64-bit integers of compiled code",
         "keep integers below 2**63",
         (HIGH.format(high="2**60"), "0", "self.held = 5"),
-    ),
-    "a dict": (
-        ("dict[Pair, Cell]", "{}", f"self.held[{PAIR}] = c"),
-        "a `dict[Pair, Cell]` takes 80,000 bits, and the limit is 8,192",
-        FEW_KEYS,
-        (
-            "Annotated[list[Entry], MaxLen(8)]",
-            "[]",
-            f"self.held = sorted([*self.held, Entry({PAIR}, c)])",
-        ),
-    ),
-    "a long list": (
-        ("Annotated[list[Pair], MaxLen(1000)]", "[]", f"self.held.append({PAIR})"),
-        "a `list[Pair, at most 1000]` takes 14,000 bits, and the limit is 8,192",
-        "use a smaller `MaxLen`",
-        ("Annotated[list[Pair], MaxLen(10)]", "[]", f"self.held.append({PAIR})"),
-    ),
-    "sets in a set": (
-        ("set[frozenset[Part]]", "set()", "self.held.add(frozenset(Part))"),
-        "a `set[frozenset[Part]]` takes 16,384 bits, and the limit is 8,192",
-        FEW.format(few="Annotated[list[frozenset[Part]], MaxLen(8)]"),
-        (
-            "Annotated[list[frozenset[Part]], MaxLen(8)]",
-            "[]",
-            "self.held.append(frozenset(Part))",
-        ),
     ),
 }
 """Per case: (field type, initial value, update), the reason, the hint, and the fixed version."""
@@ -135,6 +103,14 @@ def test_a_fallback_names_its_cause_and_a_fix_that_works(
     compile_actions(load_program(write_board_spec(tmp_path, fixed), "Board").module)
 
 
+@pytest.mark.parametrize("parts", LARGE.values(), ids=LARGE)
+def test_a_large_collection_is_compiled(parts: tuple[str, str, str], tmp_path: Path) -> None:
+    program = load_program(write_board_spec(tmp_path, parts), "Board")
+    options = Options(Limits(states=150))
+    result = explore_native(program, options, 1, (OptLevel.NONE,))
+    assert result == explore_in_python(program, options)
+
+
 RUNS: Final = '''
 """A lamp that goes on in the end."""
 
@@ -156,7 +132,7 @@ class Lamp(Spec):
 
     @temporal
     def goes_on(self) -> Formula:
-        return eventually(lambda: self.lit and len({100 * n for n in range(100)}) > 1)
+        return eventually(lambda: self.lit and len({9223372036854775808 * n for n in range(3)}) > 1)
 '''
 
 
@@ -167,7 +143,8 @@ def test_checking_liveness_in_python_is_reported(tmp_path: Path) -> None:
     with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
         result = explore(program, options, native_options())
     assert result.note == (
-        "Lamp: liveness is checked by the Python engine, which is slow: a `set[0..9900]` "
-        "takes 9,901 bits, and the limit is 8,192, in line 22; use tighter integer bounds"
+        "Lamp: liveness is checked by the Python engine, which is slow: `9223372036854775808` "
+        "does not fit in the 64-bit integers of compiled code, in line 22; "
+        "keep integers below 2**63"
     )
     assert replace(result, engine="python", note=None) == explore_in_python(program, options)
