@@ -5,7 +5,13 @@ from __future__ import annotations
 from functools import reduce
 from typing import Final
 
-from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
+from modelcheck.ir.sparse_types import (
+    SparseBagType,
+    SparseListType,
+    SparseMapType,
+    SparseSetType,
+    as_entry_list,
+)
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -116,7 +122,7 @@ def bit_width(type_: Type) -> int:
     entries.  An unbounded type saturates.
     """
     match type_:
-        case SparseSetType() | SparseMapType() | SparseBagType():
+        case SparseSetType() | SparseMapType() | SparseBagType() | SparseListType():
             return bit_width(as_entry_list(type_))
         case SetType(element=element):
             return cardinality(element)

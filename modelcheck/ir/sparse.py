@@ -2,7 +2,8 @@
 
 A dense collection is a bit vector with room for every possible element.  A collection for which
 that is too large, or impossible, is *boxed*: compiled code refers to a sorted array of its entries,
-and a state stores that array inline, up to a capacity (see `sparse_types`).
+and a state stores that array inline, up to a capacity (see `sparse_types`), unless the bit vector
+is smaller.
 """
 
 from __future__ import annotations
@@ -14,7 +15,14 @@ from typing import Final
 
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.module import Field, Typed
-from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType
+from modelcheck.ir.sparse_types import (
+    SparseBagType,
+    SparseListType,
+    SparseMapType,
+    SparseSetType,
+    SparseType,
+)
+from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -108,7 +116,7 @@ def _part_types(type_: Type) -> tuple[Type, ...]:
 
 
 def sparsify(module: Typed, sizes: Mapping[str, int] = _NO_SIZES) -> Typed:
-    """Return the module with a capacity for each boxed set, map and bag in its fields.
+    """Return the module with a capacity for each boxed collection in its fields.
 
     `sizes` has the number of entries that must fit, by place; see `collection_sizes`. A module
     without such a collection is returned unchanged.
@@ -149,10 +157,12 @@ def storage_type(type_: Type, capacity: Callable[[str], int] | None, place: str 
     def inner(part: Type, step: str = "") -> Type:
         return storage_type(part, capacity, place + step)
 
-    def room(key: Type) -> int | None:
-        if capacity is None or not is_boxed(value_type(type_)):
-            return None
-        return min(capacity(place), cardinality(value_type(key)))
+    def smaller(dense: SetType | MapType | BagType, sparse: SparseType) -> Type:
+        if capacity is None or not is_boxed(value_type(dense)):
+            return dense
+        key = value_type(element_type(dense))
+        sparse = replace(sparse, capacity=min(capacity(place), cardinality(key)))
+        return dense if is_rankable(key) and is_dense_smaller(dense, sparse) else sparse
 
     match type_:
         case RecordType(name=name, fields=fields):
@@ -160,25 +170,28 @@ def storage_type(type_: Type, capacity: Callable[[str], int] | None, place: str 
             return replace(type_, fields=parts)
         case UnionType(options=options):
             return UnionType(tuple(map(inner, options)))
-        case ListType(element=element):
-            return replace(type_, element=inner(element, "/element"))
+        case ListType(element=element, max_length=length, kind=kind, maxlen=maxlen):
+            element = inner(element, "/element")
+            if capacity and is_boxed(value_type(type_)) and (length or 0) > 4 * capacity(place):
+                room = capacity(place)
+                return SparseListType(element, length, capacity=room, kind=kind, maxlen=maxlen)
+            return ListType(element, length, kind=kind, maxlen=maxlen)
         case SetType(element=element, frozen=frozen):
-            count, element = room(element), inner(element, "/key")
-            if count is None:
-                return SetType(element, frozen)
-            return SparseSetType(element, frozen, capacity=count)
+            element = inner(element, "/key")
+            return smaller(SetType(element, frozen), SparseSetType(element, frozen))
         case MapType(key=key, value=value, frozen=frozen):
-            count, key, value = room(key), inner(key, "/key"), inner(value, "/value")
-            if count is None:
-                return MapType(key, value, frozen)
-            return SparseMapType(key, value, frozen, capacity=count)
+            key, value = inner(key, "/key"), inner(value, "/value")
+            return smaller(MapType(key, value, frozen), SparseMapType(key, value, frozen))
         case BagType(element=element, max_count=max_count):
-            count, element = room(element), inner(element, "/key")
-            if count is None:
-                return BagType(element, max_count)
-            return SparseBagType(element, max_count, capacity=count)
+            element = inner(element, "/key")
+            return smaller(BagType(element, max_count), SparseBagType(element, max_count))
         case _:
             return type_
+
+
+def is_dense_smaller(dense: Type, sparse: Type) -> bool:
+    """Return whether a bit vector takes no more room than an array."""
+    return bit_width(dense) <= bit_width(sparse)
 
 
 def value_type(type_: Type) -> Type:
@@ -187,7 +200,7 @@ def value_type(type_: Type) -> Type:
 
 
 def collection_sizes(field: Field, value: Value) -> dict[str, int]:
-    """Return the largest number of entries of the sets, maps and bags in a value, by place."""
+    """Return the largest number of entries of the collections in a value, by place."""
     sizes: dict[str, int] = {}
     for place, size in _sizes(value, field.name):
         sizes[place] = max(size, sizes.get(place, 0))
@@ -200,6 +213,7 @@ def _sizes(value: Value, place: str) -> Iterator[tuple[str, int]]:
             for each, part in zip(names, values, strict=True):
                 yield from _sizes(part, f"{place}/{name}.{each}")
         case tuple():
+            yield place, len(value)
             for element in value:
                 yield from _sizes(element, f"{place}/element")
         case frozenset():

@@ -1,4 +1,4 @@
-"""Storage types of sets, maps and bags that a state holds as sorted arrays with a capacity.
+"""Storage types of the collections that a state holds as arrays with a capacity.
 
 They occur only in the field types of a module that `sparse.sparsify` has returned.  A capacity is
 not a claim: a state that exceeds it needs a wider layout.
@@ -43,7 +43,14 @@ class SparseBagType(BagType):
     capacity: int = 0
 
 
-SparseType: TypeAlias = SparseSetType | SparseMapType | SparseBagType
+@dataclass(frozen=True, slots=True)
+class SparseListType(ListType):
+    """A list of at most `capacity` elements, far fewer than its declared `max_length`."""
+
+    capacity: int = 0
+
+
+SparseType: TypeAlias = SparseSetType | SparseMapType | SparseBagType | SparseListType
 
 
 def entry_type(collection: Type) -> Type:

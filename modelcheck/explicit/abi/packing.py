@@ -15,7 +15,13 @@ from modelcheck.explicit.abi.value_ranking import (
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.module import Field
 from modelcheck.ir.sparse import collection_sizes
-from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
+from modelcheck.ir.sparse_types import (
+    SparseBagType,
+    SparseListType,
+    SparseMapType,
+    SparseSetType,
+    as_entry_list,
+)
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -94,7 +100,7 @@ def rank(value: Value, type_: Type) -> int:
         case UnionType(), _:
             offset = 0
             for option in union_members_in_order(type_):
-                if _is_in_member(value, option):
+                if is_in_member(value, option):
                     return offset + rank(value, option)
                 offset += cardinality(option)
             message = f"{value!r} matches no member of {type_!r}"
@@ -109,7 +115,7 @@ def rank(value: Value, type_: Type) -> int:
             return pack(value, type_)
 
 
-def _is_in_member(value: Value, member: Type) -> bool:
+def is_in_member(value: Value, member: Type) -> bool:
     """Return whether `value` belongs to a member of a union, which may have several ranges."""
     if isinstance(member, IntType):
         return bounds_violation(value, member, "") is None
@@ -139,9 +145,12 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
         case UnionType(), _:
             options = union_members_in_order(type_)
             # Not `next`: its `StopIteration` would silently end a `map` over states.
-            tag, *_ = [i for i, option in enumerate(options) if _is_in_member(value, option)]
+            tag, *_ = [i for i, option in enumerate(options) if is_in_member(value, option)]
             return tag | pack(value, options[tag], rank_function) << (len(options) - 1).bit_length()
-        case ((SparseSetType() | SparseMapType() | SparseBagType()) as sparse, _):
+        case (
+            (SparseSetType() | SparseMapType() | SparseBagType() | SparseListType()) as sparse,
+            _,
+        ):
             entries = sorted_entries(value)
             if len(entries) > sparse.capacity:
                 raise CapacityOverflow({})
@@ -171,8 +180,10 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
 
 
 def sorted_entries(collection: Value) -> tuple[Value, ...]:
-    """Return the entries of a set, map or bag in canonical order; see `entry_type`."""
+    """Return the entries of a collection, in canonical order unless it is a list."""
     match collection:
+        case tuple():
+            return collection
         case MapValue(items=items) | BagValue(counts=items):
             return tuple(map(make_tuple_value, items))
         case _:
@@ -193,6 +204,8 @@ def unpack(packed: int, type_: Type) -> Value:
             tag = (len(options) - 1).bit_length()
             option = options[packed & ((1 << tag) - 1)]
             return unpack(packed >> tag & ((1 << bit_width(option)) - 1), option)
+        case SparseListType():
+            return unpack(packed, as_entry_list(type_))
         case SparseSetType():
             return frozenset(cast("tuple[Value, ...]", unpack(packed, as_entry_list(type_))))
         case SparseMapType() | SparseBagType():

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
-from modelcheck.explicit.abi.state_layout import Layout
+from modelcheck.explicit.abi.packing import pack_state, unpack_state
+from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout, layout_fields
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.ir.bit_width import bit_width, cardinality
+from modelcheck.ir.sparse import value_type
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -20,13 +22,42 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
-from modelcheck.semantics.packed_states import BitField
+from modelcheck.semantics.packed_states import BitField, PackedStates
 
 _PresenceConditions: TypeAlias = tuple[tuple[BitField, tuple[int, ...]], ...]
 
+_MAX_DENSE_STATE_BITS: Final = 1 << 23
+_MAX_REPACKED_BITS: Final = 1 << 25
+"""Bounds the time to convert states from a sparse layout."""
+
+
+def to_packed_states(states: bytes, layout: Layout, *, is_complete: bool) -> PackedStates:
+    """Return concatenated states with their scalar fields.
+
+    Those need a dense layout, so sparse states are converted, as many as is affordable.
+    """
+    size = layout.words * WORD_BITS // 8
+    count = len(states) // size
+    dense = layout_fields(
+        tuple(replace(slot.field, type=value_type(slot.field.type)) for slot in layout.slots)
+    )
+    if dense.slots == layout.slots:
+        return PackedStates(count, size, states, scalar_fields(layout), is_complete=is_complete)
+    if dense.used_bits > _MAX_DENSE_STATE_BITS:
+        return PackedStates(0, size, b"", (), is_complete=False)
+    kept = min(count, _MAX_REPACKED_BITS // dense.used_bits)
+    dense_size = dense.words * WORD_BITS // 8
+    sparse = (int.from_bytes(states[n * size : (n + 1) * size], "little") for n in range(kept))
+    packed = b"".join(
+        pack_state(unpack_state(each, layout), dense).to_bytes(dense_size, "little")
+        for each in sparse
+    )
+    is_complete = is_complete and kept == count
+    return PackedStates(kept, dense_size, packed, scalar_fields(dense), is_complete=is_complete)
+
 
 def scalar_fields(layout: Layout) -> tuple[BitField, ...]:
-    """Return the scalar bit fields of a state, in field order.
+    """Return the scalar bit fields of a dense layout, in field order.
 
     A record contributes those of its fields; a union its tag and those of every member; a set one
     bit per possible element; a map a presence bit and those of the value, per key; a list its

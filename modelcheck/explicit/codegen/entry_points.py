@@ -14,6 +14,7 @@ bit per claim (see `ClaimEmitter`); bit 63 hands the state to the Python engine.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 from modelcheck.explicit.abi.claim_bits import MAX_CLAIM_BITS, ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
@@ -31,6 +32,9 @@ from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+
+_MAX_STATE_BITS: Final = 8 << 20
+"""With 1 MiB per state, a few thousand states exhaust memory."""
 
 
 def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
@@ -124,6 +128,11 @@ def _new_action_emitter(
 ) -> ActionEmitter:
     """Return an emitter with an empty module, after checking the limits on claims and actions."""
     layout = state_layout(spec)
+    if layout.used_bits > _MAX_STATE_BITS:
+        largest = max(layout.slots, key=lambda slot: slot.width)
+        unsupported = Unsupported("a state takes more than 1 MiB", "use smaller parameters")
+        unsupported.set_span(largest.field.span)
+        raise unsupported
     for items, limit, description in (
         (bits.states, MAX_CLAIM_BITS, "covers, finals and constraints"),
         (bits.steps, MAX_CLAIM_BITS, "covers and constraints about steps"),

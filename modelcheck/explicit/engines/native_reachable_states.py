@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.abi.scalar_fields import scalar_fields
-from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout
+from modelcheck.explicit.abi.scalar_fields import to_packed_states
 from modelcheck.explicit.capacities.widening import Capacities
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
@@ -21,7 +20,6 @@ from modelcheck.semantics.packed_states import PackedStates
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
-    from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.semantics.results.verdict import Limits
 
 _NO_CLAIMS: Final = frozenset[str]()
@@ -53,11 +51,5 @@ def _search_states(
         except (TimeLimitExceeded, MemoryLimitExceeded):
             message = "a limit was reached while compiling"
             raise Unsupported(message) from None
-    return _to_packed_states(safety.result, safety.code.layout)
-
-
-def _to_packed_states(result: SearchResult, layout: Layout) -> PackedStates:
-    states, size = result.store.to_bytes(), layout.words * WORD_BITS // 8
-    return PackedStates(
-        len(states) // size, size, states, scalar_fields(layout), is_complete=result.stopped is None
-    )
+    result, layout = safety.result, safety.code.layout
+    return to_packed_states(result.store.to_bytes(), layout, is_complete=result.stopped is None)

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Iterable
 
 from modelcheck.explicit.abi.packing import pack_state
-from modelcheck.explicit.abi.scalar_fields import scalar_fields
+from modelcheck.explicit.abi.scalar_fields import to_packed_states
 from modelcheck.explicit.abi.state_layout import WORD_BITS, layout_fields
 from modelcheck.explicit.capacities.bounded_module import (
     MAX_MAGNITUDE,
@@ -57,10 +57,4 @@ def reference_reachable_states(program: Program, limits: Limits) -> PackedStates
         ]
     size = layout.words * WORD_BITS // 8
     packed = b"".join(pack_state(each, layout).to_bytes(size, "little") for each in states)
-    return PackedStates(
-        len(states),
-        size,
-        packed,
-        scalar_fields(layout),
-        is_complete=not queue and len(states) == len(seen),
-    )
+    return to_packed_states(packed, layout, is_complete=not queue and len(states) == len(seen))

@@ -21,7 +21,13 @@ from modelcheck.explicit.codegen.values.packed_access import (
 )
 from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.ir.bit_width import bit_width, cardinality
-from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType, as_entry_list
+from modelcheck.ir.sparse_types import (
+    SparseBagType,
+    SparseListType,
+    SparseMapType,
+    SparseSetType,
+    as_entry_list,
+)
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -70,6 +76,8 @@ class ColourRefinementEmitter(PackedAccess):
         match type_:
             case SortType():
                 return self._load_colour(self.load_bits(address, bit_width(type_)), type_)
+            case SparseListType():
+                return self.hash_value(as_entry_list(type_), address)
             case SparseSetType() | SparseMapType() | SparseBagType():
                 total, entries = self._new_accumulator(), as_entry_list(type_)
                 self._for_each_list_element(
@@ -197,6 +205,8 @@ class ColourRefinementEmitter(PackedAccess):
                 self._add_element_signature(
                     self.load_bits(address, bit_width(type_)), type_, context
                 )
+            case SparseListType():
+                self.add_signatures(as_entry_list(type_), address, context)
             case SparseSetType() | SparseMapType() | SparseBagType():
                 entries = as_entry_list(type_)
 

@@ -17,7 +17,7 @@ from modelcheck.explicit.abi.value_ranking import field_strides, union_members_i
 from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.bit_width import bit_width, cardinality
-from modelcheck.ir.sparse_types import SparseBagType, SparseMapType, SparseSetType
+from modelcheck.ir.sparse_types import SparseBagType, SparseListType, SparseMapType, SparseSetType
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -72,7 +72,7 @@ class _ColumnFinder:
         if not self._mentions_sort(type_):
             return
         match type_:
-            case SparseSetType() | SparseMapType() | SparseBagType():
+            case SparseSetType() | SparseMapType() | SparseBagType() | SparseListType():
                 raise _NotSeparable
             case RecordType(fields=fields):
                 for _, part in fields:

@@ -30,6 +30,7 @@ from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.sparse_types import (
     SparseBagType,
+    SparseListType,
     SparseMapType,
     SparseSetType,
     as_entry_list,
@@ -94,6 +95,8 @@ class PermutationEmitter(PackedAccess):
                 if not self._has_no_permuted_sort(element_type(type_)):
                     return True
                 return self._has_permuted_sparse_key(as_entry_list(type_))
+            case MapType(value=value):
+                return self._has_permuted_sparse_key(value)
             case _:
                 return False
 
@@ -114,7 +117,7 @@ class PermutationEmitter(PackedAccess):
             case SortType():
                 rank = self.load_bits(source, bit_width(type_))
                 self.store_bits(target, self._load_image(rank, type_), bit_width(type_))
-            case SparseSetType() | SparseMapType() | SparseBagType():
+            case SparseSetType() | SparseMapType() | SparseBagType() | SparseListType():
                 self._permute_list(as_entry_list(type_), source, target)
             case RecordType():
                 pairs = zip(

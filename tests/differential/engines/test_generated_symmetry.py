@@ -11,9 +11,9 @@ from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
 from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
+from support.oracles.engine_comparison import forced_sparse
 from support.thoroughness import fuzz_spec_count
 
-from support.oracles.engine_comparison import forced_sparse
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore

@@ -11,16 +11,15 @@ from typing import Final
 from unittest.mock import patch
 
 import pytest
-from support.engines import load_program, native_options
+from support.engines import explore_native, load_program, native_options
 
-from support.engines import explore_native
-from modelcheck.semantics.results.verdict import Limits
-from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.entry_points import compile_actions
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''
 """Something that takes many bits."""

@@ -7,24 +7,21 @@ from typing import Final
 
 import pytest
 from compare_engines import compare_all
-from support.engines import explore_native, load_program
+from support.engines import explore_native, load_program, native_options
+from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.oracles.engine_comparison import compare_engines_sparse
 from support.thoroughness import fuzz_spec_count
 
-from support.engines import native_options
-from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from modelcheck.explicit.engines.native import explore as explore_natively
+from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
+from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_state
-from modelcheck.ir.sparse import storage_type, value_type
+from modelcheck.ir.sparse import sparsify, storage_type, value_type
 from modelcheck.ir.sparse_types import SparseSetType
 from modelcheck.ir.types import IntType, SetType
-from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
-from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
-from support.oracles.engine_comparison import forced_sparse
-from modelcheck.explicit.engines.python_engine import Options, explore
-from modelcheck.explicit.jit.compiler import OptLevel
-from modelcheck.ir.sparse import sparsify
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"

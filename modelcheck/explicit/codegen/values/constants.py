@@ -23,7 +23,7 @@ from modelcheck.ir.sparse import is_boxed, is_flat, is_rankable
 from modelcheck.ir.sparse_types import entry_type
 from modelcheck.ir.types import IntType, ListType, RecordType, Type, UnionType
 from modelcheck.ir.values import Record, Value
-from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
+from modelcheck.semantics.interpreter.domains import enumerate_type
 
 
 def emit_constant(emitter: FunctionEmitter, value: Value, type_: Type) -> TypedValue:
@@ -36,12 +36,12 @@ def emit_constant(emitter: FunctionEmitter, value: Value, type_: Type) -> TypedV
             return TypedValue(type_, tuple(emit_constant(emitter, v, t) for v, (_, t) in pairs))
         case UnionType() if not is_flat(type_):
             members = union_members_in_order(type_)
-            tag = [is_instance(value, each) for each in members].index(True)
+            tag = [packing.is_in_member(value, each) for each in members].index(True)
             parts = [zero_value(each) for each in members]
             parts[tag] = emit_constant(emitter, value, members[tag])
             return TypedValue(type_, (emitter.constant(tag), *parts))
         case _ if is_boxed(type_):
-            entries = value if isinstance(value, tuple) else packing.sorted_entries(value)
+            entries = packing.sorted_entries(value)
             cells = (emit_constant(emitter, each, entry_type(type_)) for each in entries)
             words = [word for cell in cells for word in to_words(emitter, cell)]
             address = emitter.builder.function.module.add_static_data(I64, words)

@@ -6,6 +6,7 @@ one decoding and one encoding function, so the code does not grow with the capac
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
@@ -21,11 +22,13 @@ from modelcheck.explicit.codegen.values.bit_fields import join_words, split_into
 from modelcheck.explicit.codegen.values.cells import (
     entry_address,
     entry_stride,
+    load_cell,
     load_entry,
+    spill,
     store_cell,
 )
-from modelcheck.explicit.codegen.values.encoding import pack, unpack
-from modelcheck.explicit.codegen.values.entries import sort_entries
+from modelcheck.explicit.codegen.values.encoding import pack, rank, unpack, unrank
+from modelcheck.explicit.codegen.values.entries import item_types, sort_entries
 from modelcheck.explicit.codegen.values.packed_access import (
     BitAddress,
     PackedAccess,
@@ -39,10 +42,11 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     zero_value,
     zeroed_variable,
 )
-from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width
-from modelcheck.ir.sparse import has_boxed_part, value_type
-from modelcheck.ir.sparse_types import SparseType, as_entry_list
-from modelcheck.ir.types import ListType, RecordType, Type, UnionType, show_type
+from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
+from modelcheck.ir.sparse import has_boxed_part, is_rankable, value_type
+from modelcheck.ir.sparse_types import SparseType, entry_type
+from modelcheck.ir.type_relations.accessors import element_type
+from modelcheck.ir.types import BagType, ListType, MapType, RecordType, Type, UnionType, show_type
 
 
 class SparseCodec(PackedAccess):
@@ -74,10 +78,10 @@ class SparseCodec(PackedAccess):
                     5,
                     partial(_decoding_function, type_),
                 )
-                length = self.load_bits(address, _capacity(type_).bit_length())
-                arguments = [arena_address(emitter), length, *self._flatten(address), must_sort]
-                array = nonzero(emitter, self.builder.call(function, arguments))
-                return TypedValue(decoded, (length, array))
+                cell = spill(emitter, zero_value(decoded))
+                arguments = [arena_address(emitter), cell, *self._flatten(address), must_sort]
+                nonzero(emitter, self.builder.call(function, arguments))
+                return load_cell(emitter, cell, decoded)
 
     def _decode_union(self, type_: UnionType, address: BitAddress, must_sort: Value) -> TypedValue:
         emitter, decoded = self.emitter, value_type(type_)
@@ -93,22 +97,71 @@ class SparseCodec(PackedAccess):
         return load_variable(emitter, result)
 
     def decode_entries(self, type_: Type, *arguments: Value) -> Value:
-        """Emit the body of a decoding function, which returns the array."""
-        emitter, decoded = self.emitter, value_type(type_)
-        emitter.arena, length, base, offset, must_sort = arguments
-        words = self.builder.mul(length, emitter.constant(entry_stride(decoded)))
+        """Emit the body of a decoding function, which fills a cell and returns 1."""
+        emitter, builder, decoded = self.emitter, self.builder, value_type(type_)
+        emitter.arena, cell, base, offset, must_sort = arguments
+        start = self._unflatten(base, offset)
+        if _is_array(type_):
+            length = self.load_bits(start, _capacity(type_).bit_length())
+        else:
+            length = self._for_each_key(type_, start, lambda _, __: None)
+        words = builder.mul(length, emitter.constant(entry_stride(decoded)))
         array = call_allocating(emitter, array_runtime.allocate, words)
-        result, start = TypedValue(decoded, (length, array)), self._unflatten(base, offset)
+        result = TypedValue(decoded, (length, array))
 
-        def decode_entry(index: Value) -> None:
+        def decode_array_entry(index: Value) -> None:
             entry = self.decode(*self._entry(type_, start, index), must_sort)
             store_cell(emitter, entry, entry_address(emitter, result, index))
 
-        emitter.for_range(length, decode_entry)
-        if not isinstance(type_, ListType):
-            with emitter.if_then(self.builder.trunc(must_sort, I1)):
-                sort_entries(emitter, result)
-        return array
+        def decode_dense_entry(index: Value, key_rank: Value) -> None:
+            entry = unrank(emitter, key_rank, element_type(type_))
+            if item_types(type_):
+                item = self.decode(*self._dense_item(type_, start, key_rank), must_sort)
+                entry = TypedValue(entry_type(decoded), (entry, item))
+            store_cell(emitter, entry, entry_address(emitter, result, index))
+
+        if not _is_array(type_):
+            self._for_each_key(type_, start, decode_dense_entry)
+        else:
+            emitter.for_range(length, decode_array_entry)
+            if not isinstance(type_, ListType):
+                with emitter.if_then(builder.trunc(must_sort, I1)):
+                    sort_entries(emitter, result)
+        store_cell(emitter, result, cell)
+        return emitter.constant(1)
+
+    def _for_each_key(
+        self, type_: Type, start: BitAddress, body: Callable[[Value, Value], None]
+    ) -> Value:
+        """Emit a loop over the index and rank of each key of a bit vector; return their number."""
+        emitter, builder, keys = self.emitter, self.builder, cardinality(element_type(type_))
+        count = emitter.alloca(I64)
+        builder.store(emitter.constant(0), count)
+
+        def visit(key_rank: Value) -> None:
+            index = builder.load(count)
+            body(index, key_rank)
+            builder.store(builder.add(index, emitter.constant(1)), count)
+
+        def visit_if_counted(key_rank: Value) -> None:
+            count_type, address = self._dense_item(type_, start, key_rank)
+            copies = self.load_bits(address, bit_width(count_type))
+            with emitter.if_then(builder.icmp_unsigned("!=", copies, emitter.constant(0))):
+                visit(key_rank)
+
+        if isinstance(type_, BagType):
+            emitter.for_range(emitter.constant(keys), visit_if_counted)
+        else:
+            self.for_each_member_rank(start, keys, visit)
+        return builder.load(count)
+
+    def _dense_item(
+        self, type_: Type, start: BitAddress, key_rank: Value
+    ) -> tuple[Type, BitAddress]:
+        """Return the type and address of a key's value or count in a bit vector."""
+        (item,) = item_types(type_)
+        first = start.offset_by(cardinality(type_.key) if isinstance(type_, MapType) else 0)
+        return item, self.element_address(first, key_rank, bit_width(item))
 
     def encode(self, type_: Type, address: BitAddress, value: TypedValue) -> None:
         """Store a value at `address`, whose bits must be 0; bail out if it exceeds a capacity."""
@@ -145,9 +198,22 @@ class SparseCodec(PackedAccess):
 
     def encode_entries(self, type_: Type, *arguments: Value) -> Value:
         """Emit the body of an encoding function, which returns 1."""
-        emitter, capacity = self.emitter, _capacity(type_)
+        emitter = self.emitter
         length, array, base, offset = arguments
         value, start = TypedValue(value_type(type_), (length, array)), self._unflatten(base, offset)
+
+        def encode_dense_entry(index: Value) -> None:
+            entry = load_entry(emitter, value, index)
+            key_rank = rank(emitter, entry.parts[0] if item_types(type_) else entry)
+            if not isinstance(type_, BagType):
+                self.store_bits(self.element_address(start, key_rank, 1), emitter.constant(1), 1)
+            if item_types(type_):
+                self.encode(*self._dense_item(type_, start, key_rank), entry.parts[1])
+
+        if not _is_array(type_):
+            emitter.for_range(length, encode_dense_entry)
+            return emitter.constant(1)
+        capacity = _capacity(type_)
         emitter.bail_out_unless(
             self.builder.icmp_unsigned("<=", length, emitter.constant(capacity))
         )
@@ -161,7 +227,7 @@ class SparseCodec(PackedAccess):
         return emitter.constant(1)
 
     def _entry(self, type_: Type, start: BitAddress, index: Value) -> tuple[Type, BitAddress]:
-        element, first = _as_list(type_).element, start.offset_by(_capacity(type_).bit_length())
+        element, first = entry_type(type_), start.offset_by(_capacity(type_).bit_length())
         return element, self.element_address(first, index, bit_width(element))
 
     def _flatten(self, address: BitAddress) -> tuple[Value, Value]:
@@ -182,18 +248,25 @@ def _encoding_function(type_: Type, emitter: FunctionEmitter, *arguments: Value)
     return SparseCodec(emitter).encode_entries(type_, *arguments)
 
 
-def _as_list(type_: Type) -> ListType:
-    if bit_width(type_) < SATURATION_LIMIT:
-        if isinstance(type_, SparseType):
-            return as_entry_list(type_)
-        if isinstance(type_, ListType):
-            return type_
+def _is_array(type_: Type) -> bool:
+    """Return whether a collection is stored as an array of entries, and not as a bit vector.
+
+    Raises: `Unsupported` if it cannot be stored.
+    """
+    is_array = isinstance(type_, SparseType | ListType)
+    if bit_width(type_) < SATURATION_LIMIT and (is_array or is_rankable(element_type(type_))):
+        return is_array
     message = f"a `{show_type(type_)}` has no layout in a state"
     raise Unsupported(message)
 
 
 def _capacity(type_: Type) -> int:
-    return _as_list(type_).max_length or 0
+    """Return the most entries that a stored collection can have."""
+    if isinstance(type_, SparseType):
+        return type_.capacity
+    if isinstance(type_, ListType):
+        return type_.max_length or 0
+    return cardinality(element_type(type_))
 
 
 def decoded_words(type_: Type) -> int:
@@ -206,5 +279,5 @@ def decoded_words(type_: Type) -> int:
         case UnionType(options=options):
             return max(map(decoded_words, options))
         case _:
-            entry = entry_stride(value_type(type_)) + decoded_words(_as_list(type_).element)
+            entry = entry_stride(value_type(type_)) + decoded_words(entry_type(type_))
             return _capacity(type_) * entry

@@ -201,5 +201,5 @@ class Tally(Spec):
         tally[yes] += 300
         squares: list[int] = []
         for n in range(40):
-            squares.append(n * n * tally[yes])
+            squares += [n * n * tally[yes]]
         self.total = len({each % 1009 for each in sorted(squares, reverse=True)}) + tally[yes]
