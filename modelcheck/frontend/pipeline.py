@@ -29,7 +29,6 @@ from modelcheck.frontend.lowering.declarations.spec_class import (
     lower_spec_init,
     lower_temporal_claims,
 )
-from modelcheck.frontend.lowering.declarations.state_size_limit import check_state_size
 from modelcheck.frontend.lowering.declarations.unused_methods import find_unused_methods
 from modelcheck.frontend.lowering.declarations.variants import check_variant
 from modelcheck.frontend.lowering.expression_visitor import lower_expression
@@ -109,7 +108,6 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     loaded = context.loaded
     spec = loaded.get_spec(name)
     members = collect_members(context)
-    check_state_size(members.fields, spec, context)
     init = lower_spec_init(members, spec, context)
     actions, domains = lower_actions(members, spec, context)
     claims = lower_claims(members, context)

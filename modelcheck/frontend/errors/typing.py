@@ -81,24 +81,6 @@ class UnevaluableAnnotation(Diagnostic):
     instead: str = "import what it names at the top of the file, outside of `if TYPE_CHECKING:`"
 
 
-class StateTooLarge(NotCompilable):
-    """The encoded state exceeds the size limit."""
-
-    code: ClassVar[str] = "MC209"
-    message_template: ClassVar[str] = (
-        "a state of `{spec}` takes {size}: `{field}` alone takes {share}"
-    )
-    help_template: ClassVar[str] = (
-        "use smaller parameters or bounds; a state may take at most {limit}"
-    )
-
-    spec: str
-    size: str
-    field: str
-    share: str
-    limit: str
-
-
 class TypeMismatch(NotCompilable):
     """An expression does not have the expected type."""
 
@@ -340,7 +322,6 @@ TYPE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     OverlappingUnion,
     InvalidBounds,
     UnevaluableAnnotation,
-    StateTooLarge,
     TypeMismatch,
     NotOrdered,
     NonOverlappingComparison,
