@@ -66,6 +66,7 @@ RETIRED_CODES: tuple[str, ...] = (
     "MC197",
     "MC201",
     "MC202",
+    "MC209",
     "MC271",
     "MC276",
     "MC283",

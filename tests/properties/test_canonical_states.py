@@ -9,12 +9,14 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 from support.oracles.brute_force_orbits import Canonicaliser, all_permutations
+from support.oracles.engine_comparison import forced_sparse
 from support.thoroughness import example_count
 
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state, permute_value
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.module import Field
+from modelcheck.ir.sparse import storage_type
 from modelcheck.ir.types import (
     BOOL,
     NONE,
@@ -207,10 +209,10 @@ SETTINGS = settings(
 
 
 def check_canonical_forms(
-    data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup
+    data: st.DataObject, types_: tuple[Type, ...], group: SymmetryGroup, *, is_sparse: bool = False
 ) -> None:
     """Check canonicalisation on random states and on highly symmetric ones."""
-    canonical = cached_canonicaliser(types_, group)
+    canonical = (sparse_canonicaliser if is_sparse else cached_canonicaliser)(types_, group)
     group_elements = list(all_permutations(group))
     permutation = st.sampled_from(group_elements)
     for _ in range(3):
@@ -234,6 +236,13 @@ def cached_canonicaliser(types_: tuple[Type, ...], group: SymmetryGroup) -> Cano
     )
 
 
+def sparse_canonicaliser(types_: tuple[Type, ...], group: SymmetryGroup) -> Canonicaliser:
+    with forced_sparse():
+        return cached_canonicaliser.__wrapped__(
+            tuple(storage_type(each, lambda _: MAX_KEYS) for each in types_), group
+        )
+
+
 @SETTINGS
 @given(
     st.data(),
@@ -253,3 +262,15 @@ def test_the_canonical_state_is_constant_on_an_orbit_for_a_common_type(
     type_: Type, data: st.DataObject, group: SymmetryGroup
 ) -> None:
     check_canonical_forms(data, (type_,), group)
+
+
+@settings(SETTINGS, max_examples=example_count(10, 100))
+@given(
+    st.data(),
+    st.lists(st.one_of(st.sampled_from(USUAL), field_type_strategy()), min_size=1, max_size=2),
+    st.sampled_from(sample_groups()),
+)
+def test_the_canonical_state_is_constant_on_an_orbit_of_sparse_collections(
+    data: st.DataObject, found: list[Type], group: SymmetryGroup
+) -> None:
+    check_canonical_forms(data, tuple(found), group, is_sparse=True)

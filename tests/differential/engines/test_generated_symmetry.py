@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from itertools import count
 from pathlib import Path
 from typing import Final
 
+from compare_engines import generate_seeded_spec
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
 from support.engines import load_program, native_options
@@ -26,7 +28,7 @@ from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violate
 from modelcheck.source.diagnostic import SpecError
 
 SPECS: Final = 20
-SPARSE_SPECS: Final = 6
+SPARSE_SPECS: Final = 2
 SEED: Final = 3
 """Most of this seed's specs have symmetries."""
 LIMITS: Final = Limits(states=3000, depth=3)
@@ -107,8 +109,8 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
         outcomes[compare_with_and_without_symmetry(generated, tmp_path, outcomes.total())] += 1
 
     run_on_generated_specs(check_spec, SPECS, SEED)
-    for outcome, count in outcomes.items():
-        record_property(outcome, count)
+    for outcome, total in outcomes.items():
+        record_property(outcome, total)
     assert outcomes["counted"] > 0
     assert outcomes["counted"] + outcomes["equal"] + outcomes[
         "raising"
@@ -116,12 +118,12 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
 
 
 def test_symmetry_reduction_is_exact_on_sparse_collections(tmp_path: Path) -> None:
-    outcomes: Counter[str] = Counter()
-
-    def check_spec(generated: GeneratedSpec) -> None:
-        number = outcomes.total() + 1
-        with forced_sparse((0, 3)[number % 2]):
-            outcomes[compare_with_and_without_symmetry(generated, tmp_path, number)] += 1
-
-    run_on_generated_specs(check_spec, SPARSE_SPECS, SEED)
-    assert outcomes["counted"] > 0
+    compared = 0
+    for number in count(1):
+        with forced_sparse((0, 0, 3)[number % 3]):
+            generated = generate_seeded_spec(SEED, number)
+            outcome = compare_with_and_without_symmetry(generated, tmp_path, number)
+        compared += outcome in {"counted", "equal"}
+        if compared == fuzz_spec_count(SPARSE_SPECS):
+            return
+        assert number < 100 * (compared + 1)

@@ -171,7 +171,8 @@ def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> Non
     result = explore(program, options, native_options(is_symmetric=False))
     assert result.note is not None
     assert result.note.startswith(
-        "Lock: the Python engine enumerates the initial states, which is slow: `9223372036854775808`"
+        "Lock: the Python engine enumerates the initial states, which is slow: "
+        "`9223372036854775808`"
     )
     assert result.note.endswith(", in line 26; keep integers below 2**63")
     assert replace(result, engine="python", note=None) == explore_in_python(program, options)

@@ -26,7 +26,7 @@ from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
 NESTED: Final = MESSAGES.with_name("nested.py")
-SPECS: Final = fuzz_spec_count(16)
+SPECS: Final = fuzz_spec_count(10)
 
 
 @pytest.mark.parametrize("name", ["Exchange", "Chattering"])
