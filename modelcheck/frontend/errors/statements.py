@@ -19,19 +19,6 @@ class WhileLoop(NotCompilable):
     )
 
 
-class LoopOverUnordered(NotCompilable):
-    """A `for` statement iterates over an unordered collection."""
-
-    code: ClassVar[str] = "MC121"
-    message_template: ClassVar[str] = "`for` runs over {what}, which has no order"
-    help_template: ClassVar[str] = (
-        "write a comprehension under `all`, `any`, `sum`, `set`, ..., "
-        "or loop over a set, or over the keys or items of a dict"
-    )
-
-    what: str
-
-
 class LoopElse(NotCompilable):
     """A loop has an `else`."""
 
@@ -219,7 +206,6 @@ class UnreachableStatement(NotCompilable):
 
 STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     WhileLoop,
-    LoopOverUnordered,
     LoopElse,
     TryStatement,
     WithStatement,

@@ -8,13 +8,13 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
+from modelcheck.frontend.lowering.core.builders import as_int
 from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuple_constants import reject_tuple_constant
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.ir.expr import (
     And,
@@ -59,7 +59,7 @@ from modelcheck.ir.values import Atom, Value
 def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Expr:
     """Lower an expression and infer its type.
 
-    `expected` is only a hint, for empty collection literals; `lower_as` enforces a type.
+    `expected` is only a hint, for empty collections and tuples; `lower_as` enforces a type.
     Raises: `LoweringError` at the first unsupported construct.
     """
     return narrow_operand(scope.context.visitors.expression(node, scope, expected), node, scope)
@@ -82,7 +82,7 @@ def lower_as(node: ast.expr, scope: Scope, type_: Type) -> Expr:
 
 
 def lower_int(node: ast.expr, scope: Scope) -> Expr:
-    return check_type(enum_value(lower_expr(node, scope, INT)), INT)
+    return check_type(as_int(enum_value(lower_expr(node, scope, INT))), INT)
 
 
 def lower_condition(node: ast.expr, scope: Scope) -> Expr:
@@ -235,7 +235,6 @@ def check_type(expr: Expr, type_: Type) -> Expr:
 
     Raises: `LoweringError` otherwise.
     """
-    reject_tuple_constant(expr)
     if is_assignable(expr.type, type_):
         return expr
     if isinstance(expr.type, BoolType) and isinstance(type_, IntType):

@@ -35,6 +35,7 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
     instantiate_component,
     is_implicit_init,
 )
+from modelcheck.frontend.lowering.resolution.container_options import with_container_options
 from modelcheck.frontend.lowering.resolution.open_annotations import (
     UNKNOWN,
     fill_open_parts,
@@ -372,6 +373,8 @@ class _MemberCollector:
             if is_partial_type(type_):
                 self.context.report(missing_annotation_error(type_, name, span))
         self.instance.poisoned.discard(name)
+        unit = find_source_unit(cls.__module__, self.context, cls.__name__, span)
+        type_ = with_container_options(type_, name, cls, unit, self.context)
         type_ = self.context.field_types.get(self.instance.qualified_name(name), type_)
         type_ = self.context.inference.field_type(self.instance.qualified_name(name), type_)
         previous = self.fields.get(name)
