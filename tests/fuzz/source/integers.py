@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzz.source import comprehensions, expressions
+from fuzz.source import comprehensions, desugared_forms, expressions
 from fuzz.source.access_paths import TextThunk
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
@@ -86,6 +86,7 @@ def _random_unbounded_int(rng: RandomSource, scope: Scope) -> str:
         extreme,
         total,
         divided,
+        lambda: desugared_forms.random_desugared_int(rng, inner),
         lambda: f"(1 if {expressions.random_expr(rng, inner, BOOL)} else {operand()})",
         *_counting_productions(rng, inner),
     ]

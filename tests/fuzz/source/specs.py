@@ -12,7 +12,8 @@ HEADER = '''"""A generated spec."""
 
 from __future__ import annotations
 
-from collections import Counter, namedtuple
+import itertools
+from collections import Counter, defaultdict, deque, namedtuple
 from enum import Enum
 from typing import Annotated, Final, Literal, NamedTuple
 

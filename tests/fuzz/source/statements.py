@@ -9,6 +9,7 @@ from typing import TypeAlias
 from fuzz.source import expressions, loops
 from fuzz.source.collections import deep_copy_expr
 from fuzz.source.declarations import Var, render_annotation
+from fuzz.source.desugared_forms import random_desugared_block
 from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.match_statements import random_match
 from fuzz.source.scope import Helper, Scope
@@ -68,6 +69,7 @@ def _random_simple_statement(rng: RandomSource, scope: Scope) -> Block:
         lambda: _random_local_declaration(rng, scope),
         lambda: _random_local_update(rng, scope),
         lambda: _random_reassignment(rng, scope),
+        lambda: random_desugared_block(rng, scope),
     ]
     if scope.may_mutate:
         productions += [lambda: random_field_update(rng, scope)] * 3
