@@ -11,6 +11,7 @@ from typing import Final
 from modelcheck.commands.bmc_liveness import check_liveness_bounded
 from modelcheck.commands.check import check_with_search
 from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.iteration_limits import explain_iteration_limits
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.commands.proofs.smt_encoding import not_encodable
@@ -251,7 +252,9 @@ def _build_result(
         hits.add(hit, reached.trace.depth, reached.trace)
 
     def replay_hit(located: LocatedHit[Trace]) -> tuple[Trace, Hit]:
-        return complete_by_replay(spec_model(program), located.where, located.hit)
+        is_error = located.hit.kind is ClaimKind.EVALUATION
+        with explain_iteration_limits(module, is_evaluation_error=is_error):
+            return complete_by_replay(spec_model(program), located.where, located.hit)
 
     # Without an initial state nothing holds; the `evaluation` claim shows why.
     otherwise = Reason.EVALUATION if safety.is_empty else safety.stopped

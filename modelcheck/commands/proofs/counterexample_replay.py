@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from modelcheck.commands.common.iteration_limits import explain_iteration_limits
 from modelcheck.commands.common.loader import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import spec_model
@@ -43,6 +44,11 @@ def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
 
     Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
+    with explain_iteration_limits(spec.loaded.module, is_evaluation_error=name == EVALUATION):
+        return _replay_violation(spec, name, trace)
+
+
+def _replay_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
     replayed = replay_trace(spec_model(spec.program), trace)
     if isinstance(replayed, RejectedStep) and name == EVALUATION:
         # An out-of-bounds step is an evaluation error and has no post-state.

@@ -8,12 +8,10 @@ from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 
 
 class WhileLoop(NotCompilable):
-    """A `while` loop cannot be shown to terminate."""
+    """A `while` loop may run for more iterations than a solver unrolls."""
 
     code: ClassVar[str] = "MC120"
-    message_template: ClassVar[str] = (
-        "nothing shows that this `while` ends, and every step must end"
-    )
+    message_template: ClassVar[str] = "this `while` may run for more iterations than are unrolled"
     help_template: ClassVar[str] = (
         "write `for _ in range(n):` with a `break`, where n is the most rounds there can be"
     )

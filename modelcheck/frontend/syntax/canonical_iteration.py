@@ -12,6 +12,7 @@ import ast
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple, TypeVar
 
+from modelcheck.frontend.syntax.loop_limits import COUNTER_NAME, iteration_counter, limit_loops
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.lang.order import in_order
 
@@ -25,20 +26,26 @@ _ORDERED_BUILTINS: Final = ("range", "sorted")
 def canonicalise_iteration(tree: _N) -> _N:
     """Rewrite `tree` in place to iterate in canonical order, preserving source positions.
 
+    Its `while` loops also get an iteration limit.
     Requires: the code runs with `INJECTED_GLOBALS` among its globals.
     """
+    has_while = False
     for node in walk(tree):
         match node:
+            case ast.While():
+                has_while = True
             case ast.comprehension(iter=iterable) | ast.For(iter=iterable):
                 node.iter = _wrap_in_order(iterable)
             case ast.Call(func=ast.Name(id=name), args=[only]) if name in _SEQUENCE_CONSTRUCTORS:
                 node.args = [_wrap_in_order(only)]
             case _:
                 pass
+    if has_while:
+        limit_loops(tree)
     return tree
 
 
-INJECTED_GLOBALS: Final = {_IN_ORDER_NAME: in_order}
+INJECTED_GLOBALS: Final = {_IN_ORDER_NAME: in_order, COUNTER_NAME: iteration_counter}
 """The globals that the rewritten code needs."""
 
 
