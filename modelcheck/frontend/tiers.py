@@ -29,6 +29,7 @@ from modelcheck.frontend.errors.typing import (
 )
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.frontend.syntax.missing_imports import with_missing_imports
 from modelcheck.frontend.syntax.parsed_module import cached_ast
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.source.diagnostic import (
@@ -73,20 +74,29 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
     source = index_spec(file, name)
     diagnostics = _without_doubtful_mistakes(diagnostics, source.initialised_attributes)
     errors = _merge_errors(diagnostics, lint_spec(source))
-    limits = sorted((each for each in diagnostics if not each.rejects), key=lambda x: x.span)
-    if not errors:
-        return declare(file, name, tuple(limits))
+    limits = sorted((each for each in diagnostics if not each.rejects), key=lambda each: each.span)
     if limits:
         try:
-            declare(file, name, tuple(limits))
+            declared = declare(file, name, _with_imports(limits, file))
         except SpecError as error:
             lines = {_line(each) for each in errors}
             errors += [
                 each
                 for each in error.diagnostics
-                if _line(each) not in lines and not isinstance(each, SourceNotFound)
+                if _line(each) not in lines and not (lines and isinstance(each, SourceNotFound))
             ]
-    raise SpecError(*errors)
+        else:
+            if not errors:
+                return declared
+    raise SpecError(*_with_imports(errors, file))
+
+
+def _with_imports(diagnostics: Iterable[Diagnostic], file: LoadedFile) -> tuple[Diagnostic, ...]:
+    namespaces = {each.source.path: each.namespace for each in file.local_modules()}
+    return tuple(
+        with_missing_imports(each, namespaces.get(each.span.path, file.namespace))
+        for each in diagnostics
+    )
 
 
 def require_compiled(spec: LoadedSpec, what: str) -> None:

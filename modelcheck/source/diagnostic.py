@@ -35,6 +35,8 @@ class Diagnostic(_LazyDataclass):
     """The help template, one sentence; `{name!t}` expands to a shell-quoted field."""
 
     span: Span = field(default=NO_SPAN, kw_only=True)
+    imports: tuple[str, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+    """The import statements that the code in the help needs, and the file lacks."""
 
     @property
     def message(self) -> str:
@@ -44,7 +46,9 @@ class Diagnostic(_LazyDataclass):
     @property
     def help(self) -> str:
         """The formatted one-line suggestion."""
-        return escape_controls(format_template(self.help_template, self._template_fields()))
+        text = format_template(self.help_template, self._template_fields())
+        imports = " and ".join(f"`{each}`" for each in self.imports)
+        return escape_controls(f"{text} (add {imports})" if imports else text)
 
     @property
     def rejects(self) -> bool:

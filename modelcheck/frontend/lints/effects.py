@@ -21,7 +21,7 @@ from modelcheck.source.diagnostic import Diagnostic
 
 _RANDOM: Final = (
     "is random",
-    "write `oneof(options)`, which tries every option (`from modelcheck.lang import oneof`)",
+    "write `oneof(options)`, which tries every option",
 )
 _IDENTIFIER: Final = (
     "is random",

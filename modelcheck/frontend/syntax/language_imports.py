@@ -117,9 +117,14 @@ def _api_references(
                 pass
 
 
+def home_module(name: str) -> str | None:
+    """Return the module that defines `name`, if it is in the API or commonly used with it."""
+    return lang.__name__ if name in lang.__all__ else _HOME_MODULES.get(name)
+
+
 def import_hint(name: str) -> str | None:
     """Return a hint to import `name`, if it is a part of the API or commonly used with it."""
-    module = lang.__name__ if name in lang.__all__ else _HOME_MODULES.get(name)
+    module = home_module(name)
     if module is None and name in _COMMON_MODULES:
         return f"import it: `import {name}`"
     return None if module is None else f"import it: `from {module} import {name}`"

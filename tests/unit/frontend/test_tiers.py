@@ -202,6 +202,14 @@ class Count(Spec):
     assert "import it: `from annotated_types import Interval`" in helps
 
 
+def test_a_help_adds_the_imports_that_the_file_lacks(tmp_path: Path) -> None:
+    text = spec_text("self.n = random.randint(0, 1)  # error: MC297")
+    (complete,) = assert_rejected_as_annotated(text, tmp_path)
+    text = text.replace("import *", "import Ghost, Spec, Symmetric, action, init")
+    (lacking,) = assert_rejected_as_annotated(text, tmp_path)
+    assert lacking.help == f"{complete.help} (add `from modelcheck.lang import oneof`)"
+
+
 def test_a_redefinition_is_reported_with_the_type_errors(tmp_path: Path) -> None:
     members = "@action\ndef step(self) -> None:  # error: MC178\n    pass\n"
     members += "@action\ndef other(self) -> None:\n    self.phase = 1  # error: MC210"
