@@ -13,6 +13,7 @@ from modelcheck.commands.proofs.errors import (
     INFERENCE_DIAGNOSTICS,
     PROOF_DIAGNOSTICS,
 )
+from modelcheck.explicit.python_tier.errors import RUN_TIME_DIAGNOSTICS
 from modelcheck.export.tla.errors import EXPORT_DIAGNOSTICS
 from modelcheck.frontend.errors.calls import CALL_DIAGNOSTICS
 from modelcheck.frontend.errors.checks import STATIC_CHECK_DIAGNOSTICS
@@ -56,6 +57,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *CERTIFICATE_DIAGNOSTICS,
     *INFERENCE_DIAGNOSTICS,
     *REPORT_DIAGNOSTICS,
+    *RUN_TIME_DIAGNOSTICS,
     *EXPORT_DIAGNOSTICS,
 )
 

@@ -147,7 +147,11 @@ def the(elements: Iterable[_T], *, default: _V | _Missing = _MISSING) -> _T | _V
 
     Raises: `ValueError` if there are several, or if there is none and no `default`.
     """
-    distinct = list(dict.fromkeys(elements))
+    listed = list(elements)
+    try:
+        distinct = list(dict.fromkeys(listed))
+    except TypeError:  # Mutable elements are distinct unless they are one object.
+        distinct = list({id(each): each for each in listed}.values())
     if len(distinct) > 1:
         message = f"the(...) found {len(distinct)} elements where there must be one"
         raise ValueError(message)

@@ -89,6 +89,10 @@ class GlobalsSnapshot:
         names = [f"{name}.{each}" for each in shape.names]
         yield from zip(children, [name] * (len(children) - len(names)) + names, strict=True)
 
+    def watch_class(self, cls: type) -> None:
+        """Also watch the attributes of a proxy class, which the spec sees as `type(self)`."""
+        self._watch(cls, f"{cls.__name__}.", attributes_of(cls))
+
     def _watch(self, owner: PyObject, name: str, live: PyObject) -> None:
         self._owners.append((owner, name))
         self._live.append(live)

@@ -68,9 +68,9 @@ class Heap:
 
     def pin(self, obj: PyObject, name: str) -> None:
         """Make the constant `name` a leaf, so that it keeps its identity."""
-        key = (*self._control.key(obj), (2, len(self.thawers)))
-        node = self._add_immutable(obj, key)
-        self._values[node] = Atom(class_of(obj).__name__, name, node)
+        kind = class_of(obj).__name__
+        node = self._add_immutable(obj, (9, kind, len(self.thawers)))
+        self._values[node] = Atom(kind, f"{name} #{node}" if "..." in name else name, node)
 
     def freeze(self, obj: PyObject, mask: int) -> Node:
         """Return the node of an object.

@@ -152,6 +152,8 @@ class GenericInstances(InstanceFactory):
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(name, component, is_root=not path)
         layout.lazy = lookalike_subclass(layout.description.cls, namespace)
+        self.globals.watch_class(layout.eager)
+        self.globals.watch_class(layout.lazy)
 
     # Thawing
 
@@ -460,7 +462,7 @@ class _LazyField:
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
-            return getattr(self._cls, self._name)
+            return self
         node = instance.modelcheck_state[self._index]
         self._reads.append(self._index)
         if node in self._immutable:

@@ -12,6 +12,7 @@ from typing import Final, TextIO
 from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.python_tier.choices import MAX_CHOICES, ChoiceLimit
 from modelcheck.explicit.python_tier.errors import EndlessStep
+from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
@@ -72,7 +73,14 @@ class Locator:
     def describe(self, error: BaseException, path: str) -> str:
         """Format an evaluation error, with its line in the file `path`."""
         span = self.raised_at(error, path)
-        return format_exception(error) + (f" (line {span.line})" if span else "")
+        text = format_exception(error)
+        if (
+            isinstance(error, KeyError)
+            and len(error.args) == 1
+            and is_a(error.args[0], (float, bytes))
+        ):
+            text = f"KeyError: there is no key {error.args[0]!r}"
+        return f"{text} (line {span.line})" if span else text
 
     def endless_step(self, error: BaseException, step: str, default: Span) -> SpecError:
         """Return the rejection for one of `LIMIT_EXCEPTIONS`."""

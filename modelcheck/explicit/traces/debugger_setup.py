@@ -99,6 +99,8 @@ def _prepare_call(
     replay_context.predicates = ActionPredicates(program, instances)
     context = copy_context()
     context.run(current_run.set, replay_context)
+    # A spec whose fields all have defaults needs no `@init`.
+    name = function.name if state is not None or hasattr(instance, function.name) else "__init__"
     replay_context.runtime = runtime = program.runtime
     if runtime is None:
         pairs = zip(binding, function.parameters, strict=False)
@@ -109,7 +111,7 @@ def _prepare_call(
         arguments = runtime.arguments(function.name, instance, [value for _, value in binding])
     return DebugCall(
         instance,
-        attrgetter(function.name)(instance),
+        attrgetter(name)(instance),
         arguments,
         context,
         lambda: instances.unchecked_values(instance),

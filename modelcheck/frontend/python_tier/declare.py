@@ -177,7 +177,8 @@ class _Declarer:
         has_defaults = all(hasattr(spec.cls, each) for each in self.root.fields)
         if constructor is object.__init__ and (self.root.components or not has_defaults):
             self.diagnostics.append(NoInit(spec.name, span=spec.span))
-        name = "__defaults__"
+        is_free = constructor is object.__init__ and not hasattr(spec.cls, "start")
+        name = "start" if is_free else "__init__"
         self.descriptions[name] = MethodDescription(name, "", constructor, (), spec.span)
         return Function(name, (), NO_BODY, None, span=spec.span)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import inspect
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -33,7 +34,7 @@ from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.description import ObjectDescription, TypeHint
-from modelcheck.runtime.structure import PyObject
+from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -98,8 +99,21 @@ class MemberCollector:
             if isinstance(value, type) and issubclass(value, Component):
                 constructed[name] = value
         arguments = inspect.signature(cls.__init__).parameters if path else ()
-        hidden = [name for name in attributes if name in arguments]
+        stores = Counter(name for name, _, _ in _assigned_attributes(classes))
+        # A constructor's argument that is assigned again is an ordinary field.
+        hidden = [
+            name
+            for name in attributes
+            if name in arguments
+            and stores[name] <= sum("__init__" in vars(each.cls) for each in classes)
+        ]
         hidden += [n for n in dir(cls) if isinstance(getattr(cls, n, None), cached_property)]
+        # A new component gets its own copy of each data attribute of its class.
+        hidden += (
+            [n for n in attributes_of(Component.__new__(cls)) if n not in attributes]
+            if path
+            else ()
+        )
         fields: dict[str, TypeHint] = {}
         nested: dict[str, tuple[type[PyObject], object, Span]] = {}
         for name, (owner, declared, where) in attributes.items():
