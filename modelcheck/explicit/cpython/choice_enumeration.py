@@ -150,6 +150,9 @@ class ChoiceEnumerator:
     The choices of the script are forced; beyond it, the first option in canonical order is taken.
     """
 
+    is_silent = True
+    """Whether `print` does nothing, unlike in the debugger."""
+
     def __init__(self, predicates: ActionPredicates) -> None:
         """Start with an empty script, outside any step."""
         self._predicates = predicates

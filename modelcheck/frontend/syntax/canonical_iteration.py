@@ -3,7 +3,8 @@
     all(self.vote[q] for q in self.voted)
     all(self.vote[q] for q in __in_order__(self.voted))
 
-`__in_order__` is a global of the module: see NOTE(order-of-sets).
+`__in_order__` is a global of the module: see NOTE(order-of-sets).  The same rewrite silences
+`print` during a check.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from modelcheck.lang.order import in_order
 _N = TypeVar("_N", bound=ast.AST)
 
 _IN_ORDER_NAME: Final = "__in_order__"
+_PRINT_NAME: Final = "__print__"
 _SEQUENCE_CONSTRUCTORS: Final = ("list", "tuple")
 _ORDERED_BUILTINS: Final = ("range", "sorted")
 

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-import pytest
-from support.python_tier import check, depths, rejection, spec_with
+from pathlib import Path
 
+import pytest
+from support.python_tier import PRELUDE, check, depths, rejection, spec_with
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.python_tier import claims, steps
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 
 PLAIN = "class Node:;;     def __init__(self): self.n = 0"
 
@@ -57,7 +63,9 @@ def test_sharing_without_mutation_is_accepted_and_adds_no_states() -> None:
     assert (result.statistics.distinct, result.complete) == (3, True)
 
 
-@pytest.mark.parametrize(("make", "test"), [("Node()", "self.a == self.b"), ("[]", "self.a is self.b")])
+@pytest.mark.parametrize(
+    ("make", "test"), [("Node()", "self.a == self.b"), ("[]", "self.a is self.b")]
+)
 def test_observable_sharing_is_part_of_the_state(make: str, test: str) -> None:
     claim = f"@invariant;;def distinct(self): return not {test}"
     result = check(spec_with(f"self.a, self.b = {make}, {make}", "self.b = self.a", claim, PLAIN))
@@ -93,7 +101,9 @@ def test_a_claim_that_mutates_the_state_is_rejected(role: str) -> None:
 
 
 def test_a_claim_may_read_a_missing_key_of_a_defaultdict() -> None:
-    claims = "@invariant;;def a(self): return not self.x[1];;@invariant;;def b(self): return not self.x"
+    claims = (
+        "@invariant;;def a(self): return not self.x[1];;@invariant;;def b(self): return not self.x"
+    )
     assert depths(check(spec_with("self.x = defaultdict(set)", "pass", claims))) == {}
 
 
@@ -186,4 +196,13 @@ def test_output_goes_to_standard_error_and_is_cut_short(capsys: pytest.CaptureFi
     check(spec_with("self.x = 0", "print(self.x);; self.x = (self.x + 1) % 100"))
     out, err = capsys.readouterr()
     assert out == ""
-    assert err.splitlines() == [*map(str, range(20)), "note: further output of the spec is not shown"]
+    assert err.splitlines() == [
+        *map(str, range(20)),
+        "note: further output of the spec is not shown",
+    ]
+
+
+def test_a_lowered_spec_prints_nothing(capsys: pytest.CaptureFixture[str]) -> None:
+    text = PRELUDE + spec_with("self.x = False", "print(self.x);; self.x = True", "x: bool")
+    explore(build_program(lower(load_spec_file(Path("spec.py"), {}, text=text), "S")))
+    assert capsys.readouterr() == ("", "")
