@@ -2,9 +2,9 @@
 
 A `console` block is a session whose commands are run and compared.  If a command is shown without
 output, only its exit code is compared.  Any other fenced block is written to `spec.py`, or to the
-file named by `title="..."`.  The last section, `## Fixed`, contains replacement files, commands, or
-both.  If it has no command, the page's first command must accept and compile it.  `pytest
-tests/errors --update-golden` regenerates the output.
+file named by `title="..."`.  The last section, `## Fixed`, contains replacement files, a diff of
+`spec.py`, or commands.  If it has no command, the page's first command must accept and compile
+it.  `pytest tests/errors --update-golden` regenerates the output.
 """
 
 from __future__ import annotations
@@ -70,6 +70,16 @@ def rerun_session(text: str) -> str:
     return _COMMAND.sub(rerun_command, text)
 
 
+def apply_diff(text: str, diff: str) -> str:
+    """Apply the hunks of `diff`, which are separated by `@@` and must each match once."""
+    for hunk in diff.split("@@\n"):
+        lines = [each if each != "\n" else " \n" for each in hunk.splitlines(keepends=True)]
+        before, after = ("".join(x[1:] for x in lines if x[0] != sign) for sign in "+-")
+        assert text.count(before) == 1, before
+        text = text.replace(before, after)
+    return text
+
+
 def rerun_page(page: str) -> str:
     """Run the page's examples in the current folder; return the page with the actual output."""
     commands: list[str] = []
@@ -80,6 +90,9 @@ def rerun_page(page: str) -> str:
             commands += [each[1] for each in _COMMAND.finditer(block.text)]
             fix_has_command |= block.is_fix
             page = page.replace(f"```console\n{block.text}```", f"```console\n{actual}```")
+        elif block.language == "diff":
+            path = Path("spec.py")
+            path.write_text(apply_diff(path.read_text(encoding="utf-8"), block.text), "utf-8")
         else:
             path = Path(block.title or "spec.py")
             path.parent.mkdir(parents=True, exist_ok=True)
