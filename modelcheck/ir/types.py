@@ -148,15 +148,12 @@ class ListKind(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ListType:
-    """A sequence of at most `max_length` elements; `None` means unbounded.
-
-    With `is_set` it represents a set as a sorted list of distinct elements.  Only the native engine
-    uses that.
-    """
+    """A sequence of at most `max_length` elements; `None` means unbounded."""
 
     element: Type
     max_length: int | None = None
     is_set: bool = False
+    """Always false. Removing it would change the digests in stored certificates."""
     kind: ListKind = field(default=ListKind.LIST, kw_only=True, metadata=NOT_IN_DIGEST)
     maxlen: int | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
     """The `maxlen` of a deque, beyond which it discards elements."""

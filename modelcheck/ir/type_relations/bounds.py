@@ -35,7 +35,7 @@ def erase_bounds(type_: Type) -> Type:
         case SetType(element=element):
             return replace(type_, element=erase_bounds(element))
         case ListType(element=element):
-            return replace(type_, element=erase_bounds(element), max_length=None, is_set=False)
+            return replace(type_, element=erase_bounds(element), max_length=None)
         case BagType(element=element):
             return BagType(erase_bounds(element))
         case MapType(key=key, value=value):
@@ -62,13 +62,18 @@ def widen(before: Type, after: Type) -> Type:
         case ListType(), ListType():
             max_length = after.max_length if before.max_length == after.max_length else None
             element = widen(before.element, after.element)
-            return replace(after, element=element, max_length=max_length, is_set=False)
+            return replace(after, element=element, max_length=max_length)
         case MapType(), MapType():
             key = widen(before.key, after.key)
             return MapType(key, widen(before.value, after.value), frozen=after.frozen)
         case BagType(), BagType():
             max_count = after.max_count if before.max_count == after.max_count else None
             return BagType(widen(before.element, after.element), max_count)
+        case RecordType(), RecordType() if before.name == after.name:
+            pairs = zip(before.fields, after.fields, strict=True)
+            return replace(after, fields=tuple((name, widen(a, b)) for (name, a), (_, b) in pairs))
+        case UnionType(), UnionType() if len(before.options) == len(after.options):
+            return UnionType(tuple(map(widen, before.options, after.options)))
         case _:
             return after
 

@@ -91,7 +91,7 @@ def is_instance(value: Value, type_: Type) -> bool:
             return isinstance(value, Record) and value.type_name == name
         case UnionType(options):
             return any(is_instance(value, option) for option in options)
-        case SetType() | ListType(is_set=True):
+        case SetType():
             return isinstance(value, frozenset)
         case MapType():
             return isinstance(value, MapValue)

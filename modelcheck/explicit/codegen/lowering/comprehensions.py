@@ -14,7 +14,8 @@ from modelcheck.explicit.codegen.lowering.loops import (
     for_each_element,
 )
 from modelcheck.explicit.codegen.lowering.temporary_widths import storage_type
-from modelcheck.explicit.codegen.values.cells import load_entry
+from modelcheck.explicit.codegen.values.cells import entry_address, load_entry, store_cell
+from modelcheck.explicit.codegen.values.containers import spliced
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.entries import (
     COUNT,
@@ -25,7 +26,16 @@ from modelcheck.explicit.codegen.values.entries import (
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
 )
-from modelcheck.ir.expr import Concat, Convert, Expr, MapComprehension, MapLiteral, Sorted
+from modelcheck.ir.expr import (
+    Concat,
+    Convert,
+    Expr,
+    ListLiteral,
+    MapComprehension,
+    MapLiteral,
+    Sorted,
+)
+from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.types import BagType, ListType, MapType, Type
 
@@ -111,9 +121,26 @@ def emit_sorted(context: LoweringContext, expr: Sorted, scope: Scope) -> TypedVa
 
 
 def concat_lists(context: LoweringContext, expr: Concat, scope: Scope) -> TypedValue:
+    emitter, type_ = context.emitter, storage_type(expr, scope)
+    left = context.emit_value(expr.left, scope)
+    match expr.right:
+        case ListLiteral(elements=(element,)) if is_boxed(type_) and is_boxed(left.type):
+            items = convert(emitter, left, ListType(element_type(type_)))
+            return convert(
+                emitter, _appended(emitter, items, context.emit_value(element, scope)), type_
+            )
+        case _:
+            right = context.emit_value(expr.right, scope)
 
     def fill(add: LoopBody) -> None:
-        for operand_value in [context.emit_value(part, scope) for part in (expr.left, expr.right)]:
-            for_each_element(context.emitter, operand_value, add)
+        for operand in (left, right):
+            for_each_element(emitter, operand, add)
 
-    return build_collection(context, expr, scope, fill)
+    return collect(emitter, type_, fill)
+
+
+def _appended(emitter: FunctionEmitter, items: TypedValue, element: TypedValue) -> TypedValue:
+    element, length = convert(emitter, element, element_type(items.type)), items.parts[0]
+    result = spliced(emitter, items, length, emitter.constant(0), emitter.constant(1))
+    store_cell(emitter, element, entry_address(emitter, result, length))
+    return result

@@ -165,7 +165,14 @@ def clear(code: FunctionBuilder, target: U64, words: U64) -> None:
 def splice(
     code: FunctionBuilder, arena: U64, array: U64, words: U64, start: U64, stop: U64, gap: U64
 ) -> None:
-    """Return a copy in which `gap` uninitialised words replace those from `start` to `stop`."""
+    """Return a copy in which `gap` uninitialised words replace those from `start` to `stop`.
+
+    The arena's last array is extended in place, so that appending in a loop takes linear space.
+    """
+    with code.when(
+        start.equals(words) & _at(array, words).equals(_at(arena, _words(arena)[0] + 1))
+    ):
+        code.ret(code.select(_call(code, allocate, arena, gap).equals(0), 0, array))
     result = _call(code, allocate, arena, words - stop + start + gap)
     with code.when(result.differs(0)):
         _call(code, copy, result, array, start)

@@ -200,6 +200,9 @@ class Tally(Spec):
         tally = Counter(self.votes.values())
         tally[yes] += 300
         squares: list[int] = []
-        for n in range(40):
+        last = (0, 0)
+        for n in range(500):
             squares += [n * n * tally[yes]]
-        self.total = len({each % 1009 for each in sorted(squares, reverse=True)}) + tally[yes]
+            last = (last[1], last[0] + n)
+        remainders = {each % 101 for each in sorted(squares[-9:], reverse=True)}
+        self.total = len(remainders) + tally[yes] + last[0] % 7
