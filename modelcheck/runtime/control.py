@@ -17,6 +17,7 @@ from typing import Final
 
 from modelcheck.lang import Map
 from modelcheck.lang.order import Place, class_of, in_order, is_a
+from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.structure import PyObject, sort_key
 
 MAX_ITERATIONS: Final = 2_000_000
@@ -150,7 +151,8 @@ class StepControl:
                 is_comparing and len(arguments) > 1
             ):
                 return function(*arguments, **keywords)
-            order = self.any_order if is_comparing and "key" not in keywords else self.in_order
+            is_total = is_comparing and "key" not in keywords and _is_totally_ordered(*arguments)
+            order = self.any_order if is_total else self.in_order
             ordered = [*arguments]
             ordered[positions] = map(order, arguments[positions])
             if function is map and arguments:
@@ -165,6 +167,12 @@ class StepControl:
 
 
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
+
+
+def _is_totally_ordered(members: PyObject = ()) -> bool:
+    """Return whether a set's members evidently have no ties."""
+    is_set = is_a(members, (set, frozenset))
+    return not is_set or all(is_a(each, (int, str, float, tuple, Sort)) for each in members)
 
 
 def _while_unchanged(ordered: list[PyObject], members: set[PyObject]) -> Iterator[PyObject]:

@@ -110,6 +110,7 @@ class _OrderAnalysis:
                     self.rebound.add(name)
                 case _:
                     pass
+        self.has_ties = any(map(_suggests_ties, self.nodes))
         self.has_floats = any(map(_suggests_floats, self.nodes))
 
     def solve(self) -> None:
@@ -266,7 +267,9 @@ class _OrderAnalysis:
                 for key, value in zip(keys, values, strict=True):
                     self.use_all((key, value), mask if key is None else mask >> 1)
             case ast.ListComp() | ast.GeneratorExp() | ast.SetComp() | ast.DictComp():
-                self.use_comprehension(node, mask, is_ordered=not isinstance(node, ast.SetComp))
+                self.use_comprehension(
+                    node, mask, is_ordered=self.has_ties or not isinstance(node, ast.SetComp)
+                )
             case ast.Lambda(body=body):
                 self.use(body, _ALL)
                 self.visit(node.args)
@@ -337,6 +340,7 @@ class _OrderAnalysis:
             and len(call.args) == 1
             and not any(each.arg in {"key", None} for each in call.keywords)
             and not (name == "sum" and self.has_floats)
+            and not (name not in {"all", "any", "sum"} and self.has_ties)
         )
 
     def use_method(self, owner: ast.expr, name: str, arguments: list[ast.expr], mask: int) -> None:
@@ -417,6 +421,13 @@ class _OrderAnalysis:
             hasattr(each, name) for each in (Counter, set, list, str)
         )
         return not (name in _PURE_FUNCTIONS or name in self.classes or is_builtin_method)
+
+
+def _suggests_ties(node: ast.AST) -> bool:
+    """Return whether a node may make distinct values compare equal; then the first one wins."""
+    if isinstance(node, ast.FunctionDef):
+        return node.name in {"__eq__", "__lt__", "__gt__"}
+    return isinstance(node, ast.keyword) and node.arg == "compare"
 
 
 def _suggests_floats(node: ast.AST) -> bool:

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from modelcheck.frontend.syntax.loop_limits import COUNTER_NAME, iteration_counter, limit_loops
 from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import in_order
 
 _N = TypeVar("_N", bound=ast.AST)
@@ -40,6 +41,9 @@ def canonicalise_iteration(tree: _N) -> _N:
                 node.iter = _wrap_in_order(iterable)
             case ast.Call(func=ast.Name(id=name), args=[only]) if name in _SEQUENCE_CONSTRUCTORS:
                 node.args = [_wrap_in_order(only)]
+            case ast.Call(func=ast.Name(id="print") as function):
+                hook = ast.copy_location(ast.Name(_PRINT_NAME, ast.Load()), function)
+                node.func = ast.copy_location(ast.Call(hook, [function], []), function)
             case _:
                 pass
     if has_while:
@@ -47,7 +51,21 @@ def canonicalise_iteration(tree: _N) -> _N:
     return tree
 
 
-INJECTED_GLOBALS: Final = {_IN_ORDER_NAME: in_order, COUNTER_NAME: iteration_counter}
+def _unless_checking(function: object) -> object:
+    """Return `function`, or a silent `print` during a check, where native code prints nothing."""
+    is_silent = function is print and getattr(current_run.get(), "is_silent", False)
+    return _print_nothing if is_silent else function
+
+
+def _print_nothing(*_: object, **__: object) -> None:
+    return
+
+
+INJECTED_GLOBALS: Final = {
+    _IN_ORDER_NAME: in_order,
+    COUNTER_NAME: iteration_counter,
+    _PRINT_NAME: _unless_checking,
+}
 """The globals that the rewritten code needs."""
 
 

@@ -126,6 +126,13 @@ def test_an_observed_insertion_order_is_part_of_the_state(use: str) -> None:
     assert check(dict_spec(use)).statistics.distinct == 16
 
 
+def test_dict_order_decides_a_tie_between_values_that_compare_equal() -> None:
+    top = "@dataclass(order=True);;class Job:;;     name: int = field(compare=False)"
+    claim = "@invariant;;def c(self): return len(self.d) < 2 or min(self.d.values()).name == 1"
+    text = spec_with("self.d = {}", "k = oneof((1, 2));; self.d[k] = Job(k)", claim, top)
+    assert depths(check(text)) == {"c": 2}
+
+
 def test_a_dict_keeps_its_insertion_order_between_steps() -> None:
     claim = "@invariant;;def ascending(self): return [*self.d] == sorted(self.d)"
     result = check(spec_with("self.d = {}", "self.d[oneof((1, 2))] = 0", claim))

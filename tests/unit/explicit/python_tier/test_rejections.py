@@ -129,6 +129,7 @@ def test_nondeterminism_is_rejected(method: str) -> None:
         "self.x = [*self.s]  # here",
         "self.x, _ = self.s  # here",
         "self.x = min(self.s, key=len)  # here",
+        "self.x = max({frozenset(k) for k in self.s})  # here",
         "self.x = ''.join(self.s)  # here",
         "self.x = {len(k): k for k in self.s}  # here",
         "for k in self.s:  # here;;     self.x = k",
