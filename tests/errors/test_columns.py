@@ -119,8 +119,8 @@ def diagnostic_locations(body: str, folder: Path) -> list[Location]:
             id="several statements on a line",
         ),
         pytest.param(
-            "        while self.offen:\n            self.offen = False\n",
-            [("MC120", 1, 9, 2, 31)],
+            "        with self.offen:\n            self.offen = False\n",
+            [("MC125", 1, 9, 2, 31)],
             id="a compound statement",
         ),
     ],
@@ -162,7 +162,7 @@ def test_carets_are_aligned_by_display_width(
 def test_diagnostics_from_several_methods_are_reported_together(tmp_path: Path) -> None:
     body = (
         "        self.offen = 1\n"
-        "        while True:\n"
+        "        with self.offen:\n"
         "            pass\n"
         "        self.ofen = True\n"
         "\n"
@@ -171,4 +171,4 @@ def test_diagnostics_from_several_methods_are_reported_together(tmp_path: Path) 
         "        self.offen = n\n"
     )
     codes = [(code, line) for code, line, *_ in diagnostic_locations(body, tmp_path)]
-    assert codes == [("MC120", 2), ("MC146", 4), ("MC161", 7), ("MC210", 1)]
+    assert codes == [("MC125", 2), ("MC146", 4), ("MC161", 7), ("MC210", 1)]

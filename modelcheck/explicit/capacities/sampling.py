@@ -73,12 +73,12 @@ def sample_walks(
             for each in starts
             if observe(each) and not claims.excludes_step_or_state(None, each)
         ]
-        steps = 0
+        steps, failing = 0, set[int]()
         for start in cycle(random.sample(live, len(live))):
             state, end = start, min(_STEPS, steps + max(1, length))
             while steps < end:
                 steps += 1
-                after = _random_successor(system, state, random) if length else None
+                after = _random_successor(system, state, random, failing) if length else None
                 if (
                     after is None
                     or not observe(after)
@@ -100,12 +100,18 @@ def image_values(checker: RefinementChecker, state: InternedState) -> list[Field
 
 
 def _random_successor(
-    system: TransitionSystem, state: InternedState, random: Random
+    system: TransitionSystem, state: InternedState, random: Random, failing: set[int]
 ) -> InternedState | None:
-    """Return a successor other than `state`, by a random enabled action, if there is one."""
+    """Return a successor other than `state`, by a random enabled action, if there is one.
+
+    Actions that only raise are added to `failing` and skipped: an endless loop is slow to stop.
+    """
     count = len(system.program.module.actions)
     for action in random.sample(range(count), count):
-        outcomes = islice(system.action_successors(action, state), _MAX_OPTIONS)
+        limit = 0 if action in failing else _MAX_OPTIONS
+        outcomes = [*islice(system.action_successors(action, state), limit)]
+        if outcomes and all(isinstance(each, StepError) for *_, each in outcomes):
+            failing.add(action)
         options = [
             each for *_, each in outcomes if each != state and not isinstance(each, StepError)
         ]

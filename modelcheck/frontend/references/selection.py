@@ -24,6 +24,7 @@ from modelcheck.ir.expr import (
     Expr,
     GetOr,
     Index,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
@@ -49,6 +50,9 @@ def split_selection(binding: Assign, names: NameSupply) -> tuple[Stmt, ...] | No
         return Local(place.name, operand.type, span=operand.span)
 
     match value:
+        case Conditional(test, then, Index(ListLiteral(())) as error) if _may_borrow(then):
+            save(error, "error")  # checked narrowing
+            return If(test, (), tuple(prelude), span=span), replace(binding, value=then)
         case Conditional(test, then, otherwise) if _may_borrow(value):
             branches = ((replace(binding, value=each),) for each in (then, otherwise))
             return (If(test, *branches, span=span),)

@@ -42,6 +42,7 @@ COMPILED: Final = {
         "self.node.job.tags.add(k)\nself.node.seen.discard(0)",
         "self.n = self.queue[k].run() if self.node.job.is_new else 0",
         "self.node.spare = Job(tags={k})\nself.node.spare.runs = 2",
+        "self.node.spare.tags.add(k)\nself.jobs.get(k).runs += 1",
         "self.timer.tick()",
         "self.timer = Periodic(left=k) if isinstance(self.timer, Timer) else Timer()",
         "self.timer.left = 3",

@@ -14,6 +14,7 @@ from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, Param
 from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field, selector
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import (
     NeedsStatement,
@@ -116,7 +117,11 @@ def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> Place |
         return None
     if len(records) < len(members):
         found, span = format_type(place_type(base, scope)), scope.span(node.value)
-        raise LoweringError(NotNarrowed(found, f"a field `{node.attr}`", span=span))
+        diagnostic = NotNarrowed(found, f"a field `{node.attr}`", span=span)
+        value = read_place(base)
+        if narrow_operand(value, node.value, scope) is not value:  # a temporary checks for `None`
+            raise NeedsStatement(diagnostic, node.value)
+        raise LoweringError(diagnostic)
     return KeyPlace(base, selector(node.attr), types[0], span=scope.span(node))
 
 

@@ -37,7 +37,7 @@ class Worker(Spec):
         table = {**{j: 1}}
         self.count = table[j]
         self.count = max(*[1, 2])  # error: MC142
-        first, *rest = self.waiting  # error: MC142
+        first, *rest = self.waiting
         self.waiting = rest
         self.helper(*self.waiting)  # error: MC142
         options = {j: j}

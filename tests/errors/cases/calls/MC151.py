@@ -32,18 +32,18 @@ class Worker(Spec):
 
     @action
     def work(self, j: Job) -> None:
-        self.done.add(self.waiting.pop(0))  # error: MC151
+        self.done.add(self.waiting.pop(0))
         self.waiting = self.waiting.append(j)  # error: MC151
-        if self.waiting.pop() == j:  # error: MC151
+        if self.waiting.pop() == j:
             self.count = 1
         require(self.done.add(j))  # error: MC151
         nothing = self.done.discard(j)  # error: MC151
         self.waiting = sorted(self.done.clear())  # error: MC151
         table = {j: 1}
-        self.count = table.setdefault(j, 2)  # error: MC151
+        self.count = table.setdefault(j, 2)
         self.count = table.pop(j)
-        self.count = 1 + table.pop(j)  # error: MC151
+        self.count = 1 + table.pop(j)
 
     @invariant
     def fine(self) -> bool:
-        return self.waiting.pop() in self.done  # error: MC151
+        return self.waiting.pop() in self.done

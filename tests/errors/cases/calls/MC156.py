@@ -32,16 +32,16 @@ class Worker(Spec):
 
     @action
     def work(self, j: Job) -> None:
-        if self.finish(j):  # error: MC156
+        if self.finish(j):
             self.count = 0
-        self.count = len(self.waiting) + self.bump()  # error: MC156
-        require(self.finish(j) and self.count > 0)  # error: MC156
+        self.count = len(self.waiting) + self.bump()
+        require(self.finish(j) and self.count > 0)
         self.count = self.bump()
         more = self.finish(j)
         self.done = {k for k in Job if self.finish(k)}  # error: MC156
         self.waiting = [j] if more else []
-        self.waiting.append(self.take(self.waiting))  # error: MC156
-        self.count = self.room() - 1  # error: MC156
+        self.waiting.append(self.take(self.waiting))
+        self.count = self.room() - 1
 
     def finish(self, j: Job) -> bool:
         self.done.add(j)

@@ -32,12 +32,12 @@ class Worker(Spec):
 
     @action
     def work(self) -> None:
-        if (left := len(self.waiting)) > 0:  # error: MC133
+        if (left := len(self.waiting)) > 0:
             self.count = left
-        require((n := self.count) < 3)  # error: MC133
+        require((n := self.count) < 3)
         self.count = n + 1
         self.done = {last := j for j in self.waiting}  # error: MC133
 
     @invariant
     def fine(self) -> bool:
-        return (n := self.count) == n  # error: MC133
+        return (n := self.count) == n

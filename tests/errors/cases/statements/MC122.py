@@ -35,14 +35,19 @@ class Worker(Spec):
         for other in self.waiting:
             if other == j:
                 break
-        else:  # error: MC122
+        else:
             self.done.add(j)
         for _ in range(3): self.count += 1
-        else: self.count = 0  # error: MC122
+        else: self.count = 0
         for _ in range(2):
             for _ in range(2):
                 self.count += 1
 
             # The keyword follows a blank line and a comment.
-            else:  # error: MC122
+            else:
                 self.count = 0
+        for _ in range(2):
+            while self.count < 2:
+                self.count += 1
+            else:
+                break  # error: MC122

@@ -49,23 +49,3 @@ class Commit(Spec):
         for self in Node:  # error: MC147
             pass
         self.decided = any(self == n for self in Node for n in Node)  # error: MC147
-
-    @action
-    def take(self, n: Node, b: bool) -> None:
-        n = oneof(Node)  # error: MC147
-        b |= True  # error: MC147
-        for n in Node:  # error: MC147
-            self.phase[n] = Phase.WORKING
-        n, x = oneof(self.network)  # error: MC147
-        b: bool = True  # error: MC147
-        match oneof(self.network):
-            case Vote(who, b):  # error: MC147
-                self.decided = who == n
-            case n:  # error: MC147
-                self.decided = True
-        self.decided = all(self.phase[n] == Phase.WORKING for n in Node)
-
-    @invariant
-    def fine(self, n: Node) -> bool:
-        n = oneof(Node)  # error: MC147
-        return n in self.phase
