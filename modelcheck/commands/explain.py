@@ -64,6 +64,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 RETIRED_CODES: tuple[str, ...] = (
     "MC107",
     "MC131",
+    "MC144",
     "MC157",
     "MC197",
     "MC201",

@@ -21,7 +21,9 @@ class WalrusExpression(NotCompilable):
     """An assignment expression (`:=`)."""
 
     code: ClassVar[str] = "MC133"
-    message_template: ClassVar[str] = "`:=` is outside of the language"
+    message_template: ClassVar[str] = (
+        "`:=` is used inside a comprehension, a lambda or a `case` guard"
+    )
     help_template: ClassVar[str] = "assign to a local in a statement of its own before"
 
 

@@ -18,11 +18,11 @@ class WhileLoop(NotCompilable):
 
 
 class LoopElse(NotCompilable):
-    """A loop has an `else`."""
+    """The `else` of a `while` loop leaves an enclosing loop."""
 
     code: ClassVar[str] = "MC122"
-    message_template: ClassVar[str] = "`else` of a `{word}` is outside of the language"
-    help_template: ClassVar[str] = "set a local in the loop and test it after the loop"
+    message_template: ClassVar[str] = "the `else` of a `{word}` leaves an enclosing loop"
+    help_template: ClassVar[str] = "set a local in the `else`, and test it after the loop"
 
     word: str
 
@@ -108,14 +108,6 @@ class ExpressionWithoutEffect(NotCompilable):
     instead: str
 
 
-class ChainedAssignment(NotCompilable):
-    """One statement assigns to several targets."""
-
-    code: ClassVar[str] = "MC144"
-    message_template: ClassVar[str] = "several targets of one assignment would share one value"
-    help_template: ClassVar[str] = "write an assignment a line"
-
-
 class UnpackMismatch(NotCompilable):
     """A value is unpacked into the wrong number of names."""
 
@@ -133,7 +125,7 @@ class ParameterReassigned(NotCompilable):
     """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
-    message_template: ClassVar[str] = "`{name}` is a parameter: it cannot be assigned to"
+    message_template: ClassVar[str] = "`{name}` is rebound"
     help_template: ClassVar[str] = "use another name for the new value"
 
     name: str
@@ -213,7 +205,6 @@ STATEMENT_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     RaiseStatement,
     AsynchronousCode,
     ExpressionWithoutEffect,
-    ChainedAssignment,
     UnpackMismatch,
     ParameterReassigned,
     InvalidAssignmentTarget,

@@ -6,6 +6,7 @@ import ast
 from typing import Final
 
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget
+from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.calls.method_calls import (
     lower_mutating_method,
     mutating_method_names,
@@ -14,14 +15,14 @@ from modelcheck.frontend.lowering.calls.method_calls import (
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field
 from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.effects import NeedsStatement, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
     hoist_choices,
     lower_place,
-    place_type,
 )
 from modelcheck.frontend.lowering.primitives.lists import lower_pop_index
 from modelcheck.frontend.lowering.primitives.sets import arbitrary_member
@@ -119,9 +120,17 @@ def is_mutating_call(node: ast.Call, scope: Scope) -> bool:
         return False
     try:
         place = lower_place(node.func.value, scope)
-    except LoweringError:
+    except LoweringError as error:
+        if isinstance(error, NeedsStatement) and isinstance(error.diagnostic, NotNarrowed):
+            raise
         return False
-    return node.func.attr in mutating_method_names(place_type(place, scope))
+    receiver = dispatch.apply_narrowing(read_place(place), scope)
+    checked = narrow_operand(receiver, node.func.value, scope)
+    is_mutating = node.func.attr in mutating_method_names(checked.type)
+    if is_mutating and checked is not receiver:  # a temporary checks for `None`
+        error = unknown_method_error(receiver.type, node.func, scope)
+        raise NeedsStatement(error.diagnostic, node.func.value)
+    return is_mutating
 
 
 def lower_pop(

@@ -49,8 +49,8 @@ class Commit(Spec):
             self.phase[n] = Phase.COMMITTED
         for n, phase in self.phase.items():
             self.phase[n] = phase
-        for phase in self.phase.values():
-            require(phase == Phase.COMMITTED)
+        for phase in self.phase.values():  # error: MC121
+            self.decided = phase == Phase.COMMITTED
         for n in Node:
             self.phase[n] = Phase.WORKING
 
