@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from typing import Final
 
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import SourceFile, Span
+
+_COLLECTIONS: Final[tuple[object, ...]] = (set, frozenset, list, tuple)
 
 
 @dataclass(eq=False)
@@ -24,6 +27,17 @@ class TypeHint:
     """The annotated attributes of a class, which may refer back to this hint."""
     limits: tuple[tuple[str, PyObject], ...] = ()
     """The declared bounds: `ge`, `gt`, `le`, `lt`, `min_length` or `max_length`, and a number."""
+
+    def admits_argument(self, obj: PyObject) -> bool:
+        """Return whether a member of a guard's collection is a value of a parameter.
+
+        Any collection passes for another, so that a loose annotation does not disable an action.
+        """
+        if self.options:
+            return any(each.admits_argument(obj) for each in self.options)
+        if self.literals is not None:
+            return obj in self.literals
+        return self.admits_class_of(obj) or (self.cls in _COLLECTIONS and type(obj) in _COLLECTIONS)
 
     def admits_class_of(self, obj: PyObject) -> bool:
         """Return whether `obj` is an instance, whatever its contents and bounds."""

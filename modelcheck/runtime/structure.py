@@ -1,7 +1,7 @@
-"""Take arbitrary Python objects apart, rebuild them, and order them canonically.
+"""Decompose arbitrary Python objects, rebuild them, and order them canonically.
 
 An object is a leaf, or a `Shape` with children.  Unlike `pickle`, this calls no user code and
-keeps exact classes, so equal shapes with equal children cannot be told apart.
+keeps exact classes, so equal shapes with equal children are indistinguishable.
 """
 
 from __future__ import annotations

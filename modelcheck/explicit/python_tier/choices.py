@@ -66,7 +66,7 @@ class Options:
 
     def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
         """Return the members that `hint` admits.  Raises: `Unfreezable`."""
-        heap, objects = self._heap, [*members]
+        heap, objects = self._heap, list(members)
         known = heap.by_id.get
         nodes = [known(id(e)) or freeze_or_refuse(heap, e, 0, "a choice") for e in objects]
         key = (hint, *nodes)
@@ -76,7 +76,7 @@ class Options:
         distinct = {
             node if node in heap.immutable else -id(obj): (node, heap.immutable.get(node, obj))
             for node, obj in zip(nodes, objects, strict=True)
-            if hint is None or hint.admits_class_of(obj)
+            if hint is None or hint.admits_argument(obj)
         }
         pairs = sorted(distinct.values(), key=lambda pair: (heap.key(pair[0]), pair[0]))
         objects, counts = [obj for _, obj in pairs], Counter[Node]()

@@ -19,7 +19,7 @@ from modelcheck.explicit.python_tier.errors import (
     StateDependentFormula,
     UnsupportedValue,
 )
-from modelcheck.explicit.python_tier.heap import Heap, Node
+from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
 from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
 from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS
 from modelcheck.explicit.python_tier.read_cache import ReadCache
@@ -91,6 +91,8 @@ class ClaimGuard:
         for index, before, after in (each for view in views for each in self._changed_fields(view)):
             if index < 0:
                 return "..."
+            if before == ABSENT:  # a `cached_property`
+                continue
             if _without_defaults(heap, before) != _without_defaults(heap, after):
                 return self._instances.field_name(index)
         return None

@@ -184,7 +184,7 @@ class GenericInstances(InstanceFactory):
         return owners[self._root], self.reset(owners[self._root])
 
     def reset(self, instance: PyObject) -> list[tuple[Alias, PyObject]]:
-        """Give an instance the fields of its state again; return the object of each alias."""
+        """Restore an instance's fields from its state; return the object of each alias."""
         state = instance.modelcheck_state
         pattern = self._pattern_list[state[-1]] if len(state) > self.size else Pattern()
         thawer = SharedThawer(self.heap, state, pattern, self.globals.constants)

@@ -81,6 +81,7 @@ def test_a_saved_trace_replays(
         ("x: frozenset[P]", "True", 4),
         ("x: Vote", "True", 6),
         ("x: float", "x in (0.5, 1, 'a')", 2),
+        ("x: set[int]", "x in [frozenset({1}), 2]", 1),
         ("x, y", "0 <= y < 3 and 0 <= x < y", 3),
         ("y: int, x: str", "y in (1, 2) and y in self.table and x in self.table[y]", 2),
     ],

@@ -100,6 +100,13 @@ def test_a_claim_that_mutates_the_state_is_rejected(role: str) -> None:
     assert rejection(spec_with("self.x = [2, 1]", "pass", claim)).code == "MC403"
 
 
+def test_a_claim_may_fill_a_cached_property() -> None:
+    claim = (
+        "@functools.cached_property;;def y(self): return 1;;@invariant;;def c(self): return self.y"
+    )
+    assert depths(check(spec_with("self.x = 0", "pass", claim))) == {}
+
+
 def test_a_claim_may_read_a_missing_key_of_a_defaultdict() -> None:
     claims = (
         "@invariant;;def a(self): return not self.x[1];;@invariant;;def b(self): return not self.x"
