@@ -8,10 +8,11 @@ is smaller.
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from types import MappingProxyType
-from typing import Final
+from typing import Any, Final, TypeVar
 
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.module import Field, Typed
@@ -52,6 +53,8 @@ _MIN_ABSTRACT_CAPACITY: Final = 32
 """The states of a refined spec are not stored, so spare capacity costs no memory."""
 
 _NO_SIZES: Final = MappingProxyType[str, int]({})
+
+_T = TypeVar("_T", bound=SetType | MapType | BagType | ListType)
 
 
 def is_boxed(type_: Type) -> bool:
@@ -157,11 +160,11 @@ def storage_type(type_: Type, capacity: Callable[[str], int] | None, place: str 
     def inner(part: Type, step: str = "") -> Type:
         return storage_type(part, capacity, place + step)
 
-    def smaller(dense: SetType | MapType | BagType, sparse: SparseType) -> Type:
+    def smaller(dense: SetType | MapType | BagType, sparse_class: type[SparseType]) -> Type:
         if capacity is None or not is_boxed(value_type(dense)):
             return dense
         key = value_type(element_type(dense))
-        sparse = replace(sparse, capacity=min(capacity(place), cardinality(key)))
+        sparse = _recast(sparse_class, dense, capacity=min(capacity(place), cardinality(key)))
         return dense if is_rankable(key) and is_dense_smaller(dense, sparse) else sparse
 
     match type_:
@@ -170,23 +173,27 @@ def storage_type(type_: Type, capacity: Callable[[str], int] | None, place: str 
             return replace(type_, fields=parts)
         case UnionType(options=options):
             return UnionType(tuple(map(inner, options)))
-        case ListType(element=element, max_length=length, kind=kind, maxlen=maxlen):
-            element = inner(element, "/element")
-            if capacity and is_boxed(value_type(type_)) and (length or 0) > 4 * capacity(place):
-                room = capacity(place)
-                return SparseListType(element, length, capacity=room, kind=kind, maxlen=maxlen)
-            return ListType(element, length, kind=kind, maxlen=maxlen)
-        case SetType(element=element, frozen=frozen):
-            element = inner(element, "/key")
-            return smaller(SetType(element, frozen), SparseSetType(element, frozen))
-        case MapType(key=key, value=value, frozen=frozen):
+        case ListType(element=element, max_length=length):
+            dense = _recast(ListType, type_, element=inner(element, "/element"))
+            if capacity and is_boxed(value_type(dense)) and (length or 0) > 4 * capacity(place):
+                return _recast(SparseListType, dense, capacity=capacity(place))
+            return dense
+        case SetType(element=element):
+            return smaller(_recast(SetType, type_, element=inner(element, "/key")), SparseSetType)
+        case MapType(key=key, value=value):
             key, value = inner(key, "/key"), inner(value, "/value")
-            return smaller(MapType(key, value, frozen), SparseMapType(key, value, frozen))
-        case BagType(element=element, max_count=max_count):
-            element = inner(element, "/key")
-            return smaller(BagType(element, max_count), SparseBagType(element, max_count))
+            return smaller(_recast(MapType, type_, key=key, value=value), SparseMapType)
+        case BagType(element=element):
+            return smaller(_recast(BagType, type_, element=inner(element, "/key")), SparseBagType)
         case _:
             return type_
+
+
+def _recast(cls: type[_T], source: Type, **changes: object) -> _T:
+    """Return an instance of `cls` with the attributes that it shares with `source`."""
+    names = (each.name for each in dataclasses.fields(cls) if hasattr(source, each.name))
+    attributes: dict[str, Any] = {name: getattr(source, name) for name in names} | changes
+    return cls(**attributes)
 
 
 def is_dense_smaller(dense: Type, sparse: Type) -> bool:

@@ -100,11 +100,6 @@ UNSUPPORTED: Final = (
         "empty": "Counter()",
         "body": "self.more[min(One)] += P62 + P62 - 1",
     },
-    {
-        "more": "Annotated[list[One], MaxLen(P64)]",
-        "empty": "[]",
-        "body": "require(len(self.more) < 3)\n        self.more = self.more + [min(One)]",
-    },
 )
 
 
@@ -147,3 +142,10 @@ def test_bit_width_is_exact_for_large_ranges(most: int) -> None:
         == bit_width(IntType(0, most - 1))
         == (most - 1).bit_length()
     )
+
+
+def test_a_list_bound_may_be_wider_than_a_word(tmp_path: Path) -> None:
+    body = "require(len(self.more) < 3)\n        self.more = self.more + [min(One)]"
+    path = write_spec(tmp_path, more="Annotated[list[One], MaxLen(P64)]", empty="[]", body=body)
+    program = load_program(path, "Numbers")
+    assert explore_native(program, Options(), workers=1) == explore_in_python(program, Options())

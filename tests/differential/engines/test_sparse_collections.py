@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -14,8 +16,11 @@ from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
+from modelcheck.explicit.engines.native_simulation import NativeStepper
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
+from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_state
@@ -94,3 +99,11 @@ def test_samples_for_lemma_inference_are_dense(tmp_path: Path) -> None:
     samples = native_reachable_states(program, Limits(), native)
     assert (samples.size, len(samples.cells)) == (2**3, 506 * 3)
     assert samples.packed == reference_reachable_states(program, Limits()).packed
+
+
+def test_simulation_takes_the_same_steps_in_both_engines() -> None:
+    program = load_program(NESTED, "Replication")
+    runs = SimulationOptions(runs=10, max_length=12, seed=1)
+    native = native_options(opt_level=OptLevel.NONE)
+    result = simulate(program, runs, make_stepper=partial(NativeStepper, names=None, native=native))
+    assert replace(result, engine="python") == simulate(program, runs)
