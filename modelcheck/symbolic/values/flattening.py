@@ -50,6 +50,9 @@ from modelcheck.symbolic.values.types import (
 MAX_KEYS: Final = 4096
 """The largest domain allowed for set elements and map keys."""
 
+_MAX_LEAVES: Final = 100_000
+"""The most scalar components of one variable."""
+
 
 @dataclass(frozen=True, slots=True)
 class BoolLeaf:
@@ -77,11 +80,14 @@ LeafTerm: TypeAlias = Formula | SymbolicInt
 def type_leaves(type_: Type, name: str) -> tuple[Leaf, ...]:
     """Return the uniquely named leaves of a variable `name` of type `type_`.
 
-    Raises: `EncodingError` if the type has too many keys or is not a valid field type.
+    Raises: `EncodingError` if the type has too many keys or leaves, or is not a valid field type.
     """
     result: list[Leaf] = []
     occurrences: Counter[str] = Counter()
     for each in _generate_leaves(type_, name):
+        if len(result) == _MAX_LEAVES:
+            message = f"a `{show_type(type_)}`, which has more than {_MAX_LEAVES:,} components"
+            raise EncodingError(message)
         # Members of two enums may print the same; see NOTE(constants-by-name).
         occurrences[each.name] += 1
         occurrence = occurrences[each.name]

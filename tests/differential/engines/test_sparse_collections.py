@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +15,7 @@ from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.native_reachable_states import native_reachable_states
-from modelcheck.explicit.engines.native_simulation import NativeStepper
+from modelcheck.explicit.engines.native_simulation import simulate_natively
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
 from modelcheck.explicit.engines.random_walk import SimulationOptions
@@ -105,5 +104,5 @@ def test_simulation_takes_the_same_steps_in_both_engines() -> None:
     program = load_program(NESTED, "Replication")
     runs = SimulationOptions(runs=10, max_length=12, seed=1)
     native = native_options(opt_level=OptLevel.NONE)
-    result = simulate(program, runs, make_stepper=partial(NativeStepper, names=None, native=native))
+    result = simulate_natively(program, runs, native)
     assert replace(result, engine="python") == simulate(program, runs)
