@@ -1,7 +1,6 @@
-"""The IR type system: finite scalar, record, union and collection types.
+"""The IR type system: scalar, record, union and collection types.
 
-A type is a finite set of values, except where a bound is `None`: such types belong to
-expressions and locals only, never to fields.
+A type is a finite set of values, except where a bound is `None`.
 """
 
 from __future__ import annotations

@@ -22,6 +22,6 @@ class Growth:
     @property
     def summary(self) -> str:
         """One sentence, without its full stop."""
-        names = " and ".join(f"`{name}`" for name in self.fields)
-        verb = "keeps" if len(self.fields) == 1 else "keep"
+        *others, last = (f"`{name}`" for name in self.fields)
+        names, verb = (f"{', '.join(others)} and {last}", "keep") if others else (last, "keeps")
         return f"{names} {verb} growing, so the state space is probably infinite"
