@@ -11,6 +11,7 @@ from json import dumps
 from typing import TYPE_CHECKING, TypeAlias, TypeGuard, assert_never
 
 from modelcheck.ir.opaque import OpaqueType
+from modelcheck.ir.type_relations.accessors import string_types
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -232,6 +233,9 @@ def _decode_union(json: object, members: Iterable[Type], type_: Type, path: str)
             matches.append(decode(json, member, path))
         except DecodeError as error:
             errors.append(error)
+    if len(matches) > 1:  # `str` decodes every name, but the spec holds only its own strings
+        strings = [each for member in string_types(type_) for each in member.members]
+        matches = [each for each in matches if not isinstance(each, str) or each in strings]
     if len(matches) == 1:
         return matches[0]
     if matches:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TypeAlias, cast
 
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.abi.value_ranking import (
     field_strides,
@@ -43,6 +44,7 @@ from modelcheck.ir.values import (
     MapValue,
     Record,
     Value,
+    format_value,
     make_tuple_value,
     sorted_canonically,
 )
@@ -91,6 +93,9 @@ def rank(value: Value, type_: Type) -> int:
         case IntType(low=int() as low), int():
             return value - low
         case StrType(members=members), str():
+            if value not in members:  # built from a value that was outside its `Literal` type
+                message = f"the string {format_value(value)} is not in the spec's text"
+                raise Unsupported(message)
             return members.index(value)
         case ((EnumType() | SortType()), Atom(index=index)):
             return index

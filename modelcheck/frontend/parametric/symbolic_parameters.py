@@ -141,6 +141,8 @@ def _describe_non_integer(parameter: ParameterValue) -> str | None:
             return "it is true or false"
         case ParameterValue(value=Enum() as member):
             return f"it is a member of `{type(member).__name__}`"
+        case ParameterValue(value=str()):
+            return "it is a string"
         case ParameterValue(value=tuple()):
             return "it is several integers"
         case _:

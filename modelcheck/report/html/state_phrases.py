@@ -7,7 +7,15 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import MapType, SetType, SortType
-from modelcheck.ir.values import Atom, BagValue, MapValue, Value, format_value, sorted_canonically
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Text,
+    Value,
+    format_value,
+    sorted_canonically,
+)
 from modelcheck.report.processes.state_flattening import is_scalar
 
 if TYPE_CHECKING:
@@ -42,7 +50,7 @@ def difference_phrases(field: Field, value: Value, processes: Sequence[Atom]) ->
         return
     (one, first), (other, second) = entries[:2]
     match first, second:
-        case tuple(), tuple():
+        case tuple(), tuple() if not isinstance(first, Text):
             yield from _list_difference_phrases(field, (one, first), (other, second))
         case (frozenset(), frozenset()) | (MapValue(), MapValue()):
             more = [each for each in _format_items(first) if each not in _format_items(second)]

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
-from modelcheck.ir.values import BagValue, MapValue, Value, format_value, sorted_canonically
+from modelcheck.ir.values import BagValue, MapValue, Text, Value, format_value, sorted_canonically
 from modelcheck.report.html.view_model import Cell, CellPosition
 from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
@@ -101,7 +101,7 @@ def _cell_content(value: Value, cell_path: CellPath) -> Cell:
     match value:
         case frozenset():
             return tuple(map(format_value, sorted_canonically(value)))
-        case tuple():
+        case tuple() if not isinstance(value, Text):
             return tuple(map(format_value, value))
         case MapValue(items):
             return tuple(f"{format_value(key)}: {format_value(each)}" for key, each in items)

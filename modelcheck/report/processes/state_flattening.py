@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, SortType, Type
-from modelcheck.ir.values import BagValue, MapValue, Value, sorted_canonically
+from modelcheck.ir.values import BagValue, MapValue, Text, Value, sorted_canonically
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,7 +47,7 @@ def nested_items(
             yield from ((path, item, count) for item, count in counts)
         case frozenset():
             yield from ((path, item, 1) for item in sorted_canonically(value))
-        case tuple():
+        case tuple() if not isinstance(value, Text):
             yield from ((path, item, 1) for item in value)
         case _:
             pass

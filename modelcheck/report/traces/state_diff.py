@@ -15,6 +15,7 @@ from modelcheck.ir.values import (
     BagValue,
     MapValue,
     Record,
+    Text,
     Value,
     format_selector,
     format_value,
@@ -63,7 +64,7 @@ def _diff_values(path: str, old: Value, new: Value) -> Iterator[StateChange]:
             yield from _diff_maps(path, old, new)
         case BagValue(), BagValue():
             yield from _diff_bags(path, old, new)
-        case tuple(), tuple():
+        case tuple(), tuple() if not isinstance(new, Text):
             yield from _diff_sequences(path, old, new)
         case Record(kind, names, values), Record(other, _, others) if kind == other:
             for name, old_part, new_part in zip(names, values, others, strict=True):

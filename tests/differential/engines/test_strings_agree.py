@@ -92,6 +92,10 @@ def weight(kind: Kind) -> int:
             return 0
 
 
+def acknowledged(kind: str) -> str:
+    return f"{kind}_ack"
+
+
 class Made(Spec):
     kind: Kind
     word: str
@@ -158,22 +162,19 @@ BODIES: Final = {
     ],
     "tables": [
         "self.word = self.kind + '_ack'",
+        "self.word = acknowledged(self.kind) if self.n else acknowledged('put')",
         "self.word = f'{self.kind!r}:{self.n:02}'",
         "self.word = oneof([f'job{i + 1}' for i in range(2)])",
         "self.word = str(oneof(Node))",
         "self.word = TEXT[-self.n]",
         "self.word = TEXT[self.n :]",
         "self.word = self.kind.upper() * 2",
-        "self.word = self.word.removesuffix('_ack')",
-        "self.flag = self.word.startswith(('p', 'b'))",
-        "self.flag = self.kind in self.word",
-        "self.n = len(self.word)",
         "self.n = ord(TEXT[self.n]) - ord('a')",
-        "self.n = sum(1 for char in self.word if char in 'aeiou')",
     ],
     "enums": [
         "self.n = self.level + 1",
         "self.n = self.level.value",
+        "self.n = int(self.level) + (-self.level < 0)",
         "self.word = self.level.name",
         "self.word = f'{self.mode.value}!'",
         "self.flag = self.level > Level.LOW and self.level != 5",
@@ -190,6 +191,11 @@ BODIES: Final = {
         "self.word = FIRST._replace(tag=self.kind).tag",
     ],
     "texts": [
+        "self.word = self.word.removesuffix('_ack')",
+        "self.flag = self.word.startswith(('p', 'b'))",
+        "self.flag = self.kind in self.word",
+        "self.n = len(self.word)",
+        "self.n = sum(1 for char in self.word if char in 'aeiou')",
         "self.log += self.kind",
         "self.log = f'{self.log}-{self.n}'",
         "self.log = self.log[1:] + 'c'",
@@ -197,6 +203,8 @@ BODIES: Final = {
         "self.flag = self.log.endswith('b')",
         "self.flag = self.word == self.log",
         "self.flag = self.log < 'b'",
+        "self.log = self.log[:1] + self.log",
+        "self.flag = sorted(self.log) == list(self.log)",
         "self.flag = 'a' in self.log or self.log in ('', 'x')",
         "self.n = len(self.log) + self.log.count('b')",
         "self.word = self.log[-1] if self.log else 'empty'",
@@ -263,6 +271,10 @@ NOT_COMPILED: Final = [
     "self.flag = (self.log if self.n else 1) == 'ab'",
     "self.flag = self.log == ['a', 'b']",
     "self.log.append('a')",
+    "self.log += ['a']",
+    "self.log = list(self.log)",
+    "self.flag = tuple(self.log) == self.log",
+    "self.flag = (self.log,) == (('a', 'b'),)",
     "self.mode = max(self.mode, Mode.READ)",
     "self.flag = Pair(True) == Pair(1)",
     "match self.log:\n    case [first, *_]:\n        self.word = first",
@@ -299,11 +311,11 @@ def test_the_back_ends_compute_what_cpython_does(group: str, tmp_path: Path) -> 
 
     program = build_program(spec)
     options = native_options(is_symmetric=False, opt_level=OptLevel.NONE)
-    with patch.object(native, "scalar_fields", wraps=native.scalar_fields) as spy:
+    with patch.object(native, "to_packed_states", wraps=native.to_packed_states) as spy:
         packed = native.native_reachable_states(program, Limits(), options)
-    (layout,) = spy.call_args.args
-    width = packed.bytes_per_state
-    words = (packed.packed[n * width :][:width] for n in range(packed.size))
+    data, layout = spy.call_args.args
+    width = len(data) // packed.size
+    words = (data[n * width :][:width] for n in range(packed.size))
     found = {unpack_state(int.from_bytes(each, "little"), layout) for each in words}
     assert found == set(reachable_states(program))
     if group == "errors":

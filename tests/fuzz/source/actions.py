@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fuzz.source import expressions, statements
+from fuzz.source import expressions, scalars, statements
 from fuzz.source.declarations import Var, random_colliding_union, render_annotation
 from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.scalars import render_record
@@ -37,6 +37,9 @@ def random_init(rng: RandomSource, scope: Scope) -> Lines:
     world = scope.world
     for var in (*world.fields, *([world.ghost] if world.ghost else [])):
         body.append(f"{var.text} = {random_replacement(rng, init_scope, var)}")
+    if world.infers_ack:  # its field types come from its constructions
+        ack = scalars.random_record(rng, replace(init_scope, depth=0), world.records[1])
+        body.append(f"print({ack}, end='')")
     if rng.one_in(8):
         inner = replace(_without_bags_and_unions(scope), helpers=(), depth=2)
         body.append(_random_weak_guard(rng, inner))

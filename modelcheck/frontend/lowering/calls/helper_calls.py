@@ -23,6 +23,7 @@ from modelcheck.frontend.lowering.core.component_instances import Callback, Inst
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.member_access import resolve_instance
+from modelcheck.frontend.lowering.expressions.tabulation import with_passed_strings
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     evaluated_annotations,
     returns_formula,
@@ -46,7 +47,6 @@ from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annota
 from modelcheck.frontend.lowering.resolution.type_variables import is_abstract_collection, unify
 from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.stmt import CallStmt, Function, Stmt
-from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import NONE, RecordType, StrType, Type
 from modelcheck.lang import Component, Spec
@@ -252,6 +252,10 @@ def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     type_arguments = dict(helper.instance.type_arguments)
     spans = annotation_spans(definition, unit)
     arguments, types = _lower_arguments(helper, node, scope, names, hints, type_arguments, spans)
+    types = [
+        with_passed_strings(name, type_, argument, definition, scope)
+        for name, type_, argument in zip(names, types, arguments, strict=True)
+    ]
     parameters = tuple(zip(names, types, strict=True))
     return _BoundCall(
         unit, definition, parameters, tuple(arguments), type_arguments, hints["return"]
@@ -270,15 +274,14 @@ def _return_type(
     if is_open(annotation):
         return functions.unannotated_result(definition)
     span = annotation_spans(definition, unit)["return"]
-    return _signature_type(
+    return erase_bounds(
         analyse_annotation(annotation, scope.context, span, bounded=False, variables=type_arguments)
     )
 
 
 def _signature_type(declared: Type) -> Type:
-    """Return a type without bounds, except a `Literal` of strings, which `match` and `+` use."""
-    is_string = all(isinstance(each, StrType) or each == NONE for each in union_members(declared))
-    return declared if is_string else erase_bounds(declared)
+    """Return a parameter's type without bounds, except for a `Literal` of strings."""
+    return declared if isinstance(declared, StrType) else erase_bounds(declared)
 
 
 def _parameter_names(

@@ -183,8 +183,8 @@ def lower_substring_test(element: Expr, string: Expr, scope: Scope, span: Span) 
     if not is_string(string):
         return None
     table = tabulate(_is_substring, [element, string], BOOL, scope, span)
-    if table is None and _is_character(element, scope):
-        return Membership(element, as_text(enum_value(string), scope), span=span)
+    if table is None and (character := _as_character(element, scope)) is not None:
+        return Membership(character, as_text(enum_value(string), scope), span=span)
     return or_reject(table, "this search for a substring", span)
 
 
@@ -196,11 +196,14 @@ def _slice(string: str, *bounds: int | None) -> str:
     return string[slice(*bounds)]
 
 
-def _is_character(expr: Expr, scope: Scope) -> bool:
+def _as_character(expr: Expr, scope: Scope) -> Expr | None:
+    """Return `expr` if it is a string of one character; a table checks its declared type."""
     if isinstance(expr, Index) and is_text(expr.operand.type):
-        return True
+        return expr
     values = possible_values(expr, scope)
-    return values is not None and all(isinstance(each, str) and len(each) == 1 for each in values)
+    if values is None or not all(isinstance(each, str) and len(each) == 1 for each in values):
+        return None
+    return tabulate(str, [expr], STR, scope, expr.span)
 
 
 def folded_length(text: Expr, span: Span) -> Expr | None:
@@ -277,8 +280,8 @@ def _lower_argument(node: ast.expr, scope: Scope) -> Expr:
 def _lower_text_method(
     text: Expr, name: str, argument: Expr, scope: Scope, span: Span
 ) -> Expr | None:
-    if name == "count" and _is_character(argument, scope):
-        return CountOf(text, argument, span=span)
+    if name == "count" and (character := _as_character(argument, scope)) is not None:
+        return CountOf(text, character, span=span)
     if name not in {"startswith", "endswith"} or any(map(is_nondeterministic, (text, argument))):
         return None
     affix = as_text(argument, scope)

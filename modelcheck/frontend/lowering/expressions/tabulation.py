@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import reduce
 from itertools import product
 from math import prod
-from typing import Any, Final, cast
+from typing import Any, Final, TypeGuard, cast
 
 from modelcheck.frontend.errors.expressions import StringValue
 from modelcheck.frontend.lowering.core import dispatch
@@ -130,6 +130,32 @@ def infer_type(expr: Expr, scope: Scope) -> Type:
         if elements and NEVER not in elements:
             env[name] = reduce(interval_join, elements)
     return infer_bounds(expr, env)
+
+
+def with_passed_strings(
+    name: str, declared: Type, argument: Expr, helper: ast.FunctionDef, scope: Scope
+) -> Type:
+    """Return a helper's parameter type for one call: the argument's strings, if they matter.
+
+    Nothing checks an annotation at run time, so a `Literal` counts only if the argument fits it.
+    """
+    if not isinstance(declared, StrType):
+        return declared
+    nodes = [*ast.walk(helper)]
+    if any(_is_name(each, name) and not isinstance(each.ctx, ast.Load) for each in nodes):
+        return STR
+    actual = infer_type(argument, scope)
+    if not (isinstance(actual, StrType) and actual.is_literal):
+        return STR
+    if declared.is_literal:
+        return declared if {*actual.members} <= {*declared.members} else actual
+    builders = (each for each in nodes if isinstance(each, ast.BinOp | ast.FormattedValue))
+    is_used = any(_is_name(part, name) for each in builders for part in ast.iter_child_nodes(each))
+    return actual if is_used else STR
+
+
+def _is_name(node: ast.AST, name: str) -> TypeGuard[ast.Name]:
+    return isinstance(node, ast.Name) and node.id == name
 
 
 def _constant_iterables(name: str, scope: Scope) -> list[Expr]:

@@ -156,11 +156,12 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
 
 def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower `dict.fromkeys`; the shared value must be immutable."""
-    operands, _ = match_arguments(node, scope, "dict.fromkeys(keys, value)", min_args=2, max_args=2)
+    operands, _ = match_arguments(node, scope, "dict.fromkeys(keys, value)", min_args=1, max_args=2)
     span, hint = scope.span(node), expected_map_type(expected)
+    value_node = operands[1] if len(operands) > 1 else located(ast.Constant(None), node)
     keys = lower_iterable(operands[0], scope)
     value = require_deterministic(
-        dispatch.lower_expr(operands[1], scope, hint.value if hint else None), node, scope
+        dispatch.lower_expr(value_node, scope, hint.value if hint else None), node, scope
     )
     if is_mutable(value.type):
         usage = "{key: value for key in keys}, which makes a value for each key"
