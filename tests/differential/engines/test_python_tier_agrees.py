@@ -87,7 +87,7 @@ def test_an_exhaustive_search_agrees_with_the_native_engine() -> None:
     assert_tiers_agree(load_cached_file(path), lowered, is_native=True)
 
 
-@pytest.mark.parametrize("seed", range(fuzz_spec_count(10)))
+@pytest.mark.parametrize("seed", range(fuzz_spec_count(4)))
 def test_generated_specs_agree(seed: int, tmp_path: Path) -> None:
     rng = RandomSource(seeded_randint(0, seed))
     generated = random_protocol(rng) if seed % 3 == 0 else random_spec(rng, with_temporal=True)

@@ -1,0 +1,34 @@
+"""Specs in ordinary Python, forced onto the Python tier, match an independent search."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.python_tier import depths
+from support.thoroughness import IS_FULL
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import explore
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.python_tier.declare import declare
+
+EXPECTED: Final = {
+    "alternating_bit": (69, {}),
+    "bracha": (14920, {}),
+    "causal_broadcast": (2127, {"causal_order": 5}),
+    "fifo_broadcast": (984, {}),
+    "lease_fencing": (309, {}),
+    "or_set": (605, {"converged_when_quiet": 4}),
+    "quorum_register": (3014, {"monotonic_reads": 4}),
+    "sequencer": (632, {}),
+}
+
+
+@pytest.mark.parametrize("name", [each for each in EXPECTED if IS_FULL or each != "bracha"])
+def test_a_spec_has_the_reference_counts(name: str) -> None:
+    file = load_spec_file(Path(__file__).parent / "specs" / "first_try" / f"{name}.py", {})
+    result = explore(build_program(declare(file, file.main_spec().name)), Options(keep_going=True))
+    assert (result.statistics.distinct, depths(result)) == EXPECTED[name]
