@@ -57,7 +57,9 @@ def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
     for function in transition_functions(module):
         for parameter in function.parameters:
             if parameter.domain is not None:
-                analysis.require_untainted(parameter.domain, {}, "bounds a parameter here")
+                analysis.require_untainted(
+                    parameter.domain, {}, "a parameter's domain depends on it here"
+                )
         analysis.analyse_block(function.body, {}, None)
         analysis.return_taint = None
     return tuple(dict.fromkeys(analysis.diagnostics))
@@ -105,10 +107,10 @@ class _TaintAnalysis:
                 )
             case Require(test):
                 self.require_untainted(test, taint, "a guard depends on it here")
-                self._report(control, "decides whether there is a guard here")
+                self._report(control, "it decides whether a guard is evaluated")
                 return taint
             case Fail():
-                self._report(control, "decides about `fail` here")
+                self._report(control, "it decides whether the step fails")
                 return taint
             case If(test, then, otherwise):
                 inner = self._find_taint_source(test, taint) or control
@@ -134,7 +136,7 @@ class _TaintAnalysis:
         root = root_place(place)
         if isinstance(root, FieldPlace):
             if root.name not in self.ghosts:
-                self._report(keys or source, f"`self.{root.name}` would depend on it")
+                self._report(keys or source, f"`self.{root.name}` depends on it")
             return taint
         source = source or keys
         if source is not None:
@@ -191,7 +193,7 @@ class _TaintAnalysis:
         """Report choices whose options depend on a ghost."""
         for node in walk(expr):
             if isinstance(node, OneOf):
-                self.require_untainted(node.options, taint, "decides about a choice here")
+                self.require_untainted(node.options, taint, "a choice depends on it here")
 
     def _find_taint_source(self, node: Node, taint: _Taint) -> _TaintSource | None:
         """Return the first ghost that the value of `node` depends on, if any."""

@@ -44,7 +44,7 @@ def _possible_calls_in_action(function: Function, call_graph: CallGraph) -> Iter
             for each in call_graph.reachable(node.function)
             for inner in call_graph.nodes(each)
         ):
-            hint = "only claims may ask it: write what the other action requires"
+            hint = "only claims may use it; repeat the other action's guard here"
             where = f"a helper that `{function.name}` calls"
             yield MisplacedActionPredicate("possible", where, hint, span=node.span)
 
@@ -74,7 +74,7 @@ def _check_claim_node(claim: Claim, node: Node, location: Node) -> Iterator[Diag
         case FieldRead(name) if claim.kind is ClaimKind.ASSUME:
             yield AssumptionReadsState(claim.name, name, span=span)
         case Possible() if claim.kind is ClaimKind.ASSUME:
-            context, hint = "an @assume, which is about no state", "ask it in an @invariant"
+            context, hint = "an `@assume`, which has no state", "use it in an `@invariant`"
             yield MisplacedActionPredicate("possible", context, hint, span=span)
         case _:
             pass

@@ -11,11 +11,8 @@ class RecursiveHelper(NotCompilable):
     """A helper calls itself, directly or through others."""
 
     code: ClassVar[str] = "MC123"
-    message_template: ClassVar[str] = "`{name}` calls itself: {path}"
-    help_template: ClassVar[str] = (
-        "helpers are unfolded where they are called; "
-        "write the rounds as `for _ in range(n):` with a `break`"
-    )
+    message_template: ClassVar[str] = "cannot compile recursive function `{name}`: {path}"
+    help_template: ClassVar[str] = "replace the recursion with a loop"
 
     name: str
     path: str
@@ -25,7 +22,7 @@ class UnknownMethod(NotCompilable):
     """A call to a method that the language does not support on this type."""
 
     code: ClassVar[str] = "MC139"
-    message_template: ClassVar[str] = "{type} has no method `{name}` in the language"
+    message_template: ClassVar[str] = "unknown or unsupported method `{name}` on {type}"
     help_template: ClassVar[str] = "{suggestion}"
 
     type: str
@@ -37,7 +34,7 @@ class UnsupportedBuiltin(NotCompilable):
     """A call to an unsupported Python builtin."""
 
     code: ClassVar[str] = "MC140"
-    message_template: ClassVar[str] = "the builtin `{name}` is outside of the language"
+    message_template: ClassVar[str] = "cannot compile the builtin `{name}`"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -48,29 +45,28 @@ class UnsupportedCall(NotCompilable):
     """A call to something other than a helper or an intrinsic."""
 
     code: ClassVar[str] = "MC141"
-    message_template: ClassVar[str] = "`{name}` cannot be called here"
+    message_template: ClassVar[str] = "cannot compile a call to `{name}`"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    instead: str = (
-        "call methods of the spec, functions of the module that are written in the language, "
-        "or the words of modelcheck.lang"
-    )
+    instead: str = "write the operation out, or define it as a function in this file"
 
 
 class StarredArgument(NotCompilable):
     """Argument unpacking or a starred assignment target."""
 
     code: ClassVar[str] = "MC142"
-    message_template: ClassVar[str] = "`*` and `**` are outside of the language here"
-    help_template: ClassVar[str] = "write the arguments, or names, one by one"
+    message_template: ClassVar[str] = "cannot compile `*` or `**` unpacking here"
+    help_template: ClassVar[str] = "list the arguments or targets individually"
 
 
 class MutationInExpression(NotCompilable):
     """A collection is mutated inside an expression."""
 
     code: ClassVar[str] = "MC151"
-    message_template: ClassVar[str] = "`{name}` changes `{what}` in the middle of an expression"
+    message_template: ClassVar[str] = (
+        "cannot compile `{name}`, which mutates `{what}`, inside this expression"
+    )
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -82,7 +78,7 @@ class InvalidOldArgument(Diagnostic):
     """`old` is called with something other than `self`."""
 
     code: ClassVar[str] = "MC152"
-    message_template: ClassVar[str] = "`old` takes `self` and nothing else"
+    message_template: ClassVar[str] = "the argument of `old` must be `self`"
     help_template: ClassVar[str] = "write `{example}`"
 
     example: str
@@ -103,9 +99,11 @@ class ImpureCallInExpression(NotCompilable):
     """A helper that writes state or has a guard is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
-    message_template: ClassVar[str] = "`{name}` {does}, and is called inside an expression"
+    message_template: ClassVar[str] = (
+        "cannot compile `{name}`, which {does}, inside this expression"
+    )
     help_template: ClassVar[str] = (
-        "call it in a statement of its own, as `{name}(...)` or `x = {name}(...)`"
+        "call it in a separate statement, as `{name}(...)` or `x = {name}(...)`"
     )
 
     name: str
@@ -116,7 +114,7 @@ class InvalidBuiltinArguments(NotCompilable):
     """An intrinsic or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
-    message_template: ClassVar[str] = "`{word}` does not take these arguments"
+    message_template: ClassVar[str] = "unsupported arguments to `{word}`"
     help_template: ClassVar[str] = "write {takes}"
 
     word: str
@@ -127,10 +125,8 @@ class NotAFunction(NotCompilable):
     """A name is used as a helper but its definition is not a plain function."""
 
     code: ClassVar[str] = "MC174"
-    message_template: ClassVar[str] = "`{name}` is not a plain function"
-    help_template: ClassVar[str] = (
-        "write it with `def`, with annotated parameters, without decorators"
-    )
+    message_template: ClassVar[str] = "cannot compile `{name}`, which is not a plain function"
+    help_template: ClassVar[str] = "define it with `def`, without decorators"
 
     name: str
 
@@ -139,9 +135,7 @@ class OldOutsideStep(Diagnostic):
     """`old` is used where there is no previous state."""
 
     code: ClassVar[str] = "MC175"
-    message_template: ClassVar[str] = (
-        "`old` speaks of the state before a step: {where} looks at one state"
-    )
+    message_template: ClassVar[str] = "`old` needs a step, but {where} sees only one state"
     help_template: ClassVar[str] = "{instead}"
 
     where: str

@@ -12,9 +12,11 @@ class SharedObjectChanged(NotCompilable):
 
     code: ClassVar[str] = "MC180"
     message_template: ClassVar[str] = (
-        "`{name}` is changed here, and `{other}` with it: since line {line} they share an object"
+        "mutating `{name}` also mutates `{other}`, its alias since line {line}"
     )
-    help_template: ClassVar[str] = "change `{other}` itself, or take a copy in line {line}: {copy}"
+    help_template: ClassVar[str] = (
+        "mutate `{other}` directly, or make a copy on line {line}: {copy}"
+    )
 
     name: str
     other: str
@@ -27,10 +29,10 @@ class StaleAlias(NotCompilable):
 
     code: ClassVar[str] = "MC181"
     message_template: ClassVar[str] = (
-        "`{name}` changed when `{changed}` did in line {line}: they share an object"
+        "`{name}` is read after its alias `{changed}` was mutated on line {line}"
     )
     help_template: ClassVar[str] = (
-        "read it before the change, or take a copy in line {since}: {copy}"
+        "read it before the mutation, or make a copy on line {since}: {copy}"
     )
 
     name: str
@@ -45,10 +47,10 @@ class ChangedWhileIterated(NotCompilable):
 
     code: ClassVar[str] = "MC182"
     message_template: ClassVar[str] = (
-        "`{name}` is changed while the loop of line {line} runs over it"
+        "`{name}` is mutated while the loop on line {line} iterates over it"
     )
     help_template: ClassVar[str] = (
-        "loop over `{name}.copy()`, leave the loop right after the change, or change it after"
+        "iterate over `{name}.copy()`, or `break` right after the mutation"
     )
 
     name: str
@@ -59,10 +61,10 @@ class SharedEntries(NotCompilable):
     """Several entries of a container alias one mutable object."""
 
     code: ClassVar[str] = "MC183"
-    message_template: ClassVar[str] = (
-        "several entries of `{name}` may be one object: a change of one changes them all"
+    message_template: ClassVar[str] = "several entries of `{name}` may refer to the same object"
+    help_template: ClassVar[str] = (
+        "create a separate object for each entry, as `set()` or `.copy()` do"
     )
-    help_template: ClassVar[str] = "make an object for each entry, as `set()` or `.copy()` there do"
 
     name: str
 
@@ -72,9 +74,9 @@ class SharedFields(NotCompilable):
 
     code: ClassVar[str] = "MC184"
     message_template: ClassVar[str] = (
-        "`{name}` and `{other}` share an object from here on, and it is changed in line {line}"
+        "`{name}` and `{other}` refer to the same object, which is mutated on line {line}"
     )
-    help_template: ClassVar[str] = "take a copy: {copy}"
+    help_template: ClassVar[str] = "assign a copy: {copy}"
 
     name: str
     other: str
@@ -87,11 +89,10 @@ class SymmetricElement(NotCompilable):
 
     code: ClassVar[str] = "MC185"
     message_template: ClassVar[str] = (
-        "`{element}` is named here, but the elements of `{sort}` are interchangeable"
+        "`{element}` singles out an element of the symmetric sort `{sort}`"
     )
     help_template: ClassVar[str] = (
-        "take it from a parameter, or from a constant `X: Final = one({sort})`, and no default; "
-        "or declare `class {sort}(Ordered, ...)`"
+        "pass the element explicitly, from a parameter or a constant `X: Final = one({sort})`"
     )
 
     element: str
@@ -112,9 +113,7 @@ class OrderDependentList(NotCompilable):
     """A list is built from an unordered collection."""
 
     code: ClassVar[str] = "MC186"
-    message_template: ClassVar[str] = (
-        "the order of this list would come from {what}, which has none"
-    )
+    message_template: ClassVar[str] = "the result may depend on the iteration order of {what}"
     help_template: ClassVar[str] = "{instead}"
 
     what: str
@@ -126,11 +125,10 @@ class SymmetricLoopWrite(NotCompilable):
 
     code: ClassVar[str] = "MC187"
     message_template: ClassVar[str] = (
-        "each round of the loop over `{sort}` writes `{name}`, and which is the last must not show"
+        "every iteration over `{sort}` writes `{name}`, so the result may depend on the order"
     )
     help_template: ClassVar[str] = (
-        "write under `[{variable}]`, add to a set or a bag, or compute the value in one expression "
-        "before the loop"
+        "write under the key `[{variable}]`, add to a set, or compute the value in one expression"
     )
 
     name: str
@@ -143,7 +141,7 @@ class SymmetricLoopRead(NotCompilable):
 
     code: ClassVar[str] = "MC188"
     message_template: ClassVar[str] = (
-        "`{name}` is read here, and other rounds of the loop over `{sort}` may have changed it"
+        "`{name}` is read here, but other iterations over `{sort}` may have changed it"
     )
     help_template: ClassVar[str] = "{instead}"
 
@@ -157,10 +155,10 @@ class UnorderedLoopEarlyExit(NotCompilable):
 
     code: ClassVar[str] = "MC189"
     message_template: ClassVar[str] = (
-        "`{word}` leaves the loop over `{sort}`: which rounds came before has no meaning"
+        "`{word}` exits the loop over `{sort}`, so the result may depend on the order"
     )
     help_template: ClassVar[str] = (
-        "write the condition with `all`, `any`, `the` or `oneof` over `{sort}`"
+        "use `all(...)`, `any(...)` or `oneof(...)` over `{sort}` instead"
     )
 
     word: str
@@ -172,11 +170,9 @@ class CollidingKeys(NotCompilable):
 
     code: ClassVar[str] = "MC190"
     message_template: ClassVar[str] = (
-        "two rounds may make one key, and which comes last depends on the order of {what}"
+        "a key may occur twice, so the result may depend on the iteration order of {what}"
     )
-    help_template: ClassVar[str] = (
-        "use the variable as the key, or a record of all variables; or run over `sorted(...)`"
-    )
+    help_template: ClassVar[str] = "use the loop variable as the key, or iterate over `sorted(...)`"
 
     what: str
 
@@ -186,10 +182,10 @@ class ChoiceInUnordered(NotCompilable):
 
     code: ClassVar[str] = "MC191"
     message_template: ClassVar[str] = (
-        "a choice per element of {what}: the order of the choices would be arbitrary"
+        "cannot compile a choice for each element of {what}, which is unordered"
     )
     help_template: ClassVar[str] = (
-        "write `oneof(subsets(...))`, or run over `sorted(...)`, or over the sort with a condition"
+        "write `oneof(subsets(...))`, or iterate over the sort and filter with `if`"
     )
 
     what: str
@@ -199,11 +195,9 @@ class GhostRead(Diagnostic):
     """A ghost field influences non-ghost state or control flow."""
 
     code: ClassVar[str] = "MC192"
-    message_template: ClassVar[str] = (
-        "`self.{name}` is a ghost, which only claims may read, and {use}"
-    )
+    message_template: ClassVar[str] = "ghost field `self.{name}` affects behaviour: {use}"
     help_template: ClassVar[str] = (
-        "take what the protocol itself knows, or declare the field without `Ghost`"
+        "use an ordinary field here, or declare this field without `Ghost`"
     )
 
     name: str
@@ -214,10 +208,8 @@ class ZeroCountObserved(NotCompilable):
     """A bag's keys are observed after one of its counts may have dropped to zero."""
 
     code: ClassVar[str] = "MC193"
-    message_template: ClassVar[str] = (
-        "since line {line} `{name}` may have an element 0 times, and CPython still has it as a key"
-    )
-    help_template: ClassVar[str] = "write `{name}[x] > 0`, or ask before the count is lowered"
+    message_template: ClassVar[str] = "`{name}` may have a key with count 0 since line {line}"
+    help_template: ClassVar[str] = "test `{name}[x] > 0`, or read the keys before decrementing"
 
     name: str
     line: int
@@ -227,8 +219,8 @@ class FieldsUnset(NotCompilable):
     """`@init` may leave a field unassigned."""
 
     code: ClassVar[str] = "MC194"
-    message_template: ClassVar[str] = "`{init}` may end before it has set {fields}"
-    help_template: ClassVar[str] = "set every field on every path"
+    message_template: ClassVar[str] = "`{init}` may end without assigning {fields}"
+    help_template: ClassVar[str] = "assign every field on every path"
 
     init: str
     fields: str
@@ -238,8 +230,8 @@ class FieldReadBeforeSet(NotCompilable):
     """`@init` reads a field that may be unassigned."""
 
     code: ClassVar[str] = "MC195"
-    message_template: ClassVar[str] = "`self.{name}` may have no value here"
-    help_template: ClassVar[str] = "set it before, on every path"
+    message_template: ClassVar[str] = "`self.{name}` may be read before it is assigned"
+    help_template: ClassVar[str] = "assign it first, on every path"
 
     name: str
 
@@ -248,10 +240,8 @@ class ClaimChangesState(Diagnostic):
     """A claim writes to the state."""
 
     code: ClassVar[str] = "MC196"
-    message_template: ClassVar[str] = "`{claim}` is a claim, and changes `self.{name}`"
-    help_template: ClassVar[str] = (
-        "use a local of its own: `x = ...`; only actions change the state"
-    )
+    message_template: ClassVar[str] = "claim `{claim}` modifies `self.{name}`"
+    help_template: ClassVar[str] = "use a local variable; only actions may modify the state"
 
     claim: str
     name: str
@@ -261,7 +251,7 @@ class ActionIntrinsicInClaim(Diagnostic):
     """A claim uses `require`, `oneof` or `fail`."""
 
     code: ClassVar[str] = "MC198"
-    message_template: ClassVar[str] = "`{word}` belongs to steps, and `{claim}` is a claim"
+    message_template: ClassVar[str] = "`{word}` cannot be used in the claim `{claim}`"
     help_template: ClassVar[str] = "{instead}"
 
     word: str
@@ -273,9 +263,9 @@ class AssumptionReadsState(Diagnostic):
     """An assumption reads a field."""
 
     code: ClassVar[str] = "MC199"
-    message_template: ClassVar[str] = "`{claim}` is about the parameters, and reads `self.{name}`"
+    message_template: ClassVar[str] = "assumption `{claim}` reads the field `self.{name}`"
     help_template: ClassVar[str] = (
-        "use sizes and constants, as `len(P) > 3 * F`, or make it an @invariant"
+        "use only sizes and constants, as in `len(P) > 3 * F`, or make it an `@invariant`"
     )
 
     claim: str

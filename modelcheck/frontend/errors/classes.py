@@ -11,7 +11,7 @@ class UnboundedParameter(NotCompilable):
     """A parameter has neither a finite type nor a guard that bounds it."""
 
     code: ClassVar[str] = "MC161"
-    message_template: ClassVar[str] = "the values of `{name}`, of type {type}, are not bounded"
+    message_template: ClassVar[str] = "parameter `{name}` of type `{type}` has no finite domain"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -23,11 +23,11 @@ class UnknownDecorator(NotCompilable):
     """A method has an unsupported decorator."""
 
     code: ClassVar[str] = "MC163"
-    message_template: ClassVar[str] = "the decorator `{name}` is outside of the language"
+    message_template: ClassVar[str] = "cannot compile the decorator `{name}`"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    instead: str = "mark methods with the words of modelcheck.lang; plain methods are helpers"
+    instead: str = "remove it; a method may have one decorator, from `modelcheck.lang`"
 
 
 class UndecoratedOverride(Diagnostic):
@@ -35,9 +35,7 @@ class UndecoratedOverride(Diagnostic):
 
     code: ClassVar[str] = "MC164"
     message_template: ClassVar[str] = "`{name}` overrides {what} of `{base}`, but has no decorator"
-    help_template: ClassVar[str] = (
-        "repeat the decorator, `@{role}`, so that its role is visible here"
-    )
+    help_template: ClassVar[str] = "repeat the decorator: `@{role}`"
 
     name: str
     what: str
@@ -53,16 +51,18 @@ class ReservedMethod(NotCompilable):
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    problem: str = "not a step, claim or helper"
-    instead: str = "make the initial state in a method marked @init; write plain methods"
+    problem: str = "a special method, which a spec cannot define"
+    instead: str = "remove it: `@init` creates states, and they are compared field by field"
 
 
 class NoInit(Diagnostic):
     """A spec has no initial state."""
 
     code: ClassVar[str] = "MC166"
-    message_template: ClassVar[str] = "`{spec}` has no @init"
-    help_template: ClassVar[str] = "mark the method that sets every field with @init"
+    message_template: ClassVar[str] = "`{spec}` has no `@init` method"
+    help_template: ClassVar[str] = (
+        "decorate the method that sets the fields with `@init`, or give every field a default"
+    )
 
     spec: str
 
@@ -71,8 +71,8 @@ class SeveralInits(Diagnostic):
     """A spec has several `@init` methods."""
 
     code: ClassVar[str] = "MC167"
-    message_template: ClassVar[str] = "`{spec}` has several methods marked @init: {names}"
-    help_template: ClassVar[str] = "keep one; use `oneof` in it for several initial states"
+    message_template: ClassVar[str] = "`{spec}` has several `@init` methods: {names}"
+    help_template: ClassVar[str] = "keep one, and use `oneof(...)` in it for several initial states"
 
     spec: str
     names: str
@@ -82,8 +82,8 @@ class NoActions(Diagnostic):
     """A spec has no action."""
 
     code: ClassVar[str] = "MC168"
-    message_template: ClassVar[str] = "`{spec}` has no @action: nothing can happen"
-    help_template: ClassVar[str] = "mark at least one step with @action"
+    message_template: ClassVar[str] = "`{spec}` has no actions"
+    help_template: ClassVar[str] = "decorate at least one method with `@action`"
 
     spec: str
 
@@ -92,11 +92,8 @@ class ClassAttribute(NotCompilable):
     """A spec class has a member that is neither a field nor a method."""
 
     code: ClassVar[str] = "MC169"
-    message_template: ClassVar[str] = "`{name}` is neither a field without a value nor a method"
-    help_template: ClassVar[str] = (
-        "declare fields as `name: Type` and set them in @init; "
-        "put constants at the module's top as `Final`"
-    )
+    message_template: ClassVar[str] = "cannot compile `{name}` in the body of a spec class"
+    help_template: ClassVar[str] = "move it to module level, or declare a field as `name: Type`"
 
     name: str
 
@@ -130,8 +127,7 @@ class UnknownActor(Diagnostic):
     code: ClassVar[str] = "MC172"
     message_template: ClassVar[str] = "`by` names `{name}`, which is not a parameter of `{action}`"
     help_template: ClassVar[str] = (
-        'name a parameter, a field of one (`by="m.node"`), '
-        'or an actor that is unlike any parameter: `by="the leader"`'
+        'name a parameter, a field of one (`by="m.node"`), or another actor (`by="the leader"`)'
     )
 
     name: str
@@ -142,8 +138,8 @@ class SourceNotFound(NotCompilable):
     """The source of a method cannot be found where it was defined."""
 
     code: ClassVar[str] = "MC173"
-    message_template: ClassVar[str] = "the source of `{name}` cannot be found"
-    help_template: ClassVar[str] = "define it with `def` directly in its class or module, in a file"
+    message_template: ClassVar[str] = "cannot find the source of `{name}`"
+    help_template: ClassVar[str] = "define it with `def` in the class body or at module level"
 
     name: str
 
@@ -152,7 +148,7 @@ class DuplicateName(Diagnostic):
     """A name is defined twice, or a field is redeclared with another type than in its base."""
 
     code: ClassVar[str] = "MC178"
-    message_template: ClassVar[str] = "`{name}` is {what} already, in line {line}"
+    message_template: ClassVar[str] = "`{name}` is already {what}, defined on line {line}"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -166,9 +162,9 @@ class NonSpecBase(NotCompilable):
 
     code: ClassVar[str] = "MC179"
     message_template: ClassVar[str] = (
-        "`{base}` is a base of `{spec}`, but is not a spec, so its members are not checked"
+        "cannot compile `{spec}`, because its base class `{base}` is not a spec"
     )
-    help_template: ClassVar[str] = "let it derive from `Spec`, or leave it out"
+    help_template: ClassVar[str] = "derive `{base}` from `Spec`, or remove it from the bases"
 
     base: str
     spec: str
@@ -178,7 +174,7 @@ class UncalledMethod(Diagnostic):
     """An undecorated method is never called, so it has no effect on the check."""
 
     code: ClassVar[str] = "MC280"
-    message_template: ClassVar[str] = "`{name}` is never called, and has no decorator"
+    message_template: ClassVar[str] = "method `{name}` has no decorator and is never called"
     help_template: ClassVar[str] = "decorate it ({marks}), call it, or delete it"
 
     name: str

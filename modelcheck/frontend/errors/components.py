@@ -11,7 +11,7 @@ class ComponentNotInstantiated(Diagnostic):
     """A component field is not instantiated, or is instantiated in the wrong place."""
 
     code: ClassVar[str] = "MC290"
-    message_template: ClassVar[str] = "the component `{name}` is not made: {problem}"
+    message_template: ClassVar[str] = "component `{name}` is not constructed: {problem}"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -36,8 +36,10 @@ class ComponentAsValue(NotCompilable):
     """A component is used as if it were a value."""
 
     code: ClassVar[str] = "MC292"
-    message_template: ClassVar[str] = "`{name}` is a component, and no value"
-    help_template: ClassVar[str] = "call its methods, `{name}.request(...)`, or read its fields"
+    message_template: ClassVar[str] = "cannot compile the component `{name}` as a value"
+    help_template: ClassVar[str] = (
+        "call its methods, as in `{name}.request(...)`, or read its fields"
+    )
 
     name: str
 
@@ -71,7 +73,7 @@ class PreconditionAlwaysFails(Diagnostic):
     code: ClassVar[str] = "MC295"
     message_template: ClassVar[str] = "`{call}` always fails: {why}"
     help_template: ClassVar[str] = (
-        "give it other arguments, or a component that is not `{component}`"
+        "pass other arguments, or use another component than `{component}`"
     )
 
     call: str

@@ -11,10 +11,8 @@ class LambdaExpression(NotCompilable):
     """A `lambda` outside a temporal formula."""
 
     code: ClassVar[str] = "MC127"
-    message_template: ClassVar[str] = (
-        "`lambda` is outside of the language: functions are not values"
-    )
-    help_template: ClassVar[str] = "write a helper method, or a comprehension"
+    message_template: ClassVar[str] = "cannot compile a `lambda` that is used as a value"
+    help_template: ClassVar[str] = "call a method or function directly, or use a comprehension"
 
 
 class WalrusExpression(NotCompilable):
@@ -22,9 +20,9 @@ class WalrusExpression(NotCompilable):
 
     code: ClassVar[str] = "MC133"
     message_template: ClassVar[str] = (
-        "`:=` is used inside a comprehension, a lambda or a `case` guard"
+        "cannot compile `:=` inside a comprehension, a lambda or a `case` guard"
     )
-    help_template: ClassVar[str] = "assign to a local in a statement of its own before"
+    help_template: ClassVar[str] = "assign the variable in a separate statement first"
 
 
 class StringValue(NotCompilable):
@@ -41,10 +39,8 @@ class UnsupportedLiteral(NotCompilable):
     """A literal of an unsupported type."""
 
     code: ClassVar[str] = "MC135"
-    message_template: ClassVar[str] = "`{text}` is not a value of the language"
-    help_template: ClassVar[str] = (
-        "use integers, `True`, `False`, `None`, enum members and elements of sorts"
-    )
+    message_template: ClassVar[str] = "cannot compile the literal `{text}`"
+    help_template: ClassVar[str] = "use an integer, scaled if necessary, or a string"
 
     text: str
 
@@ -53,7 +49,7 @@ class UnsupportedOperator(NotCompilable):
     """An unsupported operator."""
 
     code: ClassVar[str] = "MC136"
-    message_template: ClassVar[str] = "the operator `{operator}` is outside of the language"
+    message_template: ClassVar[str] = "cannot compile the operator `{operator}` here"
     help_template: ClassVar[str] = "{instead}"
 
     operator: str
@@ -64,17 +60,17 @@ class IdentityTest(NotCompilable):
     """`is` on a value other than `None` or an enum member."""
 
     code: ClassVar[str] = "MC137"
-    message_template: ClassVar[str] = "`is` compares identities, and values have none"
-    help_template: ClassVar[str] = (
-        "write `==`; `is` and `is not` are for `None` and members of enums"
+    message_template: ClassVar[str] = (
+        "`is` compares object identity, which is not part of the state"
     )
+    help_template: ClassVar[str] = "use `==`; reserve `is` for `None` and enum members"
 
 
 class UnknownName(Diagnostic):
     """An undefined name."""
 
     code: ClassVar[str] = "MC138"
-    message_template: ClassVar[str] = "`{name}` is not defined here"
+    message_template: ClassVar[str] = "undefined name `{name}`"
     help_template: ClassVar[str] = "{suggestion}"
 
     name: str
@@ -85,7 +81,7 @@ class UnknownField(LikelyMistake):
     """A reference to an undeclared field."""
 
     code: ClassVar[str] = "MC146"
-    message_template: ClassVar[str] = "`{name}` is not a field of `{spec}`"
+    message_template: ClassVar[str] = "`{spec}` declares no field `{name}`"
     help_template: ClassVar[str] = "{suggestion}"
 
     name: str
@@ -97,9 +93,9 @@ class SelfAsValue(NotCompilable):
     """The spec itself is used as a value."""
 
     code: ClassVar[str] = "MC153"
-    message_template: ClassVar[str] = "`{text}` is not a value"
+    message_template: ClassVar[str] = "cannot compile `{text}` as a value"
     help_template: ClassVar[str] = (
-        "use its fields and helpers: `{text}.field`, `{text}.helper(...)`"
+        "use its fields and methods instead: `{text}.field`, `{text}.method(...)`"
     )
 
     text: str
@@ -109,11 +105,9 @@ class UnsupportedConstant(NotCompilable):
     """A module constant has an unsupported type."""
 
     code: ClassVar[str] = "MC158"
-    message_template: ClassVar[str] = (
-        "the constant `{name}` is a {type}, which is not a type of the language"
-    )
+    message_template: ClassVar[str] = "cannot compile the constant `{name}` of type `{type}`"
     help_template: ClassVar[str] = (
-        "use integers, strings, enum members, elements, records, and collections of these"
+        "use integers, strings, enum members, sort elements, records or collections of these"
     )
 
     name: str
@@ -124,15 +118,15 @@ class SliceStep(NotCompilable):
     """A slice has a step."""
 
     code: ClassVar[str] = "MC160"
-    message_template: ClassVar[str] = "a slice with a step is outside of the language"
-    help_template: ClassVar[str] = "write `[start:stop]`"
+    message_template: ClassVar[str] = "cannot compile this slice step"
+    help_template: ClassVar[str] = "use a constant step"
 
 
 class NotAValue(NotCompilable):
     """A function or class is used as a value."""
 
     code: ClassVar[str] = "MC176"
-    message_template: ClassVar[str] = "`{name}` is {what}, and no value"
+    message_template: ClassVar[str] = "`{name}` is {what}, but is used as a value"
     help_template: ClassVar[str] = "{instead}"
 
     name: str

@@ -46,7 +46,7 @@ class InvalidSyntax(Diagnostic):
     """The file is not valid Python."""
 
     code: ClassVar[str] = "MC104"
-    message_template: ClassVar[str] = "this is not Python: {why}"
+    message_template: ClassVar[str] = "invalid syntax: {why}"
     help_template: ClassVar[str] = "{advice}"
 
     why: str
@@ -92,7 +92,7 @@ class FailedImport(Diagnostic):
     """An import of the spec's file fails."""
 
     code: ClassVar[str] = "MC109"
-    message_template: ClassVar[str] = "this import fails: {why}"
+    message_template: ClassVar[str] = "import failed: {why}"
     help_template: ClassVar[str] = "{advice}"
 
     why: str
@@ -126,7 +126,7 @@ class ParameterTypeMismatch(Diagnostic):
     """`-p` sets a parameter to a value of the wrong type."""
 
     code: ClassVar[str] = "MC112"
-    message_template: ClassVar[str] = "{text} is not a value for `{name}`, which is {expected}"
+    message_template: ClassVar[str] = "invalid value {text} for `{name}`: expected {expected}"
     help_template: ClassVar[str] = "{advice}"
 
     name: str
@@ -178,7 +178,7 @@ class CyclicParameters(Diagnostic):
     """Parameters are defined in terms of each other."""
 
     code: ClassVar[str] = "MC116"
-    message_template: ClassVar[str] = "these parameters are set to each other: {path}"
+    message_template: ClassVar[str] = "parameters are defined in a cycle: {path}"
     help_template: ClassVar[str] = "give one of them a value, as in `-p {name}=1`"
 
     name: str
@@ -215,21 +215,19 @@ class ImportTimeout(Diagnostic):
     """Importing the module takes too long."""
 
     code: ClassVar[str] = "MC119"
-    message_template: ClassVar[str] = "reading this file takes longer than {limit} seconds"
+    message_template: ClassVar[str] = "importing this file takes longer than {limit} seconds"
     help_template: ClassVar[str] = "{advice}"
 
     limit: str
-    advice: str = (
-        "a spec's file only defines constants and classes: leave loops to actions and claims"
-    )
+    advice: str = "limit module-level code to defining constants and classes"
 
 
 class SortWithoutSize(Diagnostic):
     """A sort has no `size`."""
 
     code: ClassVar[str] = "MC281"
-    message_template: ClassVar[str] = "`{name}` has no size: it would have no element"
-    help_template: ClassVar[str] = "write `size=`, as in `class {name}({kind}, size=2)`"
+    message_template: ClassVar[str] = "sort `{name}` has no size"
+    help_template: ClassVar[str] = "add `size=`, as in `class {name}({kind}, size=2)`"
 
     name: str
     kind: str
@@ -250,10 +248,8 @@ class ReplacesBuiltin(Diagnostic):
     """A module monkey-patches a Python builtin."""
 
     code: ClassVar[str] = "MC284"
-    message_template: ClassVar[str] = (
-        "reading this file replaces Python's own `{name}`, for all code there is"
-    )
-    help_template: ClassVar[str] = "define a function of another name, and call that"
+    message_template: ClassVar[str] = "importing this file replaces the builtin `{name}`"
+    help_template: ClassVar[str] = "define a function with another name, and call that"
 
     name: str
 

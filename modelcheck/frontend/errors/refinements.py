@@ -23,8 +23,10 @@ class AbstractFieldsUnset(Diagnostic):
     """A mapping may leave fields of the abstract state unassigned."""
 
     code: ClassVar[str] = "MC272"
-    message_template: ClassVar[str] = "`{name}` may leave {fields} without a value"
-    help_template: ClassVar[str] = "set every field of `{abstract}` on every path, ghosts included"
+    message_template: ClassVar[str] = "`{name}` may end without assigning {fields}"
+    help_template: ClassVar[str] = (
+        "assign every field of `{abstract}` on every path, including ghost fields"
+    )
 
     name: str
     fields: str
@@ -36,10 +38,10 @@ class AbstractStateRead(Diagnostic):
 
     code: ClassVar[str] = "MC273"
     message_template: ClassVar[str] = (
-        "`{name}` is only there to have its fields set, each as a whole"
+        "the fields of the abstract state `{name}` are write-only, and must be assigned whole"
     )
     help_template: ClassVar[str] = (
-        "compute the value from `self`, in a local if need be, and write `{name}.field = value`"
+        "compute the value from `self`, in a local if necessary, then write `{name}.field = value`"
     )
 
     name: str
@@ -50,11 +52,9 @@ class MissingParameter(Diagnostic):
 
     code: ClassVar[str] = "MC274"
     message_template: ClassVar[str] = (
-        "`{abstract}` has the parameter `{name}`, and this spec has not"
+        "`{abstract}` has the parameter `{name}`, but this spec does not"
     )
-    help_template: ClassVar[str] = (
-        "declare `{name}` here too, which gives it its value there; or import it from `{module}`"
-    )
+    help_template: ClassVar[str] = "declare `{name}` here too, or import it from `{module}`"
 
     abstract: str
     name: str

@@ -13,7 +13,7 @@ class WhileLoop(NotCompilable):
     code: ClassVar[str] = "MC120"
     message_template: ClassVar[str] = "this `while` may run for more iterations than are unrolled"
     help_template: ClassVar[str] = (
-        "write `for _ in range(n):` with a `break`, where n is the most rounds there can be"
+        "write `for _ in range(n):` with a `break`, where `n` bounds the number of iterations"
     )
 
 
@@ -31,30 +31,24 @@ class TryStatement(NotCompilable):
     """A `try` statement."""
 
     code: ClassVar[str] = "MC124"
-    message_template: ClassVar[str] = (
-        "`try` is outside of the language: an exception in a step is an error of the spec"
-    )
-    help_template: ClassVar[str] = "test for the case first, as in `if key in self.table:`"
+    message_template: ClassVar[str] = "cannot compile a `try` statement"
+    help_template: ClassVar[str] = "test for the failing case first, as in `if key in self.table:`"
 
 
 class WithStatement(NotCompilable):
     """A `with` statement."""
 
     code: ClassVar[str] = "MC125"
-    message_template: ClassVar[str] = (
-        "`with` is outside of the language: a step has nothing to open or close"
-    )
-    help_template: ClassVar[str] = "write the statements without it"
+    message_template: ClassVar[str] = "cannot compile a `with` statement"
+    help_template: ClassVar[str] = "remove it and keep its body: a step is already atomic"
 
 
 class NestedDefinition(NotCompilable):
     """A function or class is defined inside a method."""
 
     code: ClassVar[str] = "MC126"
-    message_template: ClassVar[str] = "`{name}` is defined inside a body"
-    help_template: ClassVar[str] = (
-        "define a helper as a method of the spec, or as a function of the module"
-    )
+    message_template: ClassVar[str] = "cannot compile the nested definition of `{name}`"
+    help_template: ClassVar[str] = "move it to module level, or make it a method of the spec"
 
     name: str
 
@@ -74,17 +68,17 @@ class ImportInBody(NotCompilable):
     """An `import` inside a method."""
 
     code: ClassVar[str] = "MC129"
-    message_template: ClassVar[str] = "`import` inside a body is outside of the language"
-    help_template: ClassVar[str] = "import at the top of the file"
+    message_template: ClassVar[str] = "cannot compile an `import` inside a function"
+    help_template: ClassVar[str] = "move it to the top of the file"
 
 
 class RaiseStatement(NotCompilable):
     """A `raise` statement."""
 
     code: ClassVar[str] = "MC130"
-    message_template: ClassVar[str] = "`raise` is outside of the language"
+    message_template: ClassVar[str] = "cannot compile this `raise` statement"
     help_template: ClassVar[str] = (
-        'write `fail("why")` for what must not happen, `require(...)` for a guard'
+        'write `fail("message")` for an error, or `require(...)` for a guard'
     )
 
 
@@ -92,8 +86,10 @@ class AsynchronousCode(NotCompilable):
     """A method uses `await`, `yield` or another asynchronous construct."""
 
     code: ClassVar[str] = "MC132"
-    message_template: ClassVar[str] = "`{word}` is outside of the language: a step is atomic"
-    help_template: ClassVar[str] = "split the step into several actions"
+    message_template: ClassVar[str] = "cannot use `{word}` in a step, which is atomic"
+    help_template: ClassVar[str] = (
+        "split an action into several actions; in a helper, return a list"
+    )
 
     word: str
 
@@ -102,7 +98,7 @@ class ExpressionWithoutEffect(NotCompilable):
     """An expression statement has no effect."""
 
     code: ClassVar[str] = "MC143"
-    message_template: ClassVar[str] = "this expression has no effect"
+    message_template: ClassVar[str] = "expression has no effect"
     help_template: ClassVar[str] = "{instead}"
 
     instead: str
@@ -112,10 +108,8 @@ class UnpackMismatch(NotCompilable):
     """A value is unpacked into the wrong number of names."""
 
     code: ClassVar[str] = "MC145"
-    message_template: ClassVar[str] = "{count} names cannot unpack {what}"
-    help_template: ClassVar[str] = (
-        "name each part once; unpack records, pairs of `items()`, or as many values as names"
-    )
+    message_template: ClassVar[str] = "cannot unpack {what} into {count} targets"
+    help_template: ClassVar[str] = "write one target for each item"
 
     count: str
     what: str
@@ -125,8 +119,8 @@ class ParameterReassigned(NotCompilable):
     """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
-    message_template: ClassVar[str] = "`{name}` is rebound"
-    help_template: ClassVar[str] = "use another name for the new value"
+    message_template: ClassVar[str] = "cannot compile the rebinding of `{name}`"
+    help_template: ClassVar[str] = "assign to a new local variable"
 
     name: str
 
@@ -135,7 +129,7 @@ class InvalidAssignmentTarget(NotCompilable):
     """The target of an assignment or `del` is not an lvalue."""
 
     code: ClassVar[str] = "MC148"
-    message_template: ClassVar[str] = "this cannot be {verb}"
+    message_template: ClassVar[str] = "this target cannot be {verb}"
     help_template: ClassVar[str] = "{instead}"
 
     verb: str
@@ -148,7 +142,7 @@ class UnexpectedReturnValue(NotCompilable):
     """An action, or a helper without a result, returns a value."""
 
     code: ClassVar[str] = "MC149"
-    message_template: ClassVar[str] = "{body} that is annotated `-> None` has no value to return"
+    message_template: ClassVar[str] = "{body} without a return type returns a value"
     help_template: ClassVar[str] = "{instead}"
 
     body: str
@@ -159,8 +153,8 @@ class MissingReturn(NotCompilable):
     """A claim or helper may end without returning a value."""
 
     code: ClassVar[str] = "MC150"
-    message_template: ClassVar[str] = "`{name}` may end without a value"
-    help_template: ClassVar[str] = "`return` a value on every path"
+    message_template: ClassVar[str] = "`{name}` may end without returning a value"
+    help_template: ClassVar[str] = "add a `return` with a value to every path"
 
     name: str
 
@@ -172,7 +166,7 @@ class UnsupportedPattern(NotCompilable):
     message_template: ClassVar[str] = "{problem}"
     help_template: ClassVar[str] = "{instead}"
 
-    problem: str = "this pattern is outside of the language"
+    problem: str = "cannot compile this pattern"
     instead: str = "match records by class, enum members, `None`, integers and `_`"
 
 
@@ -180,16 +174,16 @@ class FailWithoutMessage(NotCompilable):
     """`fail` is called without a string literal."""
 
     code: ClassVar[str] = "MC162"
-    message_template: ClassVar[str] = "`fail` takes the reason as text"
-    help_template: ClassVar[str] = 'write `fail("why this must not happen")`'
+    message_template: ClassVar[str] = "cannot compile this failure message"
+    help_template: ClassVar[str] = 'pass a string literal, as in `fail("message")`'
 
 
 class UnreachableStatement(NotCompilable):
     """A statement is unreachable."""
 
     code: ClassVar[str] = "MC177"
-    message_template: ClassVar[str] = "this is never reached: {why}"
-    help_template: ClassVar[str] = "leave it out, or move it to where it is meant"
+    message_template: ClassVar[str] = "unreachable statement: {why}"
+    help_template: ClassVar[str] = "remove it, or move it up"
 
     why: str
 

@@ -11,7 +11,7 @@ class BooleanOperatorOnFormula(Diagnostic):
     """`and`, `or` or `not` is applied to a temporal formula."""
 
     code: ClassVar[str] = "MC240"
-    message_template: ClassVar[str] = "`{operator}` has no meaning between formulas"
+    message_template: ClassVar[str] = "`{operator}` cannot be applied to temporal formulas"
     help_template: ClassVar[str] = "write `{instead}`"
 
     operator: str
@@ -22,10 +22,8 @@ class StateReadOutsidePredicate(Diagnostic):
     """A temporal method reads the state outside a state predicate."""
 
     code: ClassVar[str] = "MC241"
-    message_template: ClassVar[str] = (
-        "`{text}` reads the state outside a condition, where there is no current state"
-    )
-    help_template: ClassVar[str] = "read it in a condition: `lambda: {example}`"
+    message_template: ClassVar[str] = "`{text}` reads the state outside a state predicate"
+    help_template: ClassVar[str] = "read it in a predicate: `lambda: {example}`"
 
     text: str
     example: str
@@ -36,10 +34,10 @@ class LateBoundLoopVariable(Diagnostic):
 
     code: ClassVar[str] = "MC242"
     message_template: ClassVar[str] = (
-        "the condition reads `{name}`, which Python gives its last value by then"
+        "the predicate captures the loop variable `{name}`, which Python binds late"
     )
     help_template: ClassVar[str] = (
-        "write a method with the parameter `{name}` that returns the formula, and call it here"
+        "build the formula in a method with the parameter `{name}`, and call that here"
     )
 
     name: str
@@ -85,12 +83,9 @@ class FormulaAsValue(Diagnostic):
     """A temporal formula is used where a value is expected."""
 
     code: ClassVar[str] = "MC246"
-    message_template: ClassVar[str] = (
-        "`{text}` is a temporal formula, which has no value in a single state"
-    )
+    message_template: ClassVar[str] = "temporal formula `{text}` is used as a value"
     help_template: ClassVar[str] = (
-        "formulas belong to what a @temporal method returns, outside of conditions: "
-        "join them with `all_of`, `any_of` or `implies`"
+        "return it from a `@temporal` method; combine formulas with `all_of(...)` or `any_of(...)`"
     )
 
     text: str

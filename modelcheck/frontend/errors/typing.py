@@ -11,7 +11,7 @@ class UnsupportedType(NotCompilable):
     """An annotation names an unsupported type."""
 
     code: ClassVar[str] = "MC203"
-    message_template: ClassVar[str] = "`{type}` is not a type of the language"
+    message_template: ClassVar[str] = "cannot compile the type `{type}`"
     help_template: ClassVar[str] = "{instead}"
 
     type: str
@@ -22,7 +22,7 @@ class NestedMutableType(NotCompilable):
     """A mutable type is used where an immutable one is required."""
 
     code: ClassVar[str] = "MC204"
-    message_template: ClassVar[str] = "`{type}` can be changed in place, so it cannot be {where}"
+    message_template: ClassVar[str] = "mutable type `{type}` cannot be {where}"
     help_template: ClassVar[str] = "write {instead}"
 
     type: str
@@ -35,8 +35,7 @@ class OverlappingRecords(NotCompilable):
 
     code: ClassVar[str] = "MC205"
     message_template: ClassVar[str] = (
-        "`{left}` and `{right}` can be equal: a `NamedTuple` compares field by field, "
-        "whatever its name"
+        "`{left}` and `{right}` can compare equal, because a `NamedTuple` ignores its class"
     )
     help_template: ClassVar[str] = "{instead}"
 
@@ -49,13 +48,13 @@ class OverlappingUnion(NotCompilable):
     """Two types of a union share values."""
 
     code: ClassVar[str] = "MC206"
-    message_template: ClassVar[str] = "`{left}` and `{right}` {where} share values"
+    message_template: ClassVar[str] = "`{left}` and `{right}` {where} have values in common"
     help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
-    where: str = "of one union"
-    instead: str = "use types that have no value in common: records, enums, sorts, `None`"
+    where: str = "in this union"
+    instead: str = "use disjoint types, such as records, enums, sorts and `None`"
 
 
 class InvalidBounds(Diagnostic):
@@ -74,11 +73,11 @@ class UnevaluableAnnotation(Diagnostic):
     """An annotation cannot be evaluated."""
 
     code: ClassVar[str] = "MC208"
-    message_template: ClassVar[str] = "this annotation cannot be evaluated: {why}"
+    message_template: ClassVar[str] = "cannot evaluate this annotation: {why}"
     help_template: ClassVar[str] = "{instead}"
 
     why: str
-    instead: str = "import what it names at the top of the file, outside of `if TYPE_CHECKING:`"
+    instead: str = "define or import its names at the top of the file, outside `if TYPE_CHECKING:`"
 
 
 class TypeMismatch(NotCompilable):
@@ -97,7 +96,7 @@ class NotOrdered(NotCompilable):
     """Values of an unordered type are compared or sorted."""
 
     code: ClassVar[str] = "MC211"
-    message_template: ClassVar[str] = "values of type {type} have no order"
+    message_template: ClassVar[str] = "values of type {type} are not ordered"
     help_template: ClassVar[str] = "{instead}"
 
     type: str
@@ -113,17 +112,15 @@ class NonOverlappingComparison(LikelyMistake):
 
     left: str
     right: str
-    instead: str = "compare values of one type"
+    instead: str = "compare values of the same type"
 
 
 class NotIterable(NotCompilable):
     """Iteration or a membership test on a type that is not a collection."""
 
     code: ClassVar[str] = "MC213"
-    message_template: ClassVar[str] = "{type} has no elements"
-    help_template: ClassVar[str] = (
-        "iterate over sorts, ranges, lists, sets, or a dict's `keys()`, `values()` and `items()`"
-    )
+    message_template: ClassVar[str] = "cannot iterate over {type}"
+    help_template: ClassVar[str] = "iterate over a collection, a sort or `range(...)`"
 
     type: str
 
@@ -132,8 +129,8 @@ class NotACondition(NotCompilable):
     """A condition is not a `bool`."""
 
     code: ClassVar[str] = "MC214"
-    message_template: ClassVar[str] = "a condition must be `bool`, and this is {type}"
-    help_template: ClassVar[str] = "compare it: `{instead}`"
+    message_template: ClassVar[str] = "cannot compile {type} as a condition"
+    help_template: ClassVar[str] = "compare it explicitly: `{instead}`"
 
     type: str
     instead: str
@@ -155,9 +152,9 @@ class NotNarrowed(NotCompilable):
     """A value of a union type is used without narrowing."""
 
     code: ClassVar[str] = "MC216"
-    message_template: ClassVar[str] = "this is {type}, and only some of these have {what}"
+    message_template: ClassVar[str] = "not every member of {type} has {what}"
     help_template: ClassVar[str] = (
-        "test first: `if ... is None: require(False)`, `isinstance(..., ...)`, or `match`"
+        "narrow it first, with `is not None`, `isinstance(...)` or `match`"
     )
 
     type: str
@@ -168,7 +165,7 @@ class NotIndexable(NotCompilable):
     """A subscript on a type that cannot be indexed."""
 
     code: ClassVar[str] = "MC217"
-    message_template: ClassVar[str] = "{type} cannot be indexed"
+    message_template: ClassVar[str] = "cannot index {type}"
     help_template: ClassVar[str] = "{instead}"
 
     type: str
@@ -179,8 +176,8 @@ class NeedsAnnotation(NotCompilable):
     """The element type of an empty collection cannot be inferred."""
 
     code: ClassVar[str] = "MC218"
-    message_template: ClassVar[str] = "nothing says what the elements of this {what} are"
-    help_template: ClassVar[str] = "annotate the local, as `{example}`"
+    message_template: ClassVar[str] = "cannot infer the element type of this {what}"
+    help_template: ClassVar[str] = "annotate the variable, as in `{example}`"
 
     what: str
     example: str
@@ -191,7 +188,7 @@ class WrongArguments(LikelyMistake):
 
     code: ClassVar[str] = "MC219"
     message_template: ClassVar[str] = "{problem}"
-    help_template: ClassVar[str] = "it takes ({takes})"
+    help_template: ClassVar[str] = "the signature is ({takes})"
 
     problem: str
     takes: str
@@ -201,9 +198,9 @@ class LocalChangesType(NotCompilable):
     """A local is assigned values of different types."""
 
     code: ClassVar[str] = "MC220"
-    message_template: ClassVar[str] = "`{name}` has the type {before}, and is given {after}"
+    message_template: ClassVar[str] = "`{name}` has type {before}, but is assigned {after}"
     help_template: ClassVar[str] = (
-        "use another name, or annotate it where it is first assigned: `{name}: {both}`"
+        "use another name, or annotate its first assignment: `{name}: {both}`"
     )
 
     name: str
@@ -216,26 +213,26 @@ class BoolAsInt(NotCompilable):
     """A `bool` is used as an integer."""
 
     code: ClassVar[str] = "MC221"
-    message_template: ClassVar[str] = "a `bool` is used as an integer"
-    help_template: ClassVar[str] = "write `1 if ... else 0`, or `sum(1 for ... if ...)`"
+    message_template: ClassVar[str] = "cannot compile this use of a `bool` as an integer"
+    help_template: ClassVar[str] = "write `1 if ... else 0`"
 
 
 class PossiblyUndefined(NotCompilable):
     """A local is read before it is assigned on some path."""
 
     code: ClassVar[str] = "MC222"
-    message_template: ClassVar[str] = "`{name}` may have no value here"
+    message_template: ClassVar[str] = "`{name}` may be unbound here"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    instead: str = "assign to it before, on every path"
+    instead: str = "assign it first, on every path"
 
 
 class UnsupportedParameter(NotCompilable):
     """A parameter of an action or claim has a type whose values cannot be enumerated."""
 
     code: ClassVar[str] = "MC223"
-    message_template: ClassVar[str] = "the values of `{name}`, of type {type}, cannot be enumerated"
+    message_template: ClassVar[str] = "cannot enumerate parameter `{name}` of type `{type}`"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -259,8 +256,8 @@ class RecursiveType(NotCompilable):
     """A record contains itself."""
 
     code: ClassVar[str] = "MC225"
-    message_template: ClassVar[str] = "`{type}` contains itself"
-    help_template: ClassVar[str] = "name what it refers to by an element of a sort"
+    message_template: ClassVar[str] = "cannot compile the recursive type `{type}`"
+    help_template: ClassVar[str] = "refer to other records by a key, such as an element of a sort"
 
     type: str
 
@@ -269,7 +266,7 @@ class ElementByNumber(NotCompilable):
     """An element of a sort or enum is converted to or from an integer."""
 
     code: ClassVar[str] = "MC226"
-    message_template: ClassVar[str] = "{what} of `{sort}` have no numbers in the language"
+    message_template: ClassVar[str] = "cannot compile access to {what} of `{sort}` by index"
     help_template: ClassVar[str] = "{instead}"
 
     what: str
@@ -281,7 +278,9 @@ class UnsupportedOperandTypes(NotCompilable):
     """An operator does not support its operand types."""
 
     code: ClassVar[str] = "MC227"
-    message_template: ClassVar[str] = "`{operator}` does not join {left} and {right}"
+    message_template: ClassVar[str] = (
+        "unsupported operand types for `{operator}`: {left} and {right}"
+    )
     help_template: ClassVar[str] = "{instead}"
 
     operator: str
@@ -294,7 +293,7 @@ class VoidResultUsed(NotCompilable):
     """The result of a call that returns nothing is used."""
 
     code: ClassVar[str] = "MC228"
-    message_template: ClassVar[str] = "`{name}` gives no value"
+    message_template: ClassVar[str] = "`{name}` does not return a value"
     help_template: ClassVar[str] = "{instead}"
 
     name: str
@@ -306,9 +305,9 @@ class TooManyBindings(Diagnostic):
 
     code: ClassVar[str] = "MC229"
     message_template: ClassVar[str] = (
-        "the parameters of `{name}` have {count} values: all are tried"
+        "the parameters of `{name}` have {count} combinations of values"
     )
-    help_template: ClassVar[str] = "use smaller parameters or bounds; there may be at most {limit}"
+    help_template: ClassVar[str] = "use smaller sorts or bounds; the limit is {limit}"
 
     name: str
     count: str

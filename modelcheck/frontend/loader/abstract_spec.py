@@ -91,7 +91,7 @@ def _mismatch_hint(loaded: LoadedFile, abstract: LoadedFile, parameter: str, nam
     own = {each.name: each.value for each in loaded.parameters}
     if parameter not in own:
         literal = f"make it a literal, `{parameter}: Final = ...`"
-        return f"{literal}: what is computed here cannot be given to another file"
+        return f"{literal}: a computed value cannot be passed to another file"
     theirs = next(each.value for each in abstract.parameters if each.name == parameter)
     if type(own[parameter]) is not type(theirs):
         return f"give both the same kind of value: there it is {_format_value(theirs)}"

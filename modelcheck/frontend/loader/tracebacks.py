@@ -129,8 +129,8 @@ def _import_error_hint(error: ImportError) -> str:
     if isinstance(error, ModuleNotFoundError):
         return "install the package where `mc` runs, or put the module into the spec's own folder"
     if "relative import" in error.msg:
-        return "leave the dots out: modules are looked for in the spec's own folder"
-    return "look the name up in the module that it is imported from"
+        return "use an absolute import; the spec's folder is on the module search path"
+    return "check that the module defines this name"
 
 
 def _unknown_api_names(source: SourceFile) -> list[Diagnostic]:

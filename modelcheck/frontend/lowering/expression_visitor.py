@@ -107,7 +107,9 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             raise LoweringError(AsynchronousCode(_ASYNC_KEYWORDS[type(node)], span=span))
         case _:
             raise LoweringError(
-                UnsupportedOperator(ast.unparse(node), "write it in other words", span=span)
+                UnsupportedOperator(
+                    ast.unparse(node), "rewrite it with simpler expressions", span=span
+                )
             )
 
 

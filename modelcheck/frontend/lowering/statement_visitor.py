@@ -84,8 +84,8 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     exits_iteration = False
     for node in nodes:
         if not is_reachable:
-            construct = "the loop's round" if exits_iteration else "the body"
-            message = f"the statement before leaves {construct}"
+            construct = "the iteration" if exits_iteration else "the body"
+            message = f"the previous statement exits {construct}"
             scope.report(UnreachableStatement(message, span=scope.span(node)))
             break
         exits_iteration = isinstance(node, ast.Break | ast.Continue)
@@ -183,13 +183,13 @@ def _unsupported_statement_error(node: ast.stmt, scope: Scope) -> Diagnostic:
         case _ if type(node) in _UNSUPPORTED_STATEMENTS:
             return _UNSUPPORTED_STATEMENTS[type(node)](span=span)
         case _:
-            return ExpressionWithoutEffect("leave it out", span=span)
+            return ExpressionWithoutEffect("remove it", span=span)
 
 
 def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
-    hint = "assign it, `require` it, or leave it out"
+    hint = "assign it, pass it to `require(...)`, or remove it"
     if scope.return_type is not None:
-        hint = f"write `return {ast.unparse(value)}`, assign it to a local, or leave it out"
+        hint = f"write `return {ast.unparse(value)}`, assign it to a local, or remove it"
     return LoweringError(ExpressionWithoutEffect(hint, span=scope.span(value)))
 
 
@@ -243,7 +243,7 @@ def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:
         verb = "changed in place"
         if (violation := encapsulation_error(callee.value, scope, verb)) is not None:
             raise LoweringError(violation) from None
-        hint = "change a field, what is under a key of a field, or a local"
+        hint = "mutate a field, an entry of a field, or a local"
         diagnostic = InvalidAssignmentTarget(verb, hint, span=scope.span(callee.value))
         raise LoweringError(diagnostic) from None
 
@@ -271,9 +271,9 @@ def _lower_return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tup
             return (Return(None, span=span),)
         if not isinstance(value, ast.Call):
             dispatch.lower_expr(value, scope)
-        hint = "end it with `return` alone, or write its effect as assignments"
+        hint = "use a bare `return`; to disable the step, use `require(...)`"
         if scope.function_kind is FunctionKind.HELPER:
-            hint = "annotate its result with the type of what it returns"
+            hint = "add a return annotation"
         raise LoweringError(
             UnexpectedReturnValue(scope.function_kind.value, hint, span=scope.span(value))
         )

@@ -257,7 +257,10 @@ class _Declarer:
         name, role, arguments = method.name, method.mark.role, method.definition.args
         problem = None
         if arguments.vararg or arguments.kwarg or arguments.kwonlyargs or arguments.posonlyargs:
-            problem = "has a parameter after `*`, `**` or before `/`", "write plain parameters"
+            problem = (
+                "has variadic, keyword-only or positional-only parameters",
+                "write plain parameters",
+            )
         elif not arguments.args or is_a(method.function, (staticmethod, classmethod)):
             problem = "does not take `self`", f"write `def {name}(self, ...)`"
         elif role in _PARAMETERLESS and arguments.args[1:]:
@@ -269,7 +272,7 @@ class _Declarer:
             message = f"`{name}` {problem[0]}"
             self.diagnostics.append(WrongSignature(message, problem[1], span=method.span))
         if method.qualified_name in IMPLICIT_CLAIMS and role is not Role.ACTION:
-            what, hint = "the name of an implicit claim", "give the claim another name"
+            what, hint = "the name of a built-in check", "rename the claim"
             self.diagnostics.append(ReservedMethod(name, what, hint, span=method.span))
 
     def _domain(self, method: Method, argument: ast.arg) -> ParameterDomain:

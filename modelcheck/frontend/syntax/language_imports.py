@@ -16,8 +16,8 @@ from modelcheck.source.spelling import did_you_mean
 
 REPLACEMENTS: Final = {
     "until": (
-        "that P stays until Q is a @step_invariant: where P was true before the step, "
-        "and Q was not, P or Q is true after it"
+        "write a `@step_invariant`: if P was true and Q false before a step, P or Q is true "
+        "after it"
     ),
 }
 """Hints for operators that other checkers have and this language lacks."""

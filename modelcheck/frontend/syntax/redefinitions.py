@@ -15,7 +15,7 @@ from modelcheck.frontend.syntax.traversal import module_classes, scope_blocks
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
 
-_HINTS = "Python keeps the last one: delete one of them, or give it another name"
+_HINTS = "remove or rename one of them; Python keeps only the last"
 
 
 def find_redefinitions(

@@ -50,8 +50,8 @@ from modelcheck.ir.types import Type
 from modelcheck.lang.marks import MARK
 
 _STDLIB_HINTS: Final = {
-    "random": "write `oneof(options)`: every choice is explored",
-    "copy": "write `x.copy()` for a set, dict, list or Counter; other values are never changed",
+    "random": "write `oneof(options)`, which tries every option",
+    "copy": "write `x.copy()` for a set, dict, list or Counter; immutable values need no copy",
     "typing": "import `Counter` from `collections`",
 }
 """Hints for calls into unsupported standard library modules."""
@@ -83,10 +83,10 @@ def check_returns_value(call: Call, node: ast.Call, scope: Scope) -> None:
     name = ast.unparse(node.func)
     is_decorated = getattr(called_method(node, scope), MARK, None) is not None
     description = "an action" if is_decorated else "a helper annotated `-> None`"
-    hint = f"{description} is called in a statement of its own: `{name}(...)`"
+    hint = f"{description} must be called as a separate statement: `{name}(...)`"
     if is_decorated and scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
         intrinsic = "happened" if scope.allows_old else "possible"
-        hint = f"a claim takes no step: ask `{intrinsic}({name}, ...)`"
+        hint = f"a claim cannot run an action: use `{intrinsic}({name}, ...)`"
     raise LoweringError(VoidResultUsed(name, hint, span=scope.span(node), is_mistake=is_decorated))
 
 
@@ -168,7 +168,7 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
             elif suggestion := import_hint(name):
                 hint = suggestion
             elif not hint.startswith("did you"):
-                hint = f"define it as a method, or as a function of the module: `def {name}(...)`"
+                hint = f"define it as a method, or as a module-level function: `def {name}(...)`"
                 hint = REPLACEMENTS.get(name, hint)
             raise LoweringError(UnknownName(name, hint, span=scope.span(node.func)))
         case _:

@@ -76,11 +76,11 @@ def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
     if not isinstance(function, ast.Attribute):
         return LoweringError(None)
     text = ast.unparse(node)
-    hint = f"write it as a statement of its own, `{text}`"
+    hint = f"write it as a separate statement: `{text}`"
     if function.attr == "pop":
-        hint = f"take the value in a statement of its own before: `x = {text}`"
+        hint = f"assign the result in a separate statement first: `x = {text}`"
     if function.attr == "setdefault":
-        hint = f"write `{text}` as a statement of its own before, and then read the key"
+        hint = f"write `{text}` as a separate statement first, and then read the key"
     receiver = ast.unparse(function.value)
     span = scope.attribute_span(function)
     diagnostic = MutationInExpression(function.attr, receiver, hint, span=span)
@@ -153,8 +153,8 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
 
 
 _METHOD_HINTS: Final[Mapping[tuple[str, str], str]] = {
-    ("dict", "popitem"): "dicts have no order: choose a key with `oneof(...)`, then `pop` it",
-    ("set", "append"): "sets have no order: write `add`",
+    ("dict", "popitem"): "choose a key with `oneof(...)`, then `pop` it",
+    ("set", "append"): "write `add`, or declare a `list`",
     ("list", "add"): "write `append`, or declare a `set`",
     ("list", "push"): "write `append`",
 }

@@ -48,7 +48,7 @@ def check_evaluation_order(
     if list(written) != lowered_order and any(
         is_nondeterministic(lowered[name]) for name in lowered_order
     ):
-        problem = "`oneof` stands in arguments that are not in their order"
+        problem = "cannot compile `oneof` in keyword arguments that are out of order"
         raise LoweringError(
             WrongArguments(problem, ", ".join(lowered), span=scope.span(node), is_mistake=False)
         )
@@ -73,7 +73,7 @@ def require_deterministic(operand: Expr, node: ast.Call, scope: Scope) -> Expr:
     Raises: `LoweringError` (MC159) if it contains a choice, which must not be duplicated.
     """
     if is_nondeterministic(operand):
-        usage = f"{ast.unparse(node.func)}(...), with what was chosen in a line before"
+        usage = f"{ast.unparse(node.func)}(...), with the choice assigned to a local first"
         raise signature_error(node, scope, usage)
     return operand
 

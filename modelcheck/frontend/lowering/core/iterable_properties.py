@@ -27,8 +27,8 @@ def reject_iterator(value: Expr) -> None:
             reject_iterator(otherwise)
         case ListComprehension() | Reversed() if isinstance(value.type, IterableType):
             element = try_element_type(value.type) or NEVER
-            hint = "make a list of it: `[... for ...]`, or `list(...)`"
-            description = "what gives its elements only once"
+            hint = "convert it to a list: `[... for ...]`, or `list(...)`"
+            description = "a single-use iterator"
             raise LoweringError(
                 TypeMismatch(format_type(ListType(element)), description, hint, span=value.span)
             )

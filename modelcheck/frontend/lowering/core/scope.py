@@ -26,7 +26,7 @@ class FunctionKind(Enum):
     INIT = "@init"
     STEP = "an action"
     CLAIM = "this claim"
-    STEP_CLAIM = "a claim over steps"
+    STEP_CLAIM = "a step claim"
     HELPER = "a helper"
 
 

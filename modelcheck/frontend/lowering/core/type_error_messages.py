@@ -73,10 +73,10 @@ def not_indexable_error(type_: Type, text: str, span: Span) -> NotIndexable:
     """Build the diagnostic for subscripting `text`, whose type has no indexes or keys."""
     match type_:
         case SetType():
-            hint = f"ask `x in {text}`; `add` and `discard` change it"
+            hint = f"test membership with `x in {text}`; `add` and `discard` change it"
             return NotIndexable(format_type(type_), hint, span=span, is_mistake=True)
         case RecordType(name=name, fields=fields) if is_tuple(name):
-            hint = f"write which part is meant: {', '.join(f'`[{part}]`' for part, _ in fields)}"
+            hint = f"use a constant index: {', '.join((f'`[{part}]`' for part, _ in fields))}"
         case RecordType(fields=fields):
             names = ", ".join(f"`.{name}`" for name, _ in fields)
             hint = f"name the field: {names or 'it has none'}"
@@ -110,11 +110,12 @@ def element_by_index_error(type_: SortType | EnumType, span: Span) -> ElementByN
                 "the members", name, f"name the member: `{name}.{members[0]}`", span=span
             )
         case SortType(name=name, symmetric=symmetric):
-            hint = f"name one at the module's top, `FIRST: Final = one({name})`, or choose one"
+            hint = (
+                f"define a module-level constant, `FIRST: Final = one({name})`, or use "
+                f"`oneof({name})`"
+            )
             if not symmetric:
-                hint = (
-                    f"use `min({name})` or `max({name})`, a constant `one({name})`, or choose one"
-                )
+                hint = f"use `min({name})` or `max({name})`, or choose with `oneof({name})`"
             return ElementByNumber("the elements", name, hint, span=span)
 
 
@@ -128,25 +129,25 @@ def operand_types_error(
         case "+" | "|" | "-", SetType(element=element), _ if element == right:
             hint = "put the element in braces: `{...}`"
         case _, SetType(), ListType() | IterableType():
-            hint = "write `set(...)` around the right side"
+            hint = "wrap the right operand in `set(...)`"
         case _, IterableType(), SetType():
-            hint = "write `set(...)` around the left side"
+            hint = "wrap the left operand in `set(...)`"
         case "+", ListType(element=element), _ if element == right:
             hint = "put the element in brackets: `[...]`"
         case "-", ListType(), _:
-            hint = "keep the others: `[x for x in items if ...]`"
+            hint = "filter it: `[x for x in items if ...]`"
         case "*", ListType(), _:
-            hint = "make an object for each element: `[x for _ in range(n)]`"
+            hint = "create a separate object for each element: `[x for _ in range(n)]`"
         case "+", MapType(), MapType():
-            hint = "write `|`, by which the right side's values win"
+            hint = "write `|` to merge dicts"
         case _, BagType(), SetType() | ListType():
-            hint = "write `Counter(...)` around the right side"
+            hint = "wrap the right operand in `Counter(...)`"
         case "+", ListType(kind=kind), ListType() | RecordType(by_class=False):
-            hint = f"write `{kind.value}(...)` around the right side"
+            hint = f"wrap the right operand in `{kind.value}(...)`"
         case _, EnumType() | SortType(), _:
             hint = f"a {format_type(left)} is not a number: compare it with `==`"
         case _:
-            hint = "give it two integers, two sets, two lists or two Counters"
+            hint = "use two integers, two sets, two lists or two Counters"
     is_mistake = isinstance(left, SortType) or (symbol == "+" and isinstance(left, SetType))
     return UnsupportedOperandTypes(
         symbol, format_type(left), format_type(right), hint, span=span, is_mistake=is_mistake
@@ -159,38 +160,36 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
     )
     match [wanted, actual]:
         case _, NoneType():
-            return (
-                f"give a value; what may be missing is declared as `{format_type(expected)} | None`"
-            )
+            return f"use another value, or declare the type as `{format_type(expected)} | None`"
         case (
             (SetType(element=element), SetType())
             | (ListType(element=element), ListType())
             | (BagType(element=element), BagType())
         ) if collection_name(wanted) == collection_name(actual) != "deque":
-            return f"give it elements of type {format_type(element)}"
+            return f"use elements of type {format_type(element)}"
         case SetType(frozen=frozen), MapType(key=NeverType()):
             return f"write `{'frozenset' if frozen else 'set'}()`: `{{}}` is an empty dict"
         case SetType(frozen=False), SetType() | ListType() | IterableType():
-            return "write `set(...)` around it, with elements of that type"
+            return "wrap it in `set(...)`, with elements of the expected type"
         case SetType(frozen=True), SetType() | ListType() | IterableType():
-            return "write `frozenset(...)` around it, with elements of that type"
+            return "wrap it in `frozenset(...)`, with elements of the expected type"
         case ListType(kind=kind, maxlen=maxlen), ListType() | RecordType(by_class=False):
             option = "" if maxlen is None else f", maxlen={maxlen}"
-            return f"write `{kind.value}(...{option})` around it, with elements of that type"
+            return f"wrap it in `{kind.value}(...{option})`, with elements of the expected type"
         case ListType(), SetType() | IterableType():
-            return "write a list, as `[x, y]`, with elements of that type"
+            return "write a list, such as `[x, y]`, with elements of the expected type"
         case BagType(), _:
-            return "write `Counter(xs)`, with the elements one by one"
+            return "write `Counter(xs)`, with an iterable of elements"
         case MapType(frozen=True), MapType(frozen=False):
-            return "write `Map(...)` around it"
+            return "wrap it in `Map(...)`"
         case MapType(frozen=False), MapType(frozen=True):
-            return "write `dict(...)` around it"
+            return "wrap it in `dict(...)`"
         case SortType(name=name), IterableType(element=SortType(name=other)) if name == other:
-            return f"name one element: a parameter, a constant, or `oneof({name})`"
+            return f"use a single element: a parameter, a constant, or `oneof({name})`"
         case EnumType(name=name, members=members), _ if type(wanted) is EnumType:
-            return f"name a member, as `{name}.{members[0]}`"
+            return f"use a member, such as `{name}.{members[0]}`"
         case _:
-            return f"give a value of type {format_type(expected)}"
+            return f"use a value of type {format_type(expected)}"
 
 
 def overlap_error(left: Type, right: Type, span: Span, *, compared: bool = False) -> Diagnostic:
@@ -200,14 +199,16 @@ def overlap_error(left: Type, right: Type, span: Span, *, compared: bool = False
         hint = (
             f"write both as tuples, or both as `{named}(...)`"
             if is_tuple(left.name) or is_tuple(right.name)
-            else f"write each as `@dataclass(frozen=True)` above `class {named}:`, without "
-            "`NamedTuple`: those compare by their class"
+            else (
+                "declare each with `@dataclass(frozen=True)` instead of `NamedTuple`, as `class "
+                f"{named}:`"
+            )
         )
         return OverlappingRecords(format_type(left), format_type(right), hint, span=span)
     if not may_compare_equal(left, right):  # `bool` and integers other than 0 and 1
         left, right = erase_bounds(left), erase_bounds(right)
     if compared:
         left_text, right_text = format_type(left), format_type(right)
-        hint = f"ask first which it is: `isinstance(x, {right_text})`, or `x is not None`"
-        return OverlappingUnion(left_text, right_text, "are compared here, and", hint, span=span)
+        hint = f"narrow it first: `isinstance(x, {right_text})`, or `x is not None`"
+        return OverlappingUnion(left_text, right_text, "are compared here, but", hint, span=span)
     return OverlappingUnion(show_type(left), show_type(right), span=span)

@@ -58,7 +58,7 @@ def create_method_scope(
     parameters = check_positional_parameters(method.definition, method.unit, is_method=True)
     if parameters.defaults:
         problem = f"`{method.name}` has a parameter with a default"
-        hint = "leave the default out: every value of the parameter is tried"
+        hint = "remove the default: the checker tries every value of the parameter"
         raise LoweringError(
             WrongSignature(problem, hint, span=method.unit.span(parameters.defaults[0]))
         )
@@ -82,8 +82,8 @@ def lower_init(method: Method, context: LoweringContext) -> Function:
     scope = create_method_scope(method, context, FunctionKind.INIT)
     check_return_annotation(method, context, None)
     if method.definition.args.args[1:]:
-        problem = f"`{method.name}` is marked @init and takes parameters"
-        hint = "choose inside of it: `x = oneof(...)`"
+        problem = f"`{method.name}` is an `@init`, which cannot take parameters"
+        hint = "choose in its body: `x = oneof(...)`"
         raise LoweringError(WrongSignature(problem, hint, span=method.span))
     return functions.lower_function(method.definition, (), None, scope)
 
@@ -134,8 +134,8 @@ def _check_fairness(fair: object, method: Method, context: LoweringContext) -> N
         span = decorator_argument_span(
             method.definition.decorator_list, str(fair), method.unit.source
         )
-        problem = f"`fair` is `{fair}`, and an action is fair in no such way"
-        hint = 'write `fair="weak"` or `fair="strong"`, or leave it out'
+        problem = f"unknown kind of fairness `{fair}`"
+        hint = 'write `fair="weak"` or `fair="strong"`, or remove the argument'
         context.report(InvalidDecoratorArguments(problem, hint, span=span or method.span))
 
 
@@ -146,8 +146,8 @@ def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Cl
     implicit claim (MC165): results identify claims by name.
     """
     if method.qualified_name in IMPLICIT_CLAIMS:
-        problem = "what results call something that every spec is asked"
-        hint = "give the claim another name: `mc` tells claims by theirs"
+        problem = "the name of a built-in check"
+        hint = "rename the claim"
         raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
     allows_old = kind in {ClaimKind.STEP_INVARIANT, ClaimKind.COVER, ClaimKind.CONSTRAINT}
     function_kind = (
@@ -156,8 +156,8 @@ def lower_claim(method: Method, kind: ClaimKind, context: LoweringContext) -> Cl
     scope = create_method_scope(method, context, function_kind, over_steps=allows_old)
     check_return_annotation(method, context, bool)
     if method.definition.args.args[1:] and kind in _PARAMETERLESS_KINDS:
-        problem = f"`{method.name}` is marked @{kind.value} and takes parameters"
-        hint = "quantify inside of it: `all(... for p in Process)`"
+        problem = f"`{method.name}` is a `@{kind.value}`, which cannot take parameters"
+        hint = "quantify in its body: `all(... for p in Process)`"
         raise LoweringError(WrongSignature(problem, hint, span=method.span))
     signature = lower_signature(method, Role(kind.value), scope)
     function = functions.lower_function(signature.definition, signature.parameters, BOOL, scope)

@@ -52,7 +52,7 @@ def resolve_abstract_spec(
         )
     module = context.loaded.local_module(abstract_class.__module__)
     if module is None:
-        problem, hint = "defined outside of the spec's folder", "put its file beside this one"
+        problem, hint = "defined outside the spec's folder", "move its file into this folder"
         raise LoweringError(
             InvalidRefinementTarget(abstract_class.__name__, problem, hint, span=span)
         )
@@ -72,7 +72,7 @@ def lower_refinement_mapping(
     `None`.
     """
     if any("." in each.name for each in abstract.fields):
-        hint = "refine a spec whose fields are all its own"
+        hint = "refine a spec that declares its fields directly"
         span = refines_argument_span(method)
         raise LoweringError(
             InvalidRefinementTarget(abstract_class.__name__, "made of components", hint, span=span)

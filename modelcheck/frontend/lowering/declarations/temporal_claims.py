@@ -38,8 +38,8 @@ def lower_temporal(method: Method, context: LoweringContext) -> Temporal:
     Raises: `LoweringError` if a parameter is not enumerable or it does not return a formula.
     """
     if method.qualified_name in IMPLICIT_CLAIMS:
-        problem = "what results call something that every spec is asked"
-        hint = "give the claim another name: `mc` tells claims by theirs"
+        problem = "the name of a built-in check"
+        hint = "rename the claim"
         raise LoweringError(ReservedMethod(method.name, problem, hint, span=method.span))
     scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)
     check_return_annotation(method, context, Formula)
@@ -82,7 +82,7 @@ def lower_fairness(method: Method, mark: Mark, context: LoweringContext) -> Fair
         span = decorator_argument_span(
             method.definition.decorator_list, str(kind), method.unit.source
         )
-        problem = f"`@fair` takes `{kind}`, and a run is fair to nothing in such a way"
+        problem = f"unknown kind of fairness `{kind}`"
         hint = 'write `@fair("weak")` or `@fair("strong")`'
         raise LoweringError(InvalidDecoratorArguments(problem, hint, span=span or method.span))
     scope = create_method_scope(method, context, FunctionKind.STEP_CLAIM, over_steps=True)

@@ -69,11 +69,11 @@ def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula |
     mark = getattr(method, MARK, None)
     names = ", ".join([*signature(method).parameters][1:])
     if isinstance(mark, Mark) and mark.role is Role.ACTION:
-        problem, hint = "is an action, not a condition", f"lambda: happened({text})"
+        problem, hint = "is an action, not a state predicate", f"lambda: happened({text})"
     elif returns_formula(method, scope.context):
         problem, hint = "returns a formula only if it is called", f"{text}({names})"
     elif names:
-        problem, hint = "has parameters, and is given none", f"lambda: {text}({names})"
+        problem, hint = "has parameters, but is given no arguments", f"lambda: {text}({names})"
     else:
         return None
     return NotAFormula(text, problem, f"write `{hint}`", span=scope.span(node))
@@ -94,7 +94,7 @@ def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
         ):
             for builtin, connective in _CONNECTIVE_BY_BUILTIN:
                 if lookup_qualified(function, scope) is builtin and is_formula(element, scope):
-                    problem = "joins conditions, and these are formulas"
+                    problem = "combines booleans, not temporal formulas"
                     hint = f"write `{connective}(*{ast.unparse(node.args[0])})`"
                     return NotAFormula(text, problem, hint, span=span)
         case _:
@@ -102,8 +102,8 @@ def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
     dispatch.lower_expr(node, scope)
     hint = f"write `lambda: {text}`"
     if isinstance(node, ast.Call) and not node.args and referenced_method(node.func, scope):
-        hint = f"leave out the call, as `{ast.unparse(node.func)}`, or write `lambda: {text}`"
-    problem = "is evaluated at once, before there is a moment"
+        hint = f"remove the call, as in `{ast.unparse(node.func)}`, or write `lambda: {text}`"
+    problem = "is evaluated immediately, when there is no state yet"
     return NotAFormula(text, problem, hint, span=span)
 
 

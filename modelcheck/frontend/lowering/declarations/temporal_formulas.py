@@ -103,7 +103,7 @@ def _lower_formula_block(
                 )
             case _:
                 raise _statement_in_formula_error(statement, scope)
-    problem, hint = "returns no formula on some way", "end every way with `return`"
+    problem, hint = "may end without returning a formula", "end every path with `return`"
     span = scope.unit.source.name_span(definition)
     raise LoweringError(NotAFormula(definition.name, problem, hint, span=span))
 
@@ -114,9 +114,9 @@ def _reject_bare_predicate(node: ast.expr, scope: Scope) -> None:
         _reject_bare_predicate(node.body, scope)
         _reject_bare_predicate(node.orelse, scope)
     elif is_predicate(node, scope):
-        problem = "is a condition, and nothing says at which moments it is true"
+        problem = "is a state predicate without a temporal operator"
         text = ast.unparse(node)
-        hint = f"write `always({text})`, or `all_of({text})` for the first moment alone"
+        hint = f"write `always({text})`, or `all_of({text})` for the initial state only"
         raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
 
 
@@ -125,15 +125,15 @@ def _statement_in_formula_error(statement: ast.stmt, scope: Scope) -> LoweringEr
     text = ast.unparse(statement).split("\n")[0]
     match statement:
         case ast.Expr(value=value) if is_formula(value, scope):
-            problem, hint = "is a formula, and is not returned", f"write `return {text}`"
+            problem, hint = "is a formula that is not returned", f"write `return {text}`"
             return LoweringError(NotAFormula(text, problem, hint, span=scope.span(statement)))
         case ast.Assign(value=value) | ast.AnnAssign(value=value) if value is not None:
             if not is_formula(value, scope) and not is_predicate(value, scope):
                 _check_rigid(dispatch.lower_expr(value, scope), value, scope)
         case _:
             pass
-    problem = "has no place beside a formula"
-    hint = "a formula is returned at once: write the rest in a condition or a helper"
+    problem = "cannot be compiled in a method that builds a formula"
+    hint = "return the formula directly, and move the rest into a predicate or a helper"
     return LoweringError(
         NotAFormula(text, problem, hint, span=scope.span(statement), is_mistake=False)
     )
@@ -153,7 +153,7 @@ def _lower_formula_expr(node: ast.expr, body: _FormulaContext) -> Formula:
     match node:
         case ast.Lambda(args=arguments, body=condition):
             if ast.unparse(arguments):
-                text, problem = ast.unparse(node), "has parameters, and is given none"
+                text, problem = ast.unparse(node), "has parameters, but is given no arguments"
                 hint = "write `lambda: ...`; a formula with parameters is a method that returns it"
                 raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
             return _atomic_proposition(dispatch.lower_condition(condition, scope), body)

@@ -26,7 +26,7 @@ def check_variant(spec: SpecClass, members: Members, context: LoweringContext) -
         listed = ", ".join(f"`{each}`" for each in [*claim_names, *IMPLICIT_CLAIMS])
         hint = (
             did_you_mean(name, claim_names, any_case=False)
-            or f"`breaks` names claims that a run can break; there are {listed}"
+            or f"`breaks` takes the names of claims: {listed}"
         )
         decorators = spec.node.decorator_list
         span = decorator_argument_span(decorators, name, context.loaded.source) or spec.span

@@ -82,7 +82,7 @@ def _lower_tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, spa
     pairs = zip(nodes, hints, strict=True)
     items = tuple(dispatch.lower_expr(each, scope, hint) for each, hint in pairs)
     for item in items:
-        check_hashable(item.type, "a part of a tuple", item)
+        check_hashable(item.type, "an item of a tuple", item)
     types = (infer_element_type((item,), hint) for item, hint in zip(items, hints, strict=True))
     return MakeRecord(items, tuple_type(tuple(types)), span=span)
 

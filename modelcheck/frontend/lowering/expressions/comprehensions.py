@@ -247,9 +247,7 @@ def loop_targets(
                 )
             return _name_unpacked_items(elements, types, scope)
         case _:
-            raise LoweringError(
-                InvalidAssignmentTarget("a loop's variable", span=scope.span(target))
-            )
+            raise LoweringError(InvalidAssignmentTarget("a loop variable", span=scope.span(target)))
 
 
 def _name_unpacked_items(

@@ -56,7 +56,7 @@ from modelcheck.ir.types import (
 )
 
 _COMPONENT_ASSIGNMENT_HINT: Final = (
-    "components, and what they are given, are set where they are made, and stay"
+    "components and their arguments are fixed when they are constructed"
 )
 
 
@@ -161,7 +161,7 @@ def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringEr
                     else LoweringError(InvalidAssignmentTarget(verb, span=span))
                 )
             if isinstance(owner.type, RecordType):
-                hint = f"records are values: {record_update_hint(node, scope)}"
+                hint = f"the record is immutable: {record_update_hint(node, scope)}"
                 return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
         case ast.Name():
             try:
@@ -188,7 +188,7 @@ def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> Encapsulatio
     instance = scope.resolve_instance(node.value) if isinstance(node, ast.Attribute) else None
     if instance is None or instance is scope.instance or not isinstance(node, ast.Attribute):
         return None
-    hint = f"call a method of it that does: `{ast.unparse(node.value)}.request(...)`"
+    hint = f"call one of its methods instead: `{ast.unparse(node.value)}.request(...)`"
     return EncapsulationViolation(ast.unparse(node), verb, hint, span=scope.span(node))
 
 

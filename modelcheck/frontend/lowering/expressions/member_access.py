@@ -182,9 +182,9 @@ def is_old_self(node: ast.expr, scope: Scope) -> bool:
     if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
         raise LoweringError(InvalidOldArgument(_suggest_old_usage(node), span=span))
     if not scope.allows_old:
-        hint = "use it in a @step_invariant, a @cover or a @constraint, or in a helper of theirs"
+        hint = "use it in a @step_invariant, a @cover or a @constraint, or in one of their helpers"
         if scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
-            hint = "keep what a field was in a local before it is assigned: `before = ...`"
+            hint = "save the field in a local before assigning it: `before = ...`"
         raise LoweringError(OldOutsideStep(scope.function_kind.value, hint, span=span))
     return True
 
@@ -281,7 +281,7 @@ def _record_field_type(type_: Type, name: str) -> Type | None:
 def _lower_tuple_item(operand: Expr, type_: RecordType, index: int, span: Span) -> Expr:
     """Lower a constant index into a tuple or `NamedTuple`."""
     if not -len(type_.fields) <= index < len(type_.fields):
-        hint = f"it has {len(type_.fields)} parts, and the first is `[0]`"
+        hint = f"it has {len(type_.fields)} items, indexed from 0"
         raise LoweringError(UnknownAttribute(format_type(type_), f"[{index}]", hint, span=span))
     name, item_type = type_.fields[index]
     return Attribute(operand, name, item_type, span=span)

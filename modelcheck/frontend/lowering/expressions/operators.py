@@ -122,7 +122,7 @@ _IDENTITY_AS_EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
 }
 """Enum members are singletons, so identity and equality agree on them."""
 _UNSUPPORTED_OPERATORS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
-    ast.Div: ("/", "write `//`: integers stay integers"),
+    ast.Div: ("/", "use integer division, `//`"),
     ast.MatMult: ("@", "write the sum of the products"),
 }
 
@@ -252,9 +252,9 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
         else:
             right = dispatch.lower_expr(right_node, scope, hint_type)
         if index and is_nondeterministic(left):
-            hint = "choose in a statement of its own before"
+            hint = "assign the choice to a local first"
             raise LoweringError(
-                UnsupportedOperator("oneof in the middle of a chain", hint, span=left.span)
+                UnsupportedOperator("oneof in a chained comparison", hint, span=left.span)
             )
         if isinstance(op, ast.Eq | ast.NotEq) and left.type != right.type:
             left = _infer_left_from_right(node.left, left, right, scope) if index == 0 else left
@@ -372,7 +372,7 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
                 )
             )
         if not isinstance(side, Keys | Items | Domain | Range):
-            hint = "write `sorted(...)` or `list(...)` around both"
+            hint = "wrap both operands in `sorted(...)` or `list(...)`"
             raise LoweringError(
                 NonOverlappingComparison(
                     format_type(left.type), format_type(right.type), hint, span=left.span
@@ -380,7 +380,7 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
             )
 
 
-_WRAP_IN_SET_HINT: Final = "write `set(...)` around it"
+_WRAP_IN_SET_HINT: Final = "wrap it in `set(...)`"
 
 
 def _is_none(expr: Expr) -> bool:
@@ -453,7 +453,7 @@ def check_orderable(type_: Type, expr: Expr) -> None:
         case EnumType():
             hint = "derive it from `IntEnum`, with increasing values (`from enum import IntEnum`)"
         case _:
-            hint = "compare what has an order: integers, ordered sorts, records and lists of these"
+            hint = "compare integers, strings, ordered sorts, or records and lists of these"
     # Tuples are compared lexicographically, so CPython may never reach an unordered item.
     is_mistake = isinstance(type_, SortType)
     raise LoweringError(

@@ -25,9 +25,9 @@ def record_update_hint(target: ast.Attribute, scope: Scope) -> str:
             return f"write `{text} = {update}`"
         if isinstance(record, ast.Subscript):
             return f"write `{text} = {update}`; a local collection must be stored in the state too"
-        return f"make a new one with `{update}`, {store_back}"
+        return f"create a new one with `{update}`, {store_back}"
     if text in scope.parameters:
-        return f"make a new one with `{update}`, {store_back}"
+        return f"create a new one with `{update}`, {store_back}"
     origin = _state_origin(text, scope)
     if origin is None:
         return f"write `{text} = {update}`, {store_back}: assigning `{text}` changes only the local"

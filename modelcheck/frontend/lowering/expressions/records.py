@@ -53,7 +53,7 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
         if default is None:
             raise LoweringError(
                 WrongArguments(
-                    f"`{type_.name}` needs `{name}`",
+                    f"`{type_.name}` is missing the argument `{name}`",
                     _signature_text(type_),
                     span=span,
                     is_mistake=name not in defaults,
@@ -113,9 +113,9 @@ def _match_arguments(
     names = [name for name, _ in type_.fields]
     positional_names = names if positional is None else positional
     if len(node.args) > len(positional_names):
-        problem = f"`{type_.name}` has {len(names)} fields, and is given {len(node.args)} values"
+        problem = f"`{type_.name}` has {len(names)} fields, but is given {len(node.args)} values"
         if positional is not None:
-            problem = f"`{type_.name}` takes {len(positional)} values without a name"
+            problem = f"`{type_.name}` takes {len(positional)} positional arguments"
         raise LoweringError(WrongArguments(problem, _signature_text(type_), span=scope.span(node)))
     arguments = dict(zip(positional_names, node.args, strict=False))
     for keyword in node.keywords:
@@ -163,7 +163,7 @@ def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope:
             WrongArguments(problem, _signature_text(type_), span=span, is_mistake=False)
         )
     if is_nondeterministic(operand):
-        problem = "`_replace` is called on a choice: make it in a statement of its own before"
+        problem = "`_replace` is called on a choice: assign the choice to a local first"
         raise LoweringError(
             WrongArguments(problem, _signature_text(type_), span=span, is_mistake=False)
         )

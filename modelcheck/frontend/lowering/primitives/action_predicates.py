@@ -34,16 +34,16 @@ def lower_happened(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     span = scope.span(node)
     if scope.reads_pre_state:
         location = f"`{scope.call_stack[-1].rpartition('.')[2]}`, called on `old(self)`"
-        hint = "nothing is known of how that state came about: call it on `self`"
+        hint = "call it on `self`: the step before that state is unknown"
         raise LoweringError(MisplacedActionPredicate("happened", location, hint, span=span))
     if not scope.allows_old:
         location = scope.function_kind.value
-        hint = "ask it in a @step_invariant, a @cover, a @constraint, a @fair method, or a "
-        hint += "condition of a @temporal claim, or in a helper of theirs"
+        hint = "use it in a @step_invariant, a @cover, a @constraint, a @fair method, or a "
+        hint += "predicate of a @temporal claim, or in one of their helpers"
         if scope.function_kind is FunctionKind.HELPER:
             location = f"a helper that `{scope.call_stack[0].rpartition('.')[2]}` calls"
         elif scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
-            hint = "an action cannot tell what led to its state: keep that in a field"
+            hint = "record the previous step in a field"
         raise LoweringError(MisplacedActionPredicate("happened", location, hint, span=span))
     if not node.args and not node.keywords:
         return Happened(None, (), span=span)
@@ -58,7 +58,7 @@ def lower_possible(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """
     del expected
     if scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
-        hint = "only claims may ask it: write what the other action requires"
+        hint = "only claims may use it; repeat the other action's guard here"
         raise LoweringError(
             MisplacedActionPredicate(
                 "possible", scope.function_kind.value, hint, span=scope.span(node)
@@ -81,7 +81,7 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
         else None
     )
     if instance is None or not isinstance(action_node, ast.Attribute):
-        hint = f"name it as `{usage}`, without calling it"
+        hint = f"pass the action without calling it: `{usage}`"
         raise LoweringError(NotAnAction(intrinsic, ast.unparse(action_node), hint, span=span))
     function = getattr(instance.cls, action_node.attr, None)
     mark = getattr(function, MARK, None)
@@ -97,8 +97,8 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
     names = [each.arg for each in definition.args.args[1:]]
     if len(argument_nodes) > len(names):
         problem = (
-            f"`{ast.unparse(action_node)}` takes {len(names)} "
-            f"arguments, and is given {len(argument_nodes)}"
+            f"`{ast.unparse(action_node)}` takes {len(names)} arguments, but is given "
+            f"{len(argument_nodes)}"
         )
         raise LoweringError(WrongArguments(problem, ", ".join(names), span=scope.span(node)))
     hints, spans = (

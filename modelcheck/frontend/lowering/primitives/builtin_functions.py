@@ -198,7 +198,7 @@ def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
     if not operands:
         return dispatch.lower_expr(located(ast.Tuple([], ast.Load()), node), scope, expected)
     items = tuples_as_records(lower_iterable(operands[0], scope))
-    check_hashable(element_type(items.type), "a part of a tuple", items)
+    check_hashable(element_type(items.type), "an item of a tuple", items)
     type_ = ListType(element_type(items.type), kind=ListKind.TUPLE)
     if isinstance(element_type(items.type), TupleType):
         raise signature_error(node, scope, "tuple(xs), with immutable elements")
@@ -233,7 +233,7 @@ def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> 
         return Convert(SetLiteral((), SetType(element), span=span), BagType(element), span=span)
     operand = dispatch.lower_expr(operands[0], scope)
     if isinstance(operand.type, MapType):
-        raise signature_error(node, scope, "Counter(xs), with the elements one by one")
+        raise signature_error(node, scope, "Counter(xs), with an iterable of elements")
     if isinstance(operand.type, BagType):
         return Convert(operand, operand.type, span=span)
     items = lower_iterable(operands[0], scope)
@@ -307,7 +307,7 @@ def _lower_isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
     )
     if not matching:
         names = " | ".join(format_type(tested) for tested in tested_types)
-        hint = f"its options are {format_type(value.type)}: name one or more of these"
+        hint = f"test for one or more members of {format_type(value.type)}"
         raise LoweringError(TypeMismatch(names, format_type(value.type), hint, span=value.span))
     return IsInstance(value, matching, span=scope.span(node))
 
@@ -356,19 +356,19 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
 """The supported builtins and their lowerings."""
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
-    (float, "use integers with bounds"),
+    (float, "use `int`"),
     (print, "call it as a statement, with no `file`"),
     (iter, "write `the(...)` for the only element, `oneof(...)` for any"),
     (type, "write `isinstance(...)` or `match`"),
     (hash, "compare the values themselves"),
-    (id, "values have no identity: compare with `==`"),
+    (id, "compare with `==`"),
     (round, "integers need no rounding"),
     (input, "make it a parameter of an action: every value is explored"),
-    (open, "a step has nothing to read: make it a parameter of an action"),
+    (open, "make the input a parameter of an action"),
     (getattr, "name the field: `self.field`"),
     (setattr, "name the field: `self.field = ...`"),
     (hasattr, "declare the field as `T | None` and compare with `None`"),
-    (callable, "functions are not values"),
+    (callable, "call the function directly"),
     (eval, "write the expression itself"),
     (exec, "write the statements themselves"),
     (vars, "name the field: `self.field`"),

@@ -136,7 +136,7 @@ def _bag_update_lowering(op: BagOp) -> MethodLowering[BagType]:
         (argument,), _ = match_arguments(node, scope, "bag.update(xs)", min_args=1)
         items = dispatch.lower_expr(argument, scope)
         if isinstance(items.type, MapType):
-            raise signature_error(node, scope, "bag.update(xs), with the elements one by one")
+            raise signature_error(node, scope, "bag.update(xs), with an iterable of elements")
         if not isinstance(items.type, BagType):
             items = lower_iterable(argument, scope)
             items = Convert(items, BagType(element_type(items.type)), span=items.span)

@@ -150,10 +150,10 @@ def _reject_formula_as_value(node: ast.Call, scope: Scope, expected: Type | None
 
 
 _MISPLACED_HINTS: Final = {
-    "require": "write it in a statement of its own, before what it guards",
-    "fail": "write it in a statement of its own, under an `if`",
-    "one": "name the element at the module's top: `NAME: Final = one(...)`",
-    "each": "name the constant at the module's top: `NAME: Final = each(..., (...))`",
+    "require": "write it as a separate statement, before the code that it guards",
+    "fail": "write it as a separate statement, under an `if`",
+    "one": "define a module-level constant: `NAME: Final = one(...)`",
+    "each": "define a module-level constant: `NAME: Final = each(..., (...))`",
 }
 """Hints for intrinsics that are not allowed in expressions."""
 

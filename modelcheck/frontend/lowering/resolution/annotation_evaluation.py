@@ -119,7 +119,7 @@ def _expand_aliases(annotation: object, expanding: tuple[object, ...]) -> object
     alias = origin or annotation
     if isinstance(alias, TypeAliasType):
         if alias in expanding:
-            message = f"`{alias.__name__}` is made of itself"
+            message = f"`{alias.__name__}` is recursive"
             raise TypeError(message)
         value: Any = alias.__value__
         return _expand_aliases(value[arguments] if arguments else value, (*expanding, alias))

@@ -32,24 +32,24 @@ from modelcheck.ir.types import (
 from modelcheck.lang import Map
 
 _REPLACEMENTS: Final[Mapping[object, str]] = {
-    float: "use integers with bounds: floats are neither finite nor exact",
-    complex: "use integers with bounds",
-    bytes: "use a bounded list of bounded integers",
-    object: "name the type itself",
-    tuple: "say of what: `tuple[T, U]`, or `tuple[T, ...]` for any number",
-    deque: "say of what: `deque[T]`",
-    defaultdict: "say of what: `defaultdict[K, V]`",
+    float: "use `int`, scaled if necessary",
+    complex: "use `int`",
+    bytes: "use `tuple[int, ...]`",
+    object: "use a concrete type",
+    tuple: "add the type arguments: `tuple[T, U]`, or `tuple[T, ...]` for any number",
+    deque: "add the type arguments: `deque[T]`",
+    defaultdict: "add the type arguments: `defaultdict[K, V]`",
     Literal: 'list the values: `Literal["idle", "busy"]`',
-    Callable: "functions are not values: use an `Enum` of cases",
-    Final: "declare constants at the module's top",
-    ClassVar: "declare constants at the module's top",
-    list: "say of what: `Annotated[list[T], MaxLen(n)]`",
-    set: "say of what: `set[T]`",
-    dict: "say of what: `dict[K, V]`",
-    Counter: "say of what: `Counter[T]`",
-    Map: "say of what: `Map[K, V]`",
-    frozenset: "say of what: `frozenset[T]`",
-    Any: "name the type itself",
+    Callable: "use an `Enum` with one member for each function",
+    Final: "declare constants at module level",
+    ClassVar: "declare constants at module level",
+    list: "add the type argument: `list[T]`",
+    set: "add the type arguments: `set[T]`",
+    dict: "add the type arguments: `dict[K, V]`",
+    Counter: "add the type arguments: `Counter[T]`",
+    Map: "add the type arguments: `Map[K, V]`",
+    frozenset: "add the type arguments: `frozenset[T]`",
+    Any: "use a concrete type",
 }
 
 
@@ -65,11 +65,11 @@ def format_annotation(annotation: object) -> str:
 def suggest_annotation(annotation: object) -> str:
     """Return a hint for an annotation that is not a supported type."""
     if isinstance(annotation, TypeVar):
-        return "name the type itself; only helpers may be generic"
+        return "use a concrete type; only helpers may be generic"
     if isinstance(annotation, type) and issubclass(annotation, Enum):
         return _enum_hint(annotation)
     if isinstance(annotation, NewType):
-        return "name the type itself: `NewType` makes no type of its own"
+        return "use the underlying type instead of `NewType`"
     if isinstance(annotation, type) and _is_dataclass_or_typeddict(
         cast("type[object]", annotation)
     ):
@@ -80,10 +80,7 @@ def suggest_annotation(annotation: object) -> str:
     if isinstance(annotation, type) and annotation.__module__ not in sys.modules:
         # A user class: the spec's modules are not left in `sys.modules`.
         return "write it as a `NamedTuple`, an `Enum`, or a sort: `class Name(Symmetric, size=2)`"
-    return (
-        "use `bool`, bounded `int`, enums, sorts, `NamedTuple`s, unions of these, `set`, "
-        "`frozenset`, `dict`, `Map`, bounded `list`, `Counter`"
-    )
+    return "use `bool`, `int`, `str`, enums, sorts, dataclasses, or unions and collections of these"
 
 
 def _is_dataclass_or_typeddict(cls: type[object]) -> bool:
@@ -94,9 +91,9 @@ def _enum_hint(enum: type[Enum]) -> str:
     aliases = [name for name, member in enum.__members__.items() if member.name != name]
     if aliases:
         first = enum[aliases[0]].name
-        return f"give every member a value of its own: `{aliases[0]}` is the same as `{first}`"
+        return f"give each member a distinct value: `{aliases[0]}` is the same as `{first}`"
     if not enum.__members__:
-        return "give it members"
+        return "add at least one member"
     return "derive it from `Enum`, `IntEnum` or `StrEnum`, without operators; for flags, use a set"
 
 

@@ -57,9 +57,9 @@ from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
 _DECORATOR_HINTS: Final = {
-    "classmethod": "write a function of the module, or a method with `self`",
-    "cache": "leave it out: it changes no result",
-    "lru_cache": "leave it out: it changes no result",
+    "classmethod": "write a module-level function, or a method with `self`",
+    "cache": "remove the decorator",
+    "lru_cache": "remove the decorator",
 }
 _COMPONENT_ROLES: Final = (Role.ACTION, Role.INVARIANT)
 _COMPONENT_ROLE_HINTS: Final = {Role.INIT: "set its fields in `__init__`"}
@@ -136,7 +136,7 @@ def _check_unique_name(
         case _:
             return
     if name.startswith("__") and not name.endswith("__"):
-        problem = f"`_{cls.__name__.lstrip('_')}{name}` to Python"
+        problem = f"mangled to `_{cls.__name__.lstrip('_')}{name}`"
         hint = f"write `_{name.lstrip('_')}`, with one underscore"
         raise LoweringError(ReservedMethod(name, problem, hint, span=span))
     current = _FirstDeclaration(kind, cls, span.line)
@@ -145,9 +145,7 @@ def _check_unique_name(
         return
     description = f"{previous.kind} of `{previous.owner.__name__}`"
     raise LoweringError(
-        DuplicateName(
-            name, description, previous.line, "use another name for one of them", span=span
-        )
+        DuplicateName(name, description, previous.line, "rename one of them", span=span)
     )
 
 
@@ -186,8 +184,8 @@ def _find_class_definition(
 
 def _replaced_method_error(node: ast.FunctionDef, unit: SourceUnit) -> LoweringError:
     """Build the error for a method that was replaced or deleted after class creation."""
-    problem = f"`{node.name}` is replaced or deleted after its class was made"
-    hint = "write the method as it is meant, and set nothing on the class"
+    problem = f"`{node.name}` is replaced or deleted after its class was created"
+    hint = "define the method in the class body, and do not modify the class afterwards"
     return LoweringError(WrongSignature(problem, hint, span=unit.source.name_span(node)))
 
 
@@ -200,8 +198,8 @@ def _unknown_decorator_error(node: ast.FunctionDef, unit: SourceUnit) -> Lowerin
     if not others and len(node.decorator_list) == 1:
         return _replaced_method_error(node, unit)
     if not others:
-        problem = f"`{node.name}` has {len(node.decorator_list)} marks"
-        hint = "a method is one thing: write a method for each"
+        problem = f"`{node.name}` has {len(node.decorator_list)} decorators"
+        hint = "write one method for each decorator"
         return LoweringError(WrongSignature(problem, hint, span=unit.span(node.decorator_list[1])))
     name = ast.unparse(_decorator_callee(others[0]))
     diagnostic = UnknownDecorator(name, span=unit.span(others[0]))
@@ -400,7 +398,7 @@ class _MemberCollector:
             return Members((), ())
         if instance.cls in enclosing:
             problem = f"the component `{instance.cls.__name__}` contains itself"
-            hint = "let it contain others: what contains itself never ends"
+            hint = "remove the field, or use another component type"
             self.context.report(UnsupportedComponent(problem, hint, span=span))
             return Members((), ())
         self.instance.components[name] = instance
@@ -433,9 +431,9 @@ class _MemberCollector:
             and valid_mark is not None
             and valid_mark.role not in _COMPONENT_ROLES
         ):
-            problem = f"a component has no @{valid_mark.role.value}"
+            problem = f"a component cannot have a `@{valid_mark.role.value}` method"
             hint = _COMPONENT_ROLE_HINTS.get(
-                valid_mark.role, "write it in the spec, about its fields"
+                valid_mark.role, "move it to the spec, where it can read the component's fields"
             )
             raise LoweringError(UnsupportedComponent(problem, hint, span=span))
         return Method(self.instance, node.name, cls, function, valid_mark, unit, node)

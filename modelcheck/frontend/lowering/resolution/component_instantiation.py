@@ -103,7 +103,7 @@ def _find_instantiation_site(
                     pass
     initialiser = "@init" if owner.wiring is None else f"`{CONSTRUCTOR}`"
     problem = f"{initialiser} has no statement for it"
-    hint = f"write `self.{name} = ...(...)` there, not inside of an `if` or a loop"
+    hint = f"write `self.{name} = ...(...)` there, outside any `if` or loop"
     raise LoweringError(ComponentNotInstantiated(name, problem, hint, span=span))
 
 
@@ -165,8 +165,8 @@ def _bind_type_arguments(
     if len(names) != len(type_arguments):
         listed = ", ".join(str(getattr(each, "__name__", each)) for each in names)
         name = declared.__name__ if declared else ""
-        problem = f"`{name}` says not of which types it is"
-        hint = f"write `{name}[{listed}]`, with types in their place"
+        problem = f"`{name}` is missing its type arguments"
+        hint = f"write `{name}[{listed}]`, with concrete types"
         raise LoweringError(UnsupportedComponent(problem, hint, span=span))
     types = [
         analyse_annotation(each, context, span, bounded=True, variables=owner.type_arguments)
@@ -219,7 +219,7 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
     constants: dict[str, object] = {}
     for name in names:
         if name not in stored:
-            problem = f"`{CONSTRUCTOR}` does not keep `{name}`"
+            problem = f"`{CONSTRUCTOR}` does not store `{name}`"
             parameter = next(each for each in definition.args.args if each.arg == name)
             hint = f"write `self.{name} = {name}`"
             raise LoweringError(UnsupportedComponent(problem, hint, span=unit.span(parameter)))
@@ -258,7 +258,7 @@ def _match_constructor_arguments(
     usage = ", ".join(names)
     arguments: dict[str, ast.expr] = dict(zip(names, call.args, strict=False))
     if len(call.args) > len(names):
-        problem = f"`{text}` takes {len(names)} arguments, and is given {len(call.args)}"
+        problem = f"`{text}` takes {len(names)} arguments, but is given {len(call.args)}"
         raise LoweringError(WrongArguments(problem, usage, span=scope.span(call)))
     for keyword in call.keywords:
         if keyword.arg is None or keyword.arg not in names or keyword.arg in arguments:
@@ -267,7 +267,7 @@ def _match_constructor_arguments(
         arguments[keyword.arg] = keyword.value
     for name in names:
         if name not in arguments:
-            problem = f"`{text}` needs `{name}`"
+            problem = f"`{text}` is missing the argument `{name}`"
             raise LoweringError(WrongArguments(problem, usage, span=scope.span(call)))
     return arguments
 
@@ -321,12 +321,12 @@ def _check_constructor_argument(
         )
         if actual is None or (expected is not None and actual != expected):
             expected_text = format_type(expected) if expected else "a sort"
-            problem = f"is given `{ast.unparse(node)}`, and takes the elements of {expected_text}"
-            hint = "give it the class of the sort that the field's type names"
+            problem = f"is given `{ast.unparse(node)}`, but takes the elements of {expected_text}"
+            hint = "pass the sort that the field's type names"
             raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
     elif to_ir_constant(value, scope.context, span) is None:
         problem = f"is given `{ast.unparse(node)}`, which is not a constant"
-        hint = "give it a method as `self.method`, a sort, or a constant of the module"
+        hint = "pass a method as `self.method`, a sort, or a module-level constant"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
 
 
@@ -354,11 +354,11 @@ def _check_callback_signature(
     ]
     expected_result = _return_type(result, instance, context, span)
     expected_text = ", ".join(map(format_type, expected_types))
-    hint = f"give it a method of this class that takes ({expected_text})"
+    hint = f"pass a method of this class that takes ({expected_text})"
     if not isinstance(callback, Callback):
         problem = f"is given `{ast.unparse(node)}`, which is not a method of this class"
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Attribute):
-            problem += ", or of a component made before"
+            problem += ", or of a component constructed earlier"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
     function = getattr(callback.instance.cls, callback.name)
     unit, definition = find_definition(function, context, span, callback.name)
@@ -385,9 +385,9 @@ def _check_callback_signature(
         actual_text = ", ".join(map(format_type, actual_types))
         problem = f"is given `{callback.name}`, which takes ({actual_text})"
         if actual_types == expected_types:
-            problem = f"is given `{callback.name}`, which gives something else"
+            problem = f"is given `{callback.name}`, which has another return type"
             hint = (
-                "let it give "
+                "make it return "
                 f"{format_type(expected_result) if expected_result else 'nothing: `-> None`'}"
             )
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))

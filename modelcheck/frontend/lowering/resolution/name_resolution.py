@@ -172,10 +172,10 @@ def suggest_self_member(name: str, scope: Scope) -> str | None:
 
 def _not_a_value_error(name: str, obj: object, span: Span) -> NotAValue:
     if isinstance(obj, ModuleType):
-        return NotAValue(name, "a module", f"name what is in it: `{name}.NAME`", span=span)
+        return NotAValue(name, "a module", f"use one of its attributes: `{name}.NAME`", span=span)
     if not isinstance(obj, type):
         return NotAValue(name, "a function", f"call it: `{name}(...)`", span=span)
-    hint = f"make a record of it, as `{name}(...)`, or name a type's elements"
+    hint = f"instantiate it: `{name}(...)`"
     return NotAValue(name, "a class", hint, span=span)
 
 
@@ -242,7 +242,7 @@ def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
 
 def spelling_hint(name: str, candidates: list[str]) -> str:
     """Return a "did you mean" hint from `candidates`, or else a hint to define the name."""
-    fallback = "define it as a constant at the module's top, or assign to it before"
+    fallback = "define it at module level, or assign it first"
     return did_you_mean(name, candidates) or fallback
 
 

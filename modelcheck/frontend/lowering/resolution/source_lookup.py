@@ -77,7 +77,7 @@ def check_positional_parameters(
     special = [each for each in (parameters.vararg, parameters.kwarg) if each is not None]
     special += [*parameters.kwonlyargs, *parameters.posonlyargs]
     if special:
-        problem = f"`{name}` has a parameter after `*`, `**` or before `/`"
+        problem = f"`{name}` has variadic, keyword-only or positional-only parameters"
         hint = "write plain parameters: `name: Type`"
         raise LoweringError(
             WrongSignature(problem, hint, span=unit.span(special[0]), is_mistake=False)

@@ -209,13 +209,13 @@ class _TypeAnalyser:
         if isinstance(result, ListType) and length is not None:
             if length < 0:
                 raise LoweringError(
-                    InvalidBounds(f"no list has at most {length} elements", span=self.span)
+                    InvalidBounds(f"the maximum length {length} is negative", span=self.span)
                 )
             return replace(result, max_length=length)
         if isinstance(result, BagType) and high is not None:
             if high < 1:
                 raise LoweringError(
-                    InvalidBounds(f"no Counter counts up to {high}", span=self.span)
+                    InvalidBounds(f"the maximum count {high} is too small", span=self.span)
                 )
             return replace(result, max_count=high)
         return result
@@ -243,7 +243,7 @@ class _TypeAnalyser:
     def _interval_type(self, low: int | None, high: int | None) -> Type:
         if low is not None and high is not None and low > high:
             raise LoweringError(
-                InvalidBounds(f"no integer is at least {low} and at most {high}", span=self.span)
+                InvalidBounds(f"the range from {low} to {high} is empty", span=self.span)
             )
         return IntType(low, high)
 
@@ -303,11 +303,11 @@ class _TypeAnalyser:
             kind = ListKind.LIST if origin is list else ListKind.DEQUE
             return ListType(self.analyse(arguments[0]), kind=kind)
         if origin is tuple and arguments[1:] == (...,):
-            element = self._analyse_immutable(arguments[0], "a part of a tuple")
+            element = self._analyse_immutable(arguments[0], "an item of a tuple")
             return ListType(element, kind=ListKind.TUPLE)
         if origin is tuple and arguments and ... not in arguments:
             return tuple_type(
-                tuple(self._analyse_immutable(each, "a part of a tuple") for each in arguments)
+                tuple(self._analyse_immutable(each, "an item of a tuple") for each in arguments)
             )
         if origin is Counter:
             return BagType(
@@ -388,7 +388,7 @@ class _TypeAnalyser:
     def _register_type(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
         self._check_no_special_methods(cls)
         if self.context.classes.get(cls.__name__, cls) is not cls or cls.__name__ == STR.name:
-            hint = f"there is another `{cls.__name__}` in the spec: give one of the two a new name"
+            hint = f"there is another `{cls.__name__}` in the spec: rename one of them"
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]
         if isinstance(result, RecordType) and doc.startswith(f"{cls.__name__}("):
@@ -409,9 +409,7 @@ class _TypeAnalyser:
                 if _is_user_defined(vars(base).get(name))
             ]
             if overridden and self.context.loaded.local_module(base.__module__) is not None:
-                hint = (
-                    f"leave out `{overridden[0]}`: values are what they hold, and compare by that"
-                )
+                hint = f"remove `{overridden[0]}`: compiled records compare field by field"
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 
     def analyse_field(self, annotation: object, record: type) -> Type | None:
@@ -500,15 +498,15 @@ def _unsupported_dataclass_hint(cls: type) -> str | None:
     if not is_dataclass(cls):
         return None
     if not is_record_class(cls):
-        return "leave out `eq=False` and `init=False`"
+        return "remove `eq=False` and `init=False`"
     if _is_user_defined(cls.__init__) or _is_user_defined(cls.__new__):
-        return "leave out `__init__` and `__new__`: give the fields defaults"
+        return "remove `__init__` and `__new__`: give the fields defaults"
     if any(is_property(cls, each.name) for each in fields(cls)):
         return "give the property a name that no field has"
     if hasattr(cls, "__post_init__"):
-        return "leave out `__post_init__`: a record is what its fields are"
+        return "remove `__post_init__`, and pass the values to the constructor"
     if any(not each.init or not each.compare for each in fields(cls)):
-        return "leave out `field(...)`"
+        return "remove `field(...)`"
     return None
 
 
@@ -523,7 +521,7 @@ def _are_same_length_tuples(left: Type, right: Type) -> bool:
     return len(names) > 1 and names[0] == names[1]
 
 
-_OVERLAP_HINT: Final = "name the parts of each in a `NamedTuple`"
+_OVERLAP_HINT: Final = "declare each as a `NamedTuple`"
 
 
 def _flatten_metadata(metadata: Iterable[object]) -> list[object]:

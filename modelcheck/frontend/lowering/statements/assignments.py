@@ -378,7 +378,7 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     if node.value and (is_field or is_open(_evaluate_local_annotation(node.annotation, scope))):
         return _lower_single_assignment(node.target, node.value, scope, node)
     if not isinstance(node.target, ast.Name):
-        hint = "declare fields in the class, as `name: Type`; here only locals have types"
+        hint = "declare the field in the class body, as `name: Type`"
         raise LoweringError(
             InvalidAssignmentTarget("declared here", hint, span=scope.span(node.target))
         )

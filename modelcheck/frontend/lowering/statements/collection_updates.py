@@ -60,7 +60,7 @@ def lower_slice_update(
 
 def lower_subtract(bag: ast.expr, node: ast.Call, scope: Scope) -> tuple[Stmt, ...]:
     """Lower `bag.subtract(xs)` to `for x in xs: bag[x] -= 1`, and likewise for another bag."""
-    usage = "bag.subtract(xs), with a Counter or the elements one by one"
+    usage = "bag.subtract(xs), with a Counter or an iterable of elements"
     (source,), _ = match_arguments(node, scope, usage, min_args=1)
     require_deterministic(dispatch.lower_expr(bag, scope), node, scope)
     type_ = require_deterministic(dispatch.lower_expr(source, scope), node, scope).type

@@ -178,7 +178,7 @@ def lower_delete(place: Place, scope: Scope, node: ast.stmt) -> tuple[Stmt, ...]
     """
     prelude, hoisted_place = hoist_choices(place, scope)
     if not isinstance(hoisted_place, KeyPlace) or selected_field(hoisted_place) is not None:
-        hint = "leave it out: a field always has a value, and locals end with the body"
+        hint = "remove the `del`, or assign `None`"
         raise LoweringError(InvalidAssignmentTarget("deleted", hint, span=place.span))
     base, key = hoisted_place.base, hoisted_place.key
     span = scope.span(node)

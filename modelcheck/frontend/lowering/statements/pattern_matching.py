@@ -120,7 +120,7 @@ def _lower_cases(
     tests = tuple(each for each in (condition, guard) if each is not None)
     if not tests:
         if rest and not _is_wildcard(rest[0].pattern):
-            reason = "the cases before take every value"
+            reason = "the earlier cases match every value"
             scope.report(UnreachableStatement(reason, span=scope.span(rest[0].pattern)))
         return (*captured, *then)
     full_test = tests[0] if len(tests) == 1 else And(tests, span=tests[0].span)
@@ -145,8 +145,8 @@ def _check_guard(case: ast.match_case, subject: Expr, scope: Scope) -> None:
     )
     for each in used:
         if isinstance(each.ctx, ast.Store) and each.id in names & read:
-            problem = f"`{each.id}` is a name of this case already"
-            hint = "give the comprehension's variable another name"
+            problem = f"`{each.id}` is already bound by this case"
+            hint = "rename the comprehension's variable"
             raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(each)))
 
 

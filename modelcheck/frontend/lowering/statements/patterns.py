@@ -131,7 +131,7 @@ def _check_capture_name(name: str, subject: Expr, pattern: ast.pattern, scope: S
         hint = f"write `case each if each == {name}`"
     else:
         return
-    problem = f"`{name}` is a new name here, which takes every value"
+    problem = f"`{name}` is a capture pattern, which matches every value"
     raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
 
 
@@ -153,8 +153,8 @@ def _compile_or_pattern(
     pattern: ast.pattern, tests: list[PatternTest], scope: Scope
 ) -> PatternTest:
     if any(test.captures for test in tests):
-        problem = "these alternatives give names to what they find"
-        hint = "write a `case` for each of them, or leave the names out"
+        problem = "cannot compile alternatives that bind names"
+        hint = "write one `case` for each alternative, or remove the names"
         raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
     if any(not test.conditions for test in tests):
         return PatternTest(())
@@ -202,8 +202,10 @@ def _compile_sequence_pattern(
         missing = [wildcard] * (len(fields) - len(patterns) + 1)
         patterns = [*patterns[: stars[0]], *missing, *patterns[stars[0] + 1 :]]
     if len(fields) != len(patterns) or any(isinstance(each, ast.MatchStar) for each in patterns):
-        problem = f"the value has {len(fields)} parts, whatever happens"
-        raise LoweringError(UnsupportedPattern(problem, "write a pattern for each part", span=span))
+        problem = f"the value has {len(fields)} items"
+        raise LoweringError(
+            UnsupportedPattern(problem, "write one pattern for each item", span=span)
+        )
     tests = [
         compile_pattern(each, Attribute(subject, name, type_, span=scope.span(each)), scope)
         for (name, type_), each in zip(fields, patterns, strict=True)
@@ -274,7 +276,7 @@ def _compile_class_pattern(pattern: ast.MatchClass, subject: Expr, scope: Scope)
     if type_ not in union_members(subject.type) and type_ in union_members(
         strip_narrowing(subject).type
     ):
-        reason = f"the value is {format_type(subject.type)} here, as is shown before"
+        reason = f"the value is {format_type(subject.type)} here, after narrowing"
         raise LoweringError(UnreachableStatement(reason, span=span))
     if type_ not in union_members(subject.type):
         raise LoweringError(type_mismatch_error(subject.type, type_, span))
