@@ -91,7 +91,7 @@ def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
                 raise LoweringError(_bad_super_diagnostic(name, node, scope))
             return _member_helper(name, owner, node, scope.instance, scope.reads_pre_state, scope)
         case ast.Name(id="super") if lookup_qualified(node.func, scope) is super:
-            problem = "`super()` is only for calling a method"
+            problem = "cannot compile `super()` except to call a method"
             hint = "call the method that this one overrides, as `super().name(...)`"
             raise LoweringError(UnsupportedSuper(problem, hint, span=scope.span(node)))
         case _:
@@ -149,7 +149,7 @@ def _bad_super_diagnostic(name: str, node: ast.Call, scope: Scope) -> Unsupporte
         return UnsupportedSuper(problem, f"write `super().{name}(...)`", span=scope.span(node))
     owner = scope.owner.__name__ if scope.owner else scope.instance.cls.__name__
     problem = f"no parent spec of `{owner}` has a method `{name}`"
-    hint = "leave it out, or call another method of this class, as `self.name(...)`"
+    hint = "remove the call, or call another method of this class, as `self.name(...)`"
     return UnsupportedSuper(problem, hint, span=scope.span(node))
 
 
@@ -313,7 +313,7 @@ def _lower_arguments(
     name = ast.unparse(node.func)
     span = scope.span(node)
     if len(node.args) > len(names):
-        problem = f"`{name}` takes {len(names)} arguments, and is given {len(node.args)}"
+        problem = f"`{name}` takes {len(names)} arguments, but is given {len(node.args)}"
         raise LoweringError(WrongArguments(problem, usage, span=span))
     argument_nodes = dict(zip(names, node.args, strict=False))
     for keyword in node.keywords:
@@ -365,7 +365,7 @@ def _lower_argument_or_default(
     has_default = default_value is not Parameter.empty
     default = to_ir_constant(default_value, scope.context, span) if has_default else None
     if default is None:
-        problem = f"`{ast.unparse(node.func)}` needs `{parameter}`"
+        problem = f"`{ast.unparse(node.func)}` is missing the argument `{parameter}`"
         usage = ", ".join(name for name in declared if helper.owner is None or name != "self")
         raise LoweringError(WrongArguments(problem, usage, span=span, is_mistake=not has_default))
     return Literal(*default, span=span)
@@ -430,7 +430,7 @@ def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[
         return None
     span = scope.span(node)
     if instance.assignment is not node:
-        problem = "another statement makes it"
+        problem = "another statement constructs it"
         raise LoweringError(
             ComponentNotInstantiated(
                 target.attr, problem, _duplicate_instantiation_hint(instance, scope), span=span
@@ -448,10 +448,10 @@ def lower_instantiation(target: ast.expr, node: ast.stmt, scope: Scope) -> list[
 
 def _duplicate_instantiation_hint(instance: Instance, scope: Scope) -> str:
     if instance.declaring_class is None or instance.declaring_class is scope.owner:
-        return "leave this out: a component is made once, and changed by its own methods"
+        return "remove this: a component is constructed once, and only its own methods change it"
     return (
-        f"`{instance.declaring_class.__name__}` makes another one: let it call no `super()` here, "
-        "and set the other fields in a helper that both call"
+        f"`{instance.declaring_class.__name__}` constructs another one: remove the `super()` "
+        "call, and set the other fields in a shared helper"
     )
 
 
