@@ -92,6 +92,8 @@ def sanitise_name(name: str) -> str:
     """Return a name that no theory reserves and that is legal in a quoted symbol."""
     if not _SAFE_SYMBOL.fullmatch(name) or name in _RESERVED:
         name = f"{name}@"
+    if '"' in name:  # it has a spec's string, and different strings must keep different names
+        return re.sub(r"[%|\\]", lambda match: f"%{ord(match[0]):02X}", name)
     return name.replace("|", "/").replace("\\", "/")
 
 

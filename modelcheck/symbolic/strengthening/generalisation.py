@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from itertools import islice, permutations, product
 from typing import Final, TypeAlias
 
-from modelcheck.ir.types import BOOL, EnumType, IntType, SortType, Type
+from modelcheck.ir.types import BOOL, EnumType, IntType, SortType, StrType, Type, literal_type
 from modelcheck.ir.values import Atom, Value
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.packed_states import BitSlice
@@ -261,6 +261,8 @@ def _intersect_types(one: Type, other: Type) -> VariableType:
     match one, other:
         case IntType(int(low), int(high)), IntType(int(least), int(most)):
             return IntType(max(low, least), min(high, most))
+        case StrType(members=members), StrType(members=others):
+            return literal_type({*members} & {*others})
         case ((SortType() | EnumType() | IntType()), _):
             return one
         case _:

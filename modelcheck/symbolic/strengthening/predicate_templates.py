@@ -58,6 +58,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.module import Claim, Guard, NormalModule, Typed
 from modelcheck.ir.stmt import Function, Parameter, Return
+from modelcheck.ir.string_pool import string_pool
 from modelcheck.ir.traversal import Node, rewrite, walk
 from modelcheck.ir.types import (
     BOOL,
@@ -72,6 +73,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
     Type,
     UnionType,
 )
@@ -169,7 +171,8 @@ def templates_as_claims(templates: Iterable[Template], module: Typed) -> tuple[C
 
 
 def _comparison_templates(module: Typed, int_type: IntType) -> Iterator[Template]:
-    for inner_type in (*(each.type for each in module.named), int_type):
+    strings = [StrType(members=pool)] if (pool := string_pool([module])) else []
+    for inner_type in (*(each.type for each in module.named), *strings, int_type):
         if not isinstance(inner_type, SortType | EnumType | IntType):
             continue
         (left, right), parameters = _two_variables(inner_type)
