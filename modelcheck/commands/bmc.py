@@ -43,12 +43,10 @@ from modelcheck.symbolic.encoding.encoder import (
     MAX_EXPANDED_BINDINGS,
     SpecialisedTransitions,
     encode_for_reachable_states,
-    encode_system,
 )
 from modelcheck.symbolic.encoding.finite_fields import (
     FiniteFields,
-    integer_encoding,
-    with_inductive_bounds,
+    encode_with_inferred_bounds,
 )
 from modelcheck.symbolic.encoding.smtlib_printer import format_system
 from modelcheck.symbolic.smt.cancellation import (
@@ -106,8 +104,8 @@ def smt_text(spec: PreparedSpec) -> str:
     Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
     with _reporting_encoding_errors(spec):
-        normal = with_inductive_bounds(normalise(spec.loaded.module), Deadline(None))
-        return format_system(encode_system(normal, integer_encoding(normal)))
+        normal = normalise(spec.loaded.module)
+        return format_system(encode_with_inferred_bounds(normal, Deadline(None)))
 
 
 @contextmanager

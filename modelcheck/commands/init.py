@@ -16,6 +16,8 @@ from modelcheck.source.diagnostic import SpecError
 _FILE: Final = "once"
 _CLASS: Final = re.compile(r"\bOnce\b")
 
+_USUAL_IMPORTS: Final = frozenset({"__future__", "annotated_types", "modelcheck", "typing"})
+
 
 def starter_files(name: str) -> dict[Path, str]:
     """Return the text of a starter spec and its manifest, by path. `name` may end in `.py`.
@@ -26,9 +28,8 @@ def starter_files(name: str) -> dict[Path, str]:
     spec = starter.joinpath(f"{_FILE}.py").read_text(encoding="utf-8")
     manifest = starter.joinpath(f"{_FILE}.toml").read_text(encoding="utf-8")
     nodes = list(ast.walk(ast.parse(spec)))
-    imports = [each for each in nodes if isinstance(each, ast.ImportFrom)]
     path = Path(f"{name.removesuffix('.py')}.py")
-    _check_module_path(path, {str(each.module).partition(".")[0] for each in imports})
+    _check_module_path(path, _USUAL_IMPORTS)
     taken = {each.name for each in nodes if isinstance(each, ast.alias | ast.ClassDef)}
     class_name = _class_name_for_module(
         path.stem, {each for each in taken if not _CLASS.fullmatch(each)}
@@ -42,14 +43,14 @@ def starter_files(name: str) -> dict[Path, str]:
     return {path: spec, path.with_suffix(".toml"): manifest}
 
 
-def _check_module_path(path: Path, imported: set[str]) -> None:
+def _check_module_path(path: Path, imported: frozenset[str]) -> None:
     """Check that `path` names an importable module that shadows none of those `imported`."""
     if "::" in str(path.parent):
         message = f"`::` separates a file from a class; use another folder than `{path.parent}`"
         raise ValueError(message)
     module = path.name.removesuffix(".py")
     if module.casefold() in imported:
-        problem = "is the name of a module that the spec imports"
+        problem = "is the name of a module that specs import"
     elif not _is_identifier(module):
         problem = "cannot be imported by another spec"
     else:

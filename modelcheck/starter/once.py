@@ -1,13 +1,7 @@
-"""Clients send requests to a server over a network that may duplicate them.
+"""Clients send payments to a server over a network that may duplicate them.
 
 Edit this into your own protocol. `mc check` checks the claims in every reachable state.
 """
-
-from __future__ import annotations
-
-from typing import Annotated
-
-from annotated_types import Interval
 
 from modelcheck.lang import (
     Spec,
@@ -21,6 +15,8 @@ from modelcheck.lang import (
     variant,
 )
 
+PRICE = 10
+
 
 class Client(Symmetric, size=2):
     """The clients; `-p Client=3` checks three of them."""
@@ -29,47 +25,51 @@ class Client(Symmetric, size=2):
 class Once(Spec):
     """Every request is served once."""
 
-    network: set[Client]
-    served: dict[Client, Annotated[int, Interval(ge=0, le=2)]]
+    status: dict[Client, str]
+    served: list[Client]
+    balance: int
 
     @init
     def start(self) -> None:
-        self.network = set()
-        self.served = {c: 0 for c in Client}
+        self.status = {c: "idle" for c in Client}
+        self.served = []
+        self.balance = 0
 
     @action
     def ask(self, c: Client) -> None:
         """A client sends its request, which stays in the network and may be redelivered."""
-        require(c not in self.network)
-        self.network.add(c)
+        require(self.status[c] == "idle")
+        self.status[c] = "sent"
 
     @action
     def serve(self, c: Client) -> None:
         """The server handles a request that it has not served yet."""
-        require(c in self.network and self.served[c] == 0)
-        self.served[c] += 1
+        require(self.status[c] == "sent" and c not in self.served)
+        self.served.append(c)
+        self.balance += PRICE
 
     @invariant
-    def at_most_once(self, c: Client) -> bool:
+    def at_most_once(self) -> bool:
         """No request is served twice."""
-        return self.served[c] <= 1
+        return self.balance == PRICE * len(set(self.served))
 
     @final
     def all_served(self) -> bool:
         """Stopping here is normal termination, not a deadlock."""
-        return all(self.served[c] > 0 for c in Client)
+        return all(c in self.served for c in Client)
 
     @cover
     def one_before_the_other(self, c: Client, d: Client) -> bool:
         """A client is served before another one has sent its request."""
-        return self.served[c] == 1 and d not in self.network
+        return c in self.served and self.status[d] == "idle"
 
 
 @variant(breaks="at_most_once")
 class WithoutMemory(Once):
-    """The server forgets what it has served, which shows that the claim can fail."""
+    """The server does not look for duplicates, which shows that the claim can fail."""
 
     @action
     def serve(self, c: Client) -> None:
-        require(c in self.network and self.served[c] < 2)
-        self.served[c] += 1
+        require(self.status[c] == "sent" and self.served.count(c) < 2)
+        self.served.append(c)
+        self.balance += PRICE

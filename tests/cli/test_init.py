@@ -22,7 +22,7 @@ def folder(tmp_path, monkeypatch):
         ("lease", "Lease"),
         ("specs/two_phase.py", "TwoPhase"),
         ("client", "ClientProtocol"),
-        ("interval", "IntervalProtocol"),
+        ("symmetric", "SymmetricProtocol"),
         ("spec", "SpecProtocol"),
         ("none", "NoneProtocol"),
         ("_1", "Protocol1"),

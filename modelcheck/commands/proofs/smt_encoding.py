@@ -17,7 +17,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
 from modelcheck.symbolic.encoding.finite_fields import (
     UnboundedFieldError,
-    integer_encoding,
+    encode_with_inferred_bounds,
     with_inductive_bounds,
 )
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
@@ -32,7 +32,7 @@ _MAX_UNROLLED_BINDINGS: Final = 64
 """In a counter system, an action with at most this many bindings gets a transition for each."""
 
 _BOUNDS_ADVICE: Final = (
-    "declare bounds on its lists and on the integers in its sets and keys, as in "
+    "declare bounds on its lists and integers, as in "
     "`Annotated[list[int], MaxLen(4)]` and `Annotated[int, Interval(ge=0, le=3)]`, with "
     "`from typing import Annotated` and `from annotated_types import Interval, MaxLen`"
 )
@@ -97,10 +97,10 @@ def _encode_transition_system(
     as_counters: bool,
 ) -> TransitionSystem:
     normal, check_cancelled = normalise(spec.loaded.module), deadline.check_cancelled
-    if not for_all:
-        normal = with_inductive_bounds(normal, deadline)
     if not for_all and not as_counters:
-        return encode_system(normal, integer_encoding(normal), check_cancelled=check_cancelled)
+        return encode_with_inferred_bounds(normal, deadline)
+    if not for_all:
+        normal = with_inductive_bounds(normal, deadline, bounds_integers=False)
     unknown = (
         analyse_symbolic_parameters(file, spec.loaded, for_all)
         if for_all

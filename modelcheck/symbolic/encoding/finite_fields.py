@@ -22,7 +22,7 @@ from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.smt.cancellation import CancellationCheck, CancelledError
-from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, UnboundedIntEncoding
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import conj, disj_all, neg
 from modelcheck.symbolic.values.algebra import EncodingError
@@ -93,26 +93,42 @@ class FiniteFields:
         return replace(self, states=tuple(states))
 
 
-def integer_encoding(normal: NormalModule) -> IntEncoding:
-    """Return bit-vectors if all fields have bounds, and else z3's integers."""
-    is_finite = all(is_bounded(each.type) for each in normal.module.fields)
-    return BitVectorEncoding() if is_finite else UnboundedIntEncoding()
+def encode_with_inferred_bounds(normal: NormalModule, deadline: Deadline) -> TransitionSystem:
+    """Encode a spec for proofs.  Its integers stay unbounded, unless the encoding needs bounds.
+
+    Raises: as `with_inductive_bounds` does.
+    """
+    try:
+        return _encode(with_inductive_bounds(normal, deadline, bounds_integers=False), deadline)
+    except UnboundedFieldError:
+        raise
+    except EncodingError:  # perhaps an integer is stored in a set, or ends a range
+        if _is_finite(normal):
+            raise
+    return _encode(with_inductive_bounds(normal, deadline, bounds_integers=True), deadline)
 
 
-def with_inductive_bounds(normal: NormalModule, deadline: Deadline) -> NormalModule:
+def _is_finite(normal: NormalModule) -> bool:
+    return all(is_bounded(each.type) for each in normal.module.fields)
+
+
+def _encode(normal: NormalModule, deadline: Deadline) -> TransitionSystem:
+    numbers = BitVectorEncoding() if _is_finite(normal) else UnboundedIntEncoding()
+    return encode_system(normal, numbers, check_cancelled=deadline.check_cancelled)
+
+
+def with_inductive_bounds(
+    normal: NormalModule, deadline: Deadline, *, bounds_integers: bool
+) -> NormalModule:
     """Return the spec with bounds on its collections that no step from within them exceeds.
 
     The initial states respect them too, so the reachable states are unchanged.
     Raises: `UnboundedFieldError` if there are none; as `encode_system` does; `CancelledError`.
     """
-    fields = FiniteFields(normal, bounds_integers=False)
+    fields = FiniteFields(normal, bounds_integers)
     fields = fields.with_initial_states(deadline.check_cancelled)
     for remaining in reversed(range(_MAX_ROUNDS if fields.inferred else 0)):
-        bounded = fields.normal
-        system = encode_system(
-            bounded, integer_encoding(bounded), check_cancelled=deadline.check_cancelled
-        )
-        overflow = _find_overflow(system, fields.inferred, deadline)
+        overflow = _find_overflow(_encode(fields.normal, deadline), fields.inferred, deadline)
         if overflow is None:
             break
         field, state = overflow

@@ -141,3 +141,22 @@ class Debts(Spec):
         return self.debt is None
 """
     assert isinstance(verdicts(prove_all(ProveRequest(spec_file(text))))["no_debt"], Violated)
+
+
+def test_a_counter_that_is_stored_in_a_set_gets_bounds_too(spec_file):
+    text = """
+class Tickets(Spec):
+    issued: int = 0
+    seen: set[int] = set()
+
+    @action
+    def issue(self) -> None:
+        require(self.issued < 3)
+        self.seen.add(self.issued)
+        self.issued += 1
+
+    @invariant
+    def fresh(self) -> bool:
+        return all(each < self.issued for each in self.seen)
+"""
+    assert isinstance(verdicts(prove_all(ProveRequest(spec_file(text))))["fresh"], Holds)
