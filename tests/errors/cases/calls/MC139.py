@@ -35,10 +35,7 @@ class Worker(Spec):
         self.done.append(j)  # error: MC139
         self.waiting.add(j)  # error: MC139
         self.waiting.push(j)  # error: MC139
-        self.done.pop()  # error: MC139
-        first = self.done.pop()  # error: MC139
         self.done.add(first)
-        self.waiting.reverse()  # error: MC139
         self.waiting.apend(j)  # error: MC139
         self.count = self.count.bit_length()  # error: MC139
         self.count = j.next()  # error: MC139

@@ -33,17 +33,10 @@ class Worker(Spec):
     @action
     def work(self, j: Job) -> None:
         print("done:", j, file=None)  # error: MC140
-        self.count = abs(self.count)  # error: MC140
-        self.count = int(j in self.done)  # error: MC140
-        for each in filter(None, self.waiting):  # error: MC140
-            self.count = 1
-            self.done.add(each)
         for a, b in zip(self.waiting, self.waiting, strict=False):
             self.done |= {a, b}
         if bool(self.waiting):
             self.count = 0
-        self.waiting = list(map(max, self.waiting))  # error: MC140
         self.done.add(next(iter(self.waiting)))
         self.count = len(vars(j))  # error: MC140
-        self.waiting = tuple(Job)  # error: MC140
         setattr(self, "count", 1)  # error: MC140

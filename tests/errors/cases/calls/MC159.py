@@ -35,10 +35,7 @@ class Worker(Spec):
     def work(self, j: Job) -> None:
         require(j in self.done, "must be done")  # error: MC159
         require()  # error: MC159
-        self.waiting = sorted(self.done, key=len)  # error: MC159
         self.count = len()  # error: MC159
-        self.count = sum([1, 2], 1)  # error: MC159
-        self.count = max(1, 2, key=len)  # error: MC159
         self.done.add(j, j)  # error: MC159
         self.done.discard()  # error: MC159
         self.waiting.append()  # error: MC159

@@ -101,7 +101,6 @@ class Shop(Spec):
     order: Order  # error: MC203
     name: bytes  # error: MC203
     share: float  # error: MC203
-    many: tuple[bool, ...]  # error: MC203
     bare: list  # error: MC203
     anything: Any  # error: MC203
     choice: Literal[b"a", b"b"]  # error: MC203
@@ -132,4 +131,3 @@ class Shop(Spec):
     @action
     def pay(self) -> None:
         local: bytes = 3  # error: MC203
-        self.fine = ()  # error: MC203

@@ -33,24 +33,6 @@ class Worker(Spec):
     @action
     def calculate(self) -> None:
         self.count = self.count / 2  # error: MC136
-        self.count = self.count ** 2  # error: MC136
-        self.count = self.count << 1  # error: MC136
-        self.count = self.count >> 1  # error: MC136
         self.count = self.count @ 2  # error: MC136
-        self.count = +self.count  # error: MC136
-        self.count = ~self.count  # error: MC136
         self.count /= 2  # error: MC136
-        self.count **= 2  # error: MC136
         self.count = -(-self.count)
-
-    @invariant
-    def fine(self) -> bool:
-        return (self.count > 0) & (self.count < 9)  # error: MC136
-
-    @invariant
-    def other(self) -> bool:
-        return (self.count > 0) | (self.count < 9)  # error: MC136
-
-    @invariant
-    def third(self) -> bool:
-        return (self.count > 0) ^ (self.count < 9)  # error: MC136

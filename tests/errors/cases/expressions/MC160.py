@@ -32,9 +32,8 @@ class Worker(Spec):
 
     @action
     def thin_out(self) -> None:
-        self.waiting = self.waiting[::2]  # error: MC160
-        self.waiting = self.waiting[0:2:1]  # error: MC160
-        self.waiting = self.waiting[::-1]  # error: MC160
+        self.waiting = self.waiting[::self.count]  # error: MC160
+        self.waiting = self.waiting[::0]  # error: MC160
         self.waiting = self.waiting[:2] + self.waiting[2:] + self.waiting[-1:]
 
     @invariant

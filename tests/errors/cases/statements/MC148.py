@@ -55,8 +55,6 @@ class Commit(Spec):
         del vote  # error: MC148
         del n  # error: MC148
         items = [1, 2]
-        items[0:1] = []  # error: MC148
-        del items[0:1]  # error: MC148
         items[0] = 3
         del items[0]
         del self.phase[n]

@@ -66,7 +66,6 @@ class Commit(Spec):
         self.decided = sum([n]) == 1  # error: MC210
         self.decided = max(1, n) == 1  # error: MC210
         self.network = frozenset(self.network)  # error: MC210
-        self.phase = Counter(self.phase)  # error: MC210
 
     def helper(self, phase: Phase) -> bool:
         return phase  # error: MC210
@@ -99,9 +98,5 @@ class Commit(Spec):
     @action
     def keep(self, n: Node) -> None:
         self.decided = self.phase.keys() == {n}
-        sizes = SIZES  # error: MC210
-        more = [SIZES, [1, 2]]  # error: MC210
         same = SIZES in [[1, 2]]  # error: MC210
-        by_size = {size: SIZES for size in SIZES}  # error: MC210
-        self.decided = {1: [1]}.get(2, SIZES) == [1, 2]  # error: MC210
         self.decided = sum(SIZES[:1]) in SIZES and SIZES[1:] == SIZES

@@ -51,11 +51,9 @@ class Commit(Spec):
         require(self.phase[n] == n)  # error: MC212
         require(self.network != self.phase)  # error: MC212
         require(self.network == [])  # error: MC212
-        require(len(self.network) == True)  # error: MC212
         require(len(self.network) is None)  # error: MC212
         require(None is not n)  # error: MC212
         require(n != None)  # error: MC212
-        require(b == (n in self.phase) == 1)  # error: MC212
         require(self.network == {n})  # error: MC212
         require(self.network == set() and [] != [n] and self.decided == b)
         self.decided = Phase.WORKING == 1  # error: MC212

@@ -33,14 +33,6 @@ class Worker(Spec):
     @action
     def work(self, j: Job) -> None:
         self.count = j in self.done  # error: MC221
-        self.count += j in self.done  # error: MC221
-        self.count = self.count + True  # error: MC221
-        self.count = (j in self.done) * 2  # error: MC221
-        self.count = -(j in self.done)  # error: MC221
-        self.count = sum(k in self.done for k in Job)  # error: MC221
-        self.done = {self.waiting[j in self.done]}  # error: MC221
-        for i in range(j in self.done):  # error: MC221
-            self.count = i
         numbers: list[int] = [1]
         numbers.append(True)  # error: MC221
         self.count = self.helper(True)  # error: MC221

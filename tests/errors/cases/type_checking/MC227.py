@@ -41,9 +41,7 @@ class Worker(Spec):
         self.done = Job - {j}  # error: MC227
         self.waiting = self.waiting + j  # error: MC227
         self.waiting = self.waiting - [j]  # error: MC227
-        self.waiting = [j] * 3  # error: MC227
         self.count = self.count + j  # error: MC227
-        self.count = self.count | 1  # error: MC227
         self.count = self.count + None  # error: MC227
         self.done = {j + 1}  # error: MC227
         table = {j: 1}
