@@ -63,6 +63,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 
 RETIRED_CODES: tuple[str, ...] = (
     "MC107",
+    "MC121",
     "MC131",
     "MC144",
     "MC157",

@@ -12,13 +12,16 @@ from textwrap import indent
 from typing import Final
 
 import pytest
-from support.engines import explore_native
+from support.engines import explore_native, native_options
 from support.nearby_states import LazyStateSpace
+from support.oracles.brute_force_orbits import count_orbits
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
+from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines import native
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.frontend.loader.loader import load_spec_file
@@ -44,6 +47,7 @@ Int = Annotated[int, Interval(ge=-99, le=99)]
 Digit = Annotated[int, Interval(ge=0, le=3)]
 PAIR = (1, 2)
 QUORUM = 2
+SHARED = [1]
 
 class Node(Symmetric, size=3): ...
 
@@ -256,6 +260,7 @@ def test_a_form_has_the_same_steps_in_every_engine(group: str, tmp_path: Path) -
         ("self.r = len([self.xs] * 2)", "MC227"),
         ("self.b = self.t == self.xs", "MC212"),
         ("self.b = self.q == self.xs", "MC212"),
+        ("self.b = {1: [1]}.get(2, PAIR) == [1, 2]", "MC206"),
         ("self.t[0] = 1", "MC217"),
         ("self.w = deque()", "MC210"),
         ("self.seen = {}", "MC210"),
@@ -285,3 +290,35 @@ def test_a_form_without_one_compiled_meaning_is_not_compiled(
     with pytest.raises(SpecError) as raised:
         lower_forms([form], tmp_path)
     assert code in {each.code for each in raised.value.diagnostics}
+
+
+@pytest.mark.parametrize(
+    "form", ["items = SHARED\nitems.append(2)", "self.ys = SHARED\nself.ys.append(2)"]
+)
+def test_mutating_a_list_constant_is_not_compiled(form: str, tmp_path: Path) -> None:
+    with pytest.raises(SpecError):
+        lower_forms([form], tmp_path)
+
+
+def test_symmetry_reduction_keeps_one_state_per_orbit_of_unordered_forms(tmp_path: Path) -> None:
+    program, options = (
+        build_program(lower_forms(FORMS["orders"], tmp_path)),
+        Options(keep_going=True),
+    )
+    states, orbits, _ = count_orbits(program)
+    result = native.explore(program, options, native_options(opt_level=OptLevel.NONE))
+    assert result.statistics.distinct == orbits < states
+
+
+@pytest.mark.parametrize(
+    ("name", "distinct", "violated"),
+    [
+        ("causal_broadcast", 2127, {"causal_order": 5}),
+        ("quorum_register", 3014, {"monotonic_reads": 4}),
+    ],
+)
+def test_a_spec_with_tuples_has_the_reference_counts(
+    name: str, distinct: int, violated: dict[str, int]
+) -> None:
+    counts = engine_counts(f"tests/catalogue/specs/first_try/{name}.py", "", NATIVE_NO_SYMMETRY)
+    assert (counts.distinct, counts.violated) == (distinct, violated)

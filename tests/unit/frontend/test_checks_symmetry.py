@@ -70,6 +70,8 @@ class Loops(Spec):
 '''
 
 ORDER_INDEPENDENT = {
+    "a sum over iterations": "for x in S:\n    self.n += 1",
+    "counts in a local": "count = 0\nfor x in S:\n    count += 1\nself.n = count",
     "writes under its own key": "for x in S:\n    self.view[x] = {x}",
     "changes under its own key": "for x in S:\n    self.view[x].add(s)",
     "own key at an inner level": "for x in S:\n    self.grid[s][x] = True",
@@ -149,7 +151,6 @@ ORDER_DEPENDENT = {
     "adds, and drops another": (
         "for x in S:\n    self.view[s].add(x)\n    self.view[s].discard(s)  # error: MC187"
     ),
-    "a sum over iterations": "for x in S:\n    self.n += 1  # error: MC187",
     "reads what iterations add": (
         "for x in S:\n    if len(self.net) < 2:  # error: MC188\n        self.net.add(Pair(s, x))"
     ),
@@ -186,7 +187,7 @@ ORDER_DEPENDENT = {
     "reads under its parts swapped": (
         "for x, y in self.net:\n    self.pairs[x, y] = (y, x) in self.pairs  # error: MC188"
     ),
-    "counts in a local": ("count = 0\nfor x in S:\n    count += 1  # error: MC188\nself.n = count"),
+    "doubles a local": "count = 0\nfor x in S:\n    count = 2 * count + 1  # error: MC188",
     "a helper reads what iterations add": (
         "for x in S:\n    self.net.add(Pair(s, x))\n    if SIZE:\n        self.view[x].add(s)"
     ),
@@ -198,9 +199,9 @@ ORDER_DEPENDENT = {
     ),
     "a list of a set": "self.log = [x for x in self.view[s]]  # error: MC186",
     "a list of a sort": "self.log = list(S)  # error: MC186",
-    "a list of a dict's keys": "self.line = [r for r in self.rank]  # error: MC186",
+    "a list of a dict's keys": "self.rank[min(R)] = s\nself.line = [r for r in self.rank]  # error: MC186",
     "the first of a list of a set": "self.last = [x.left for x in self.net][0]  # error: MC186",
-    "a loop over subsets": "for x in subsets(self.view[s]):  # error: MC186\n    self.n = len(x)",
+    "a loop over subsets": "for x in subsets(self.view[s]):\n    self.n = len(x)  # error: MC187",
     "keys that collide": "self.view = {x.left: {x.right} for x in self.net}  # error: MC190",
     "keys of some parts that collide": (
         "self.pairs = {(x, x): up for (x, _), up in self.pairs.items()}  # error: MC190"

@@ -35,7 +35,6 @@ class Worker(Spec):
         self.done.append(j)  # error: MC139
         self.waiting.add(j)  # error: MC139
         self.waiting.push(j)  # error: MC139
-        self.done.add(first)
         self.waiting.apend(j)  # error: MC139
         self.count = self.count.bit_length()  # error: MC139
         self.count = j.next()  # error: MC139

@@ -33,8 +33,8 @@ class Invitation(Spec):
         number = 0
         for p in Process:
             if p in self.wanting:
-                number += 1  # error: MC188
-        require(number > 1)
+                number = 2 * number + 1  # error: MC188
+        require(number > 1)  # error: MC188
         self.invited = set()
 
     @action
