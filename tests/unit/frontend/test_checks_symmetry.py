@@ -199,7 +199,9 @@ ORDER_DEPENDENT = {
     ),
     "a list of a set": "self.log = [x for x in self.view[s]]  # error: MC186",
     "a list of a sort": "self.log = list(S)  # error: MC186",
-    "a list of a dict's keys": "self.rank[min(R)] = s\nself.line = [r for r in self.rank]  # error: MC186",
+    "a list of a dict's keys": (
+        "self.rank[min(R)] = s\nself.line = [r for r in self.rank]  # error: MC186"
+    ),
     "the first of a list of a set": "self.last = [x.left for x in self.net][0]  # error: MC186",
     "a loop over subsets": "for x in subsets(self.view[s]):\n    self.n = len(x)  # error: MC187",
     "keys that collide": "self.view = {x.left: {x.right} for x in self.net}  # error: MC190",

@@ -19,6 +19,7 @@ from modelcheck.frontend.errors.typing import NestedMutableType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuples import coerce_tuple, is_variadic_tuple
 from modelcheck.frontend.lowering.core.type_error_messages import collection_name, format_type
 from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations.accessors import union_members
@@ -114,7 +115,9 @@ def _lower_dict(
 
 
 def _lower_elements(nodes: list[ast.expr], scope: Scope, hint: Type | None) -> tuple[Expr, ...]:
-    return tuple(dispatch.lower_expr(each, scope, hint) for each in nodes)
+    items = tuple(dispatch.lower_expr(each, scope, hint) for each in nodes)
+    sequence = next((each.type for each in items if is_variadic_tuple(each.type)), None)
+    return tuple(coerce_tuple(each, sequence) for each in items)
 
 
 def infer_element_type(items: tuple[Expr, ...], hint: Type | None) -> Type:
