@@ -80,7 +80,7 @@ def _order_definition(
 def constant_tables(context: ExportContext) -> Iterator[Definition]:
     """Yield definitions for the constants that `.cfg` syntax cannot express."""
     for each in context.module.constants:
-        if not _fits_configuration(each.value):
+        if each.name in context.scope.values.constants and not _fits_configuration(each.value):
             doc = context.docs.get(each.name, "")
             yield define_operator(context.name(each.name), _table_literal(each.value, context), doc)
 
@@ -123,7 +123,8 @@ def _all_constants(context: ExportContext) -> Iterator[Constant]:
                 context.name(each.type.name), atoms, values.literal(atoms).flat_text, each.doc
             )
     for each in module.constants:
-        if each.name not in values.encoding.types and _fits_configuration(each.value):
+        is_named = each.name in values.constants and each.name not in values.encoding.types
+        if is_named and _fits_configuration(each.value):
             doc = context.docs.get(each.name, "")
             yield Constant(
                 context.name(each.name), each.value, values.literal(each.value).flat_text, doc
@@ -169,7 +170,8 @@ def _symmetry_permutations(sort: SortType, context: ExportContext) -> Term:
     members = {Atom(sort.name, name, index) for index, name in enumerate(element_names(sort))}
     tests: list[Term] = []
     for each in context.module.constants:
-        constant = values.reference(each.name)
+        is_named = each.name in values.constants
+        constant = values.reference(each.name) if is_named else values.literal(each.value)
         match each.value:
             case Atom(type_name) if type_name == sort.name:
                 tests.append(

@@ -58,7 +58,7 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from modelcheck.ir.module import Module
 
@@ -79,6 +79,8 @@ class ValueEncoding:
     taken: frozenset[str]
     """All names that are reserved or in use at the top level of the module."""
     encoding: Encoding
+    constants: Mapping[str, Value]
+    """The constants that have a TLA+ identifier of their own; the others are inlined."""
 
     def reference(self, name: str) -> Term:
         """Return a reference to a type, constant, field or method of the spec."""
@@ -232,7 +234,7 @@ class ValueEncoding:
 
 
 def build_value_encoding(
-    module: Module, other_names: Iterable[str], encoding: Encoding
+    module: Module, other_names: Collection[str], encoding: Encoding
 ) -> ValueEncoding:
     """Assign TLA+ names to a module's types, constants and fields, and to `other_names`."""
     atoms = encoding.atoms.items()
@@ -251,7 +253,9 @@ def build_value_encoding(
     names = {name: fresh(name) for name in dict.fromkeys([*named, *other_names])}
     ordered_types = (each.type for each in module.named if unorderable_component(each.type) is None)
     orders = {each.name: fresh(f"Less{names[each.name]}") for each in ordered_types}
-    return ValueEncoding(names, orders, frozenset(taken), encoding)
+    members = {*(each.name for each in module.fields), *other_names}
+    constants = {each.name: each.value for each in module.constants if each.name not in members}
+    return ValueEncoding(names, orders, frozenset(taken), encoding, constants)
 
 
 def fields_by_variable(module: Module) -> dict[str, str]:

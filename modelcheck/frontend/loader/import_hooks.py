@@ -32,7 +32,11 @@ from modelcheck.frontend.loader.user_modules import (
     is_user_module,
     reimported_modules,
 )
-from modelcheck.frontend.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
+from modelcheck.frontend.syntax.canonical_iteration import (
+    CANONICAL_ITERATION,
+    Instrumentation,
+    dicts_in_insertion_order,
+)
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.source.span import SourceFile
@@ -115,7 +119,8 @@ def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
     """Execute a module, and reject it if it replaces a builtin, which compiled code would miss."""
     pid, live, original = os.getpid(), vars(builtins), dict(vars(builtins))
     try:
-        exec(code, vars(module))  # noqa: S102  # A spec is a program that its user asked to run.
+        with dicts_in_insertion_order(vars(module)):
+            exec(code, vars(module))  # noqa: S102  # A spec is a program that its user runs.
     finally:
         if os.getpid() != pid:  # The module forked; only the original process reports.
             os._exit(0)
@@ -257,7 +262,8 @@ class _RewritingLoader(_UserModuleLoader):
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the globals that the rewritten code needs."""
         vars(module).update(self._instrumentation.globals)
-        super().exec_module(module)
+        with dicts_in_insertion_order(vars(module)):
+            super().exec_module(module)
 
 
 @lru_cache(maxsize=16)

@@ -10,7 +10,8 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator, Mapping
+from contextlib import contextmanager
 from typing import Final, NamedTuple, TypeVar
 
 from modelcheck.frontend.syntax.loop_limits import COUNTER_NAME, iteration_counter, limit_loops
@@ -67,6 +68,20 @@ INJECTED_GLOBALS: Final = {
     _PRINT_NAME: _unless_checking,
 }
 """The globals that the rewritten code needs."""
+
+
+@contextmanager
+def dicts_in_insertion_order(namespace: dict[str, object]) -> Generator[None]:
+    """Keep CPython's order of dicts while a module computes its constants, as in `list(TABLE)`."""
+    namespace[_IN_ORDER_NAME] = _sets_in_order
+    try:
+        yield
+    finally:
+        namespace[_IN_ORDER_NAME] = in_order
+
+
+def _sets_in_order(iterable: object) -> object:
+    return in_order(iterable) if type(iterable) in {set, frozenset} else iterable
 
 
 class Instrumentation(NamedTuple):

@@ -207,6 +207,8 @@ class _GuardCollector:
     ) -> bool:
         """Add the conjuncts of a guard; return whether later guards can be understood."""
         for conjunct in conjuncts(test, truth=truth):
+            if isinstance(conjunct, ast.Call):
+                self._add_predicate(conjunct, statement, site, values)
             inlined = _substitute(conjunct, values)
             if inlined is None:
                 return False
@@ -216,11 +218,23 @@ class _GuardCollector:
                 self.guards.append(Guard(inlined, statement))
         return True
 
+    def _add_predicate(
+        self, call: ast.Call, statement: ast.stmt, site: MethodSite, values: Mapping[str, ast.expr]
+    ) -> None:
+        """Add what a helper that must return a true value tests first."""
+        start = len(self.guards)
+        self._collect_callee(call, site, values, vacuous=False)
+        self.guards[start:] = (replace(each, statement=statement) for each in self.guards[start:])
+
     def _collect_callee(
-        self, call: ast.Call, site: MethodSite, values: Mapping[str, ast.expr]
+        self,
+        call: ast.Call,
+        site: MethodSite,
+        values: Mapping[str, ast.expr],
+        vacuous: bool | None = None,
     ) -> bool:
         function = _substitute(call.func, values)
-        callee = function and site.callee(function, self.self_name)
+        callee = None if function is None else site.callee(function, self.self_name)
         if callee is None or callee[0] in self._active:
             return False
         definition, callee_site = callee
@@ -240,7 +254,7 @@ class _GuardCollector:
         if len(bound) != len(definition.args.args) or definition.args.kwonlyargs:
             return False
         self._active.append(definition)
-        is_only_guards = self.collect(definition, callee_site, bound, None)
+        is_only_guards = self.collect(definition, callee_site, bound, vacuous)
         self._active.pop()
         return is_only_guards
 

@@ -23,7 +23,7 @@ from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.ir.verifier import verify_module
 from modelcheck.passes.normal_form import normalise
-from modelcheck.semantics.results.verdict import Holds, Limits
+from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
@@ -83,6 +83,14 @@ UNSOUND_TO_COMPILE: Final = {
             require(self.grow() and k in self.seen)
             self.n = k
         """,
+    "a stored None that a later guard takes back": """
+        n: int | None = None
+        seen: set[int] = set()
+        @action
+        def act(self):
+            self.seen.add(self.n)
+            require(self.n is not None)
+        """,
     "a claim that requires values with a gap": """
         n = 0
         @action
@@ -120,6 +128,15 @@ def test_inferred_declarations_give_the_states_counted_by_hand(name: str, distin
     assert all(isinstance(each.verdict, Holds) for each in result.properties)
 
 
+def test_storing_an_optional_is_an_evaluation_error_where_it_is_none() -> None:
+    spec = lower(load_spec_file(DECLARATIONS, {}), "Stores")
+    program, options = build_program(spec), Options(keep_going=True)
+    result = explore(program, options)
+    assert explore_native(program, options, 1, (OptLevel.NONE,)) == result
+    assert result.statistics.distinct == 9
+    assert [e.name for e in result.properties if isinstance(e.verdict, Violated)] == ["evaluation"]
+
+
 @pytest.mark.parametrize("seed", range(fuzz_spec_count(2)))
 def test_every_back_end_follows_cpython_on_generated_actions(seed: int, tmp_path: Path) -> None:
     draw = RandomSource(seeded_randint(0, seed))
@@ -140,6 +157,12 @@ def test_every_back_end_follows_cpython_on_generated_actions(seed: int, tmp_path
 def test_what_inference_cannot_represent_is_not_compiled(case: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError):
         load(class_source(UNSOUND_TO_COMPILE[case]), tmp_path)
+
+
+def test_a_constant_computed_from_a_dict_keeps_its_insertion_order(tmp_path: Path) -> None:
+    text = class_source("n: int = 0\n@action\ndef act(self): pass")
+    spec = load(f"{text}TABLE = {{'b': 1, 'a': 2}}\nORDER = [k for k in TABLE]\n", tmp_path)
+    assert spec.file.namespace["ORDER"] == ["b", "a"]
 
 
 def test_a_claim_over_a_symbolic_range_is_not_proved_for_one_size(tmp_path: Path) -> None:

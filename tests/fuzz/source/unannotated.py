@@ -57,6 +57,9 @@ class Made(Spec):
     def wrap(n):
         return n % Made.LIMIT
 
+    def is_key(self, i):
+        return 0 <= i < N
+
     def record(self, value):
         require(not self.is_full)
         self.log.append(self.wrap(value))
@@ -73,6 +76,7 @@ class Made(Spec):
 GUARDS: Final = (
     "require(k in KEYS)",
     "require(k >= 0 and N > k)",
+    "require(self.is_key(k))",
     "require(k in self.log and k < N)",
     "require(self.best is not None and k == self.best)",
     "require(self.log and k in NEXT[self.log[0] % N])",

@@ -153,7 +153,7 @@ def translate(expr: Expr, scope: Scope) -> Term:  # noqa: PLR0915  # a case per 
                 return EMPTY_SET
             return scope.values.literal(value, expr.span)
         case Constant(name, value):
-            if name not in scope.values.names:  # of a class or another file
+            if scope.values.constants.get(name, ...) != value:
                 return scope.values.literal(value, expr.span)
             return scope.values.reference(name)
         case FieldRead(name, old):

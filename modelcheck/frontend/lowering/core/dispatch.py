@@ -62,7 +62,8 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     `expected` is only a hint, for empty collections and tuples; `lower_as` enforces a type.
     Raises: `LoweringError` at the first unsupported construct.
     """
-    return narrow_operand(scope.context.visitors.expression(node, scope, expected), node, scope)
+    value = scope.context.visitors.expression(node, scope, expected)
+    return narrow_operand(value, node, scope, expected)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], bool]:

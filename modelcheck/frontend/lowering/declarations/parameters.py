@@ -188,7 +188,8 @@ class _SignatureBuilder:
                     lookup_qualified(function, self.scope) is require
                 ):
                     implied = {each for each in self.implied if each.statement is statement}
-                    if len(implied) < len([*conjuncts(test)]):
+                    parts = [*conjuncts(test)]
+                    if len(implied) < len(parts) or any(isinstance(e, ast.Call) for e in parts):
                         raise LoweringError(self._inexact_require_error(statement, test))
                     definition.body[index] = ast.copy_location(ast.Pass(), statement)
                 case _:

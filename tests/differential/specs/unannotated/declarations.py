@@ -115,6 +115,21 @@ class Undeclared(Spec):
         return c not in self.calls or self.calls == {c}
 
 
+class Stores(Spec):
+    """No holder yet, where `finish` is an error, or one of 2 holders and 4 sets."""
+
+    holder: Node | None = None
+    done: set[Node] = set()
+
+    @action
+    def take(self, n: Node):
+        self.holder = n
+
+    @action
+    def finish(self):
+        self.done.add(self.holder)
+
+
 class Tally(Component):
     STEP: ClassVar[int] = 1
     marks: list[int] = []
