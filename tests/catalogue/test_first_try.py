@@ -11,7 +11,6 @@ from typing import Final
 
 import pytest
 from support.engines import explore_native
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options, explore
@@ -33,7 +32,6 @@ FIRST_VIOLATIONS: Final = {
     "python/help_refused": {},
     "python/plain_python": {},
     "python/plain_python_refused": {},
-    "python/range_in_init": {},
     "python/record_parameter": {},
     "rough/cache": {"not_stale": 4},
     "rough/jobs": {"at_most_once": 6},
@@ -69,10 +67,12 @@ def test_a_first_try_is_compiled_and_agrees_with_an_independent_search(name: str
 def test_ordinary_python_gets_its_verdict(name: str) -> None:
     spec = load(FOLDER / f"{name}.py")
     assert name in NOT_COMPILED or not spec.reasons
-    limits = Limits(depth=None if IS_FULL or name != "python/range_in_init" else 0)
-    assert (
-        violations(explore(build_program(spec), Options(limits=limits))) == FIRST_VIOLATIONS[name]
-    )
+    assert violations(explore(build_program(spec), Options())) == FIRST_VIOLATIONS[name]
+
+
+def test_a_range_in_a_local_of_init_is_compiled() -> None:
+    program = build_program(load(FOLDER / "python" / "range_in_init.py"))
+    assert explore_native(program, Options(), 1, (OptLevel.NONE,)).statistics.distinct == 2**10
 
 
 @pytest.mark.parametrize("name", ["ricart", "swim", "three_pc"])
