@@ -21,7 +21,7 @@ from modelcheck.frontend.tiers import select_tier
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
-FOLDER: Final = Path(__file__).parent / "first_try"
+FOLDER: Final = Path(__file__).parent / "specs" / "first_try"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
 
 FIRST_VIOLATIONS: Final = {

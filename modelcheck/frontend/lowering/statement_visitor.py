@@ -20,6 +20,7 @@ from modelcheck.frontend.errors.statements import (
     UnreachableStatement,
     WithStatement,
 )
+from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.calls.call_expressions import lower_call_allowing_effects
 from modelcheck.frontend.lowering.calls.closures import define_closure
 from modelcheck.frontend.lowering.core import dispatch
@@ -57,7 +58,7 @@ from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
 from modelcheck.frontend.lowering.statements.while_loops import lower_while
 from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
-from modelcheck.ir.types import NEVER, NONE, ListType
+from modelcheck.ir.types import NEVER, NONE, IterableType
 from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
 
@@ -293,10 +294,11 @@ def _lower_inferred_result(node: ast.expr | ast.Return, scope: Scope) -> Expr:
         value: Expr = Literal(None, NONE, span=span)
     else:
         value = dispatch.lower_expr(node, scope, None if known == NEVER else known)
+    if isinstance(value.type, IterableType):
+        hint = "return a list: `list(...)`"
+        raise LoweringError(TypeMismatch("a collection", "an iterator", hint, span=span))
     merged = merge_types(known, value.type)
     if merged is None:
-        raise LoweringError(
-            type_mismatch_error(ListType(NEVER) if known == NEVER else known, value.type, span)
-        )
+        raise LoweringError(type_mismatch_error(known, value.type, span))
     scope.return_type = merged
     return value

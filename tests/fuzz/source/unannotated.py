@@ -19,6 +19,7 @@ N = 2
 KEYS = range(N)
 NEXT = {0: [1], 1: []}
 EDGES = {(0, 1), (1, 1)}
+half = lambda n: n // 2
 
 
 class Put(NamedTuple):
@@ -104,7 +105,7 @@ CLOSURES: Final = (
 )
 _VALUES: Final = (
     *("k", "self.n", "self.best + 1", "self.message.key", "self.message.value"),
-    *("self.pairs[k][0]", "len(NEXT[self.best])", "self.LIMIT"),
+    *("self.pairs[k][0]", "len(NEXT[self.best])", "half(self.LIMIT)"),
 )
 _CONDITIONS: Final = (
     *("self.best", "self.message", "self.is_full", "(k, self.n) in EDGES"),

@@ -191,14 +191,11 @@ def test_an_assumption_may_not_read_a_field(tmp_path: Path) -> None:
     assert actual == expected
 
 
-def test_an_action_must_assign_a_field(tmp_path: Path) -> None:
-    text = SPEC.replace(
-        "def step(self, p: P, r: P) -> None:", "def step(self, p: P, r: P) -> None:  # error: MC197"
+def test_an_action_need_not_assign_a_field(tmp_path: Path) -> None:
+    actual, _ = actual_and_expected_diagnostics(
+        f"{SPEC}        require(p in self.seen)\n        n = self.n\n", tmp_path
     )
-    actual, expected = actual_and_expected_diagnostics(
-        f"{text}        require(p in self.seen)\n        n = self.n\n", tmp_path
-    )
-    assert actual == expected
+    assert actual == []
 
 
 INITS = {

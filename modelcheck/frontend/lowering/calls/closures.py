@@ -8,7 +8,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping
 from copy import copy
-from typing import Any
 
 from modelcheck.frontend.errors.calls import RecursiveHelper
 from modelcheck.frontend.errors.statements import NestedDefinition
@@ -18,6 +17,7 @@ from modelcheck.frontend.lowering.core.assigned_names import assigned_names, fun
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.resolution.source_lookup import named_lambda
 from modelcheck.frontend.syntax.leading_guards import names_in
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.ir.expr import Call
@@ -29,16 +29,9 @@ def define_closure(statement: ast.stmt, scope: Scope) -> bool:
 
     It must be at the top level of the function, and the only binding of its name.
     """
-    match statement:
-        case ast.FunctionDef(decorator_list=[]):
-            definition = statement
-        case ast.Assign(targets=[ast.Name(id=name)], value=ast.Lambda(args=arguments, body=body)):
-            result = ast.copy_location(ast.Return(body), body)
-            fields: dict[str, Any] = {"name": name, "args": arguments, "body": [result]}
-            definition = ast.FunctionDef(**fields, decorator_list=[], returns=None)
-            ast.copy_location(definition, statement)
-        case _:
-            return False
+    definition = statement if isinstance(statement, ast.FunctionDef) else named_lambda(statement)
+    if definition is None or definition.decorator_list:
+        return False
     arguments = definition.args
     special = (arguments.vararg, arguments.kwarg, *arguments.kwonlyargs, *arguments.posonlyargs)
     nodes = [each for top in scope.statements for each in walk(top)]

@@ -8,8 +8,7 @@ from functools import lru_cache
 from typing import Final, TypeAlias
 
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.ir.expr import (
     Compare,
@@ -58,75 +57,14 @@ def without_none(value: Expr) -> Expr:
     return narrow_checked(value, [each for each in union_members(value.type) if each != NONE])
 
 
-def narrow_operand(value: Expr, node: ast.expr, scope: Scope, expected: Type | None = None) -> Expr:
+def narrow_operand(value: Expr, node: ast.expr, scope: Scope) -> Expr:
     """Apply `without_none` if `node` is an operand that cannot be `None`, or may be unbound."""
     if not (isinstance(value.type, UnionType) and NONE in value.type.options):
         return value
     is_unbound = isinstance(node, ast.Name) and node.id in scope.facts.unbound
     if is_unbound or _position(node) in _strict_operands(scope.unit.tree):
         return without_none(value)
-    is_excluded = expected is not None and NONE not in union_members(expected)
-    return without_none(value) if is_excluded and _stays_in_state(node, scope) else value
-
-
-def _stays_in_state(node: ast.expr, scope: Scope) -> bool:
-    """Return whether an action stores `node` in a declared field and certainly ends with it there.
-
-    A `None` is then an evaluation error at the end of the step, which may as well be raised now.
-    """
-    if scope.function_kind is not FunctionKind.STEP:
-        return False
-    nodes = [each for statement in scope.statements for each in walk(statement)]
-    for statement in (each for each in nodes if isinstance(each, ast.Assign | ast.Expr)):
-        match statement:
-            case ast.Assign(targets=[place], value=stored):
-                pass
-            case ast.Expr(ast.Call(ast.Attribute(place, "add" | "append"), [stored])):
-                pass
-            case _:
-                continue
-        if node not in _stored_parts(stored, scope):
-            continue
-        while isinstance(place, ast.Subscript):
-            place = place.value
-        if not (isinstance(place, ast.Attribute) and scope.is_self(place.value)):
-            return False
-        loops = (each for each in nodes if isinstance(each, ast.For | ast.While))
-        later = [e for e in nodes if getattr(e, "lineno", 0) >= statement.lineno]
-        own = {*walk(statement)}
-        aliases = (e for e in nodes if isinstance(e, ast.Assign) and e not in own)
-        return not (
-            place.attr in scope.instance.inferred_fields
-            or any(statement in walk(each) for each in loops)
-            or any(_may_disable(each, scope) for each in later)
-            or any(getattr(e, "attr", None) == place.attr for e in later if e not in own)
-            or any(getattr(e, "attr", None) == place.attr for a in aliases for e in walk(a.value))
-        )
-    return False
-
-
-def _stored_parts(value: ast.expr, scope: Scope) -> Iterator[ast.expr]:
-    yield value
-    match value:
-        case ast.Tuple(elts=parts):
-            yield from parts
-        case ast.Call(func=ast.Name(id=name), args=parts, keywords=keywords):
-            cls = scope.context.classes.get(name)
-            if cls is not None and not hasattr(cls, "__post_init__"):
-                yield from (*parts, *(each.value for each in keywords))
-        case _:
-            pass
-
-
-def _may_disable(node: ast.AST, scope: Scope) -> bool:
-    """Return whether a node may be a guard, a choice, or a call of a function that has one."""
-    match node:
-        case ast.Call(func=ast.Name(id=name)):
-            return name not in _CONSUMERS and name not in scope.context.classes
-        case ast.Call(func=ast.Attribute(receiver, name)):
-            return name not in MUTATING_METHODS or scope.is_helper_receiver(receiver)
-        case _:
-            return False
+    return value
 
 
 def _position(node: ast.expr) -> _Position:

@@ -9,10 +9,11 @@ import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.builders import as_int
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand, without_none
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import enum_value
+from modelcheck.frontend.lowering.core.final_stores import stays_in_state
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
@@ -63,7 +64,11 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     Raises: `LoweringError` at the first unsupported construct.
     """
     value = scope.context.visitors.expression(node, scope, expected)
-    return narrow_operand(value, node, scope, expected)
+    is_optional = isinstance(value.type, UnionType) and NONE in value.type.options
+    excludes_none = is_optional and expected is not None and NONE not in union_members(expected)
+    if excludes_none and stays_in_state(node, scope):
+        return without_none(value)
+    return narrow_operand(value, node, scope)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> tuple[tuple[Stmt, ...], bool]:

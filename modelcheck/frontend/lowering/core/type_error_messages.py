@@ -96,6 +96,8 @@ def redefinition_error(name: str, before: Type, after: Type, span: Span) -> Loca
 
 def missing_annotation_error(type_: Type, name: str, span: Span) -> NeedsAnnotation:
     """Build the diagnostic for an empty collection whose element type cannot be inferred."""
+    if not isinstance(type_, SetType | ListType | MapType | BagType):
+        return NeedsAnnotation("variable", f"{name}: Type", span=span)
     kind = collection_name(type_)
     inner = "Key, Value" if isinstance(type_, MapType) else "Type"
     empty = {"set": "set()", "list": "[]", "dict": "{}"}.get(kind, f"{kind}()")

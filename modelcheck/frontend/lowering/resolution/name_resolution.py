@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.expressions import (
     UnsupportedConstant,
 )
 from modelcheck.frontend.errors.refinements import AbstractStateRead
+from modelcheck.frontend.errors.statements import NestedDefinition
 from modelcheck.frontend.errors.typing import PossiblyUndefined
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
@@ -57,6 +58,8 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         return Local(node.id, scope.locals[node.id], span=span)
     if node.id in scope.init_arguments:
         return lower_component_argument(node, node.id, scope.instance, scope)
+    if node.id in scope.closures:
+        raise LoweringError(NestedDefinition(node.id, span=span))
     if node.id in scope.local_names:
         raise LoweringError(undefined_local_error(node.id, scope, span))
     obj = lookup_global(node.id, scope)
@@ -210,6 +213,8 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
             raise LoweringError(AbstractStateRead(name, span=scope.span(node)))
         case ast.Name(id=name) if name in scope.poisoned:
             raise LoweringError(None)
+        case ast.Name(id=name) if name in scope.closures:
+            return MISSING
         case ast.Name(id=name) if name in scope.local_names and name not in scope.locals:
             raise LoweringError(undefined_local_error(name, scope, scope.span(node)))
         case ast.Name(id=name) if name not in scope.locals and not scope.is_self(node):

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ast
 from types import FunctionType
+from typing import Any
 
 from modelcheck.frontend.errors.calls import NotAFunction
 from modelcheck.frontend.errors.classes import SourceNotFound, WrongSignature
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
-from modelcheck.frontend.syntax.traversal import module_classes
+from modelcheck.frontend.syntax.traversal import module_classes, walk
 from modelcheck.source.span import SourceFile, Span
 
 
@@ -30,9 +31,16 @@ def find_definition(
 
     Raises: `LoweringError` at `span` if it is not a plain function or its source is missing.
     """
-    if not isinstance(function, FunctionType) or function.__name__ == "<lambda>":
+    if not isinstance(function, FunctionType):
         raise LoweringError(NotAFunction(name, span=span))
     unit = find_source_unit(function.__module__, context, name, span)
+    if function.__name__ == "<lambda>":
+        line = function.__code__.co_firstlineno
+        lambdas = [e for e in walk(unit.tree) if isinstance(e, ast.Lambda) and e.lineno == line]
+        named = [each for each in map(named_lambda, unit.tree.body) if each and each.lineno == line]
+        if len(lambdas) != 1 or not named or named[0].args is not lambdas[0].args:
+            raise LoweringError(NotAFunction(name, span=span))
+        return unit, named[0]
     *owners, function_name = function.__qualname__.split(".")
     body: list[ast.stmt] = [*module_classes(unit.tree)] if owners else unit.tree.body
     for owner in owners:
@@ -44,6 +52,18 @@ def find_definition(
     if not functions or not _starts_at_line(functions[-1], function.__code__.co_firstlineno):
         raise LoweringError(SourceNotFound(name, span=span))
     return unit, functions[-1]
+
+
+def named_lambda(statement: ast.stmt) -> ast.FunctionDef | None:
+    """Return the `def` that means `name = lambda ...`, or `None` for another statement."""
+    match statement:
+        case ast.Assign(targets=[ast.Name(id=name)], value=ast.Lambda(args=arguments, body=body)):
+            result = ast.copy_location(ast.Return(body), body)
+            fields: dict[str, Any] = {"name": name, "args": arguments, "body": [result]}
+            definition = ast.FunctionDef(**fields, decorator_list=[], returns=None)
+            return ast.copy_location(definition, statement)
+        case _:
+            return None
 
 
 def decorator_argument_span(

@@ -29,11 +29,11 @@ class Ring(Spec):
     def work(self) -> None:
         self.busy = not self.busy
 
-    @property  # error: MC163
+    @property
     def is_home(self) -> bool:
         return self.at == min(Place)
 
-    @staticmethod  # error: MC163
+    @staticmethod
     def add(x: int) -> int:
         return x + 1
 

@@ -30,10 +30,10 @@ class Worker(Spec):
         self.done = set()
         self.count = 0
 
-    SIZE = 3  # error: MC169
-    limit: int = 3  # error: MC169
+    SIZE = 3
+    limit: int = 3
     a, b = 1, 2  # error: MC169
-    FINE: ClassVar[int] = 3  # error: MC169
+    FINE: ClassVar[int] = 3
 
     class Inner:  # error: MC169
         """A class."""

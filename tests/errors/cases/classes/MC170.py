@@ -12,7 +12,7 @@ class Client(Symmetric, size=2):
 FIRST: Final = one(Client)
 
 
-def half(n) -> int:  # error: MC170
+def half(n) -> int:
     return n // 2
 
 
@@ -75,10 +75,10 @@ class Lock(Spec):
     def tenth(self, c: Client) -> bool:  # error: MC170
         return True
 
-    def helper(self, n) -> int:  # error: MC170
+    def helper(self, n) -> int:
         return n
 
-    def other(self, n: int):  # error: MC170
+    def other(self, n: int):
         return n
 
     def more(self, **options: int) -> int:  # error: MC170

@@ -32,7 +32,7 @@ class Worker(Spec):
 
     @action
     def work(self, j: Job) -> None:
-        is_left = lambda j: j not in self.done  # error: MC127
+        is_left = lambda j: j not in self.done
         require(is_left(j))
         self.count = (lambda: 3) + 1  # error: MC127
         self.done = {lambda: j}  # error: MC127

@@ -32,7 +32,7 @@ class Worker(Spec):
 
     @action
     def work(self, j: Job) -> None:
-        def is_urgent(job: Job) -> bool:  # error: MC126
+        def is_urgent(job: Job) -> bool:
             return job == max(Job)
 
         require(is_urgent(j))
@@ -45,7 +45,7 @@ class Worker(Spec):
 
     @invariant
     def fine(self) -> bool:
-        def inner() -> bool:  # error: MC126
+        def inner() -> bool:
             return True
 
         return inner()

@@ -49,23 +49,23 @@ class Commit(Spec):
         require(self.network)
         if self.phase:
             self.decided = True
-        if not n:  # error: MC214
+        if not n:
             self.decided = True
         if self.decided:
             pass
         elif len(self.network):
             self.decided = False
         self.decided = self.decided and self.network  # error: MC214
-        self.decided = True if self.phase[n] else False  # error: MC214
-        self.decided = any(v for v in self.network)  # error: MC214
-        self.decided = all(self.network)  # error: MC214
-        self.network = {v for v in self.network if v.who}  # error: MC214
+        self.decided = True if self.phase[n] else False
+        self.decided = any(v for v in self.network)
+        self.decided = all(self.network)
+        self.network = {v for v in self.network if v.who}
         self.decided = self.decided or None  # error: MC214
         require(Node)  # error: MC214
         if Counter([n]):
             self.decided = True
         match n:
-            case m if m:  # error: MC214
+            case m if m:
                 self.decided = True
 
     @invariant

@@ -44,17 +44,17 @@ class Lock(Spec):
     @action
     def pass_on(self, c: Client) -> None:
         self.waiting.add(self.holder)  # error: MC216
-        self.waiting.add(self.last.who)  # error: MC216
+        self.waiting.add(self.last.who)
         self.table[self.holder] = None  # error: MC216
-        self.table[c].add(c)  # error: MC216
-        self.limit = self.limit + 1  # error: MC216
-        self.limit += 1  # error: MC216
-        for d in self.table[c]:  # error: MC216
+        self.table[c].add(c)
+        self.limit = self.limit + 1
+        self.limit += 1
+        for d in self.table[c]:
             self.waiting.add(d)
         self.waiting = self.table[c]  # error: MC216
-        if c in self.table[c]:  # error: MC216
+        if c in self.table[c]:
             self.holder = c
-        if self.limit > 1:  # error: MC216
+        if self.limit > 1:
             self.holder = c
         chosen = self.waiting if self.limit == 1 else None
         self.waiting = chosen  # error: MC216
@@ -67,7 +67,7 @@ class Lock(Spec):
 
     @invariant
     def fine(self) -> bool:
-        return self.holder is None or self.holder in self.waiting and self.last.yes  # error: MC216
+        return self.holder is None or self.holder in self.waiting and self.last.yes
 
     @action
     def tested(self, c: Client) -> None:

@@ -26,20 +26,20 @@ class Lock(Spec):
 
     @action
     def reset(self, c: Client) -> None:
-        left = set()  # error: MC218
+        left = set()
         left.add(c)
-        items = []  # error: MC218
+        items = []
         items.append(c)
-        table = {}  # error: MC218
+        table = {}
         table[c] = 1
-        bag = Counter()  # error: MC218
+        bag = Counter()
         bag[c] += 1
-        nested = {c: []}  # error: MC218
+        nested = {c: []}
         nested[c].append(c)
         frozen = frozenset()  # error: MC218
         made = list()  # error: MC218
         a, b = [], c  # error: MC218
-        left = Map({})  # error: MC218
+        left = Map({})
         fine: set[Client] = set()
         self.waiting = fine | set()
         require(self.waiting != set())

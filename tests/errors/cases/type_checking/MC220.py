@@ -40,24 +40,24 @@ class Lock(Spec):
     @action
     def take(self, c: Client) -> None:
         chosen = None
-        chosen = c  # error: MC220
+        chosen = c
         count = 1
         count = True  # error: MC220
         flag = True
-        flag = len(self.waiting)  # error: MC220
+        flag = len(self.waiting)
         for each in range(3):
             count += each
-        for each in Client:  # error: MC220
+        for each in Client:
             self.waiting.add(each)
         items = [c]
-        items = {c}  # error: MC220
-        items = [1]  # error: MC220
+        items = {c}
+        items = [1]
         fine: Client | None = None
         fine = c
         count: Client = c  # error: MC220
         self.holder = fine
         x, y = c, 1
-        x, y = 1, c  # error: MC220
+        x, y = 1, c
 
     @action
     def answer(self, c: Client) -> None:

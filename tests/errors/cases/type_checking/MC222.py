@@ -43,10 +43,10 @@ class Lock(Spec):
     def take(self, c: Client) -> None:
         if c in self.waiting:
             next_one = c
-        self.holder = next_one  # error: MC222
+        self.holder = next_one
         for _ in range(3):
             last = c
-        self.holder = last  # error: MC222
+        self.holder = last
         for each in Client:
             self.waiting.add(each)
         self.waiting.add(each)  # error: MC222
@@ -61,7 +61,7 @@ class Lock(Spec):
                 seen = c
             case _:
                 pass
-        self.holder = seen  # error: MC222
+        self.holder = seen
         if c in self.waiting:
             both = c
         else:
@@ -77,7 +77,7 @@ class Lock(Spec):
     def grow(self, c: Client) -> None:
         if c in self.waiting:
             found = {c}
-        found.add(c)  # error: MC222
+        found.add(c)
         self.waiting = {c}
 
     @action
@@ -124,7 +124,7 @@ class Lock(Spec):
                 found = c
             case Place.OUT:
                 found = c
-        self.waiting = {found}  # error: MC222
+        self.waiting = {found}
         match place:
             case None:
                 other = c
