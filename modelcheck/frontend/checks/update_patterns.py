@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import cast
 
+from modelcheck.frontend.lowering.core.access_paths import selected_field
 from modelcheck.frontend.lowering.core.builders import default_value
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
+    Attribute,
     BagBinary,
     BagOp,
     Concat,
@@ -50,6 +52,8 @@ def _reads_place(expr: Expr, place: Place) -> bool:
             KeyPlace(base, place_key),
         ):
             return key == place_key and _reads_place(operand, base)
+        case Attribute(operand, name), KeyPlace(base):
+            return selected_field(place) == name and _reads_place(operand, base)
         case _:
             return False
 

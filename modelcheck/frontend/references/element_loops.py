@@ -121,16 +121,17 @@ def _keys_and_element(
             name = names.fresh("index")
             return name, indexes, rename(element, {index: name})
         case Reversed(items) if isinstance(items.type, ListType):
-            name, indexes, element = _indexes_and_element(items, names)
+            name, indexes, element = indexes_and_element(items, names)
             numbers = Convert(indexes, ListType(INT), span=span)
             return name, Reversed(numbers, IterableType(INT, ordered=True), span=span), element
         case _ if isinstance(iterable.type, ListType):
-            return _indexes_and_element(iterable, names)
+            return indexes_and_element(iterable, names)
         case _:
             return None
 
 
-def _indexes_and_element(items: Expr, names: NameSupply) -> tuple[str, Expr, Expr]:
+def indexes_and_element(items: Expr, names: NameSupply) -> tuple[str, Expr, Index]:
+    """Return a new index variable for a list, its values, and the element at it."""
     span, index = items.span, Local(names.fresh("index"), INT, span=items.span)
     zero, one = Literal(0, IntType(0, 0), span=span), Literal(1, IntType(1, 1), span=span)
     indexes = Range(zero, Size(items, span=span), one, IterableType(INT, ordered=True), span=span)

@@ -9,6 +9,7 @@ job = self.jobs.get(n)       ->    if n in self.jobs:
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from modelcheck.frontend.lowering.core.access_paths import as_place
 from modelcheck.frontend.lowering.core.effects import (
@@ -16,24 +17,34 @@ from modelcheck.frontend.lowering.core.effects import (
     is_nondeterministic,
     may_return_alias,
 )
+from modelcheck.frontend.references.element_loops import indexes_and_element
 from modelcheck.frontend.references.variables import NameSupply, is_value_of_locals
 from modelcheck.ir.expr import (
     Attribute,
     Call,
+    Compare,
+    Concat,
     Conditional,
+    Convert,
     Expr,
+    Generator,
     GetOr,
     Index,
+    ListComprehension,
     ListLiteral,
     Literal,
     Local,
     Lookup,
     Membership,
     Narrow,
+    Relation,
+    Size,
 )
 from modelcheck.ir.stmt import Assign, If, LocalPlace, Stmt
 from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.types import MapType, is_mutable
+from modelcheck.ir.types import INT, IntType, ListType, MapType, is_mutable
+
+_ZERO: Final = Literal(0, IntType(0, 0))
 
 
 def split_selection(binding: Assign, names: NameSupply) -> tuple[Stmt, ...] | None:
@@ -50,6 +61,17 @@ def split_selection(binding: Assign, names: NameSupply) -> tuple[Stmt, ...] | No
         return Local(place.name, operand.type, span=operand.span)
 
     match value:
+        case Index(Concat(items, ListLiteral((Literal() as default,))), Literal(0)) if (
+            found := _matching_indexes(items, names)
+        ):
+            indexes = save(found[1], "matches")  # `next(..., default)`
+            is_empty = Compare(Relation.EQ, Size(indexes), _ZERO, span=value.span)
+            first = replace(found[0], index=Index(indexes, _ZERO, INT, span=value.span))
+            branches = ((replace(binding, value=each),) for each in (default, first))
+            return (*prelude, If(is_empty, *branches, span=span))
+        case Index(items, position) if found := _matching_indexes(items, names):
+            index = Index(found[1], position, INT, span=value.span)
+            return (replace(binding, value=replace(found[0], index=index)),)
         case Conditional(test, then, Index(ListLiteral(())) as error) if _may_borrow(then):
             save(error, "error")  # checked narrowing
             return If(test, (), tuple(prelude), span=span), replace(binding, value=then)
@@ -70,6 +92,28 @@ def split_selection(binding: Assign, names: NameSupply) -> tuple[Stmt, ...] | No
         ):
             selected = replace(value, operand=save(operand, "value"))
             return (*prelude, replace(binding, value=selected))
+        case _:
+            return None
+
+
+def _matching_indexes(items: Expr, names: NameSupply) -> tuple[Index, Expr] | None:
+    """For `[x for x in xs if test]`, return `xs[index]` and the indexes that pass the test."""
+    match items.operand if isinstance(items, Convert) else items:
+        case ListComprehension(Local(name), (Generator((target,), False, source) as tested,)) if (
+            name == target
+            and isinstance(source.type, ListType)
+            and as_place(source) is not None
+            and not is_nondeterministic(items)
+        ):
+            variable, indexes, element = indexes_and_element(source, names)
+            single = ListLiteral((element,), ListType(element.type), span=source.span)
+            generators = (
+                Generator((variable,), False, indexes, ()),
+                replace(tested, iterable=single),
+            )
+            return element, ListComprehension(
+                element.index, generators, ListType(INT), span=items.span
+            )
         case _:
             return None
 

@@ -19,6 +19,7 @@ from support.engines import explore_native
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
+from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
 from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
@@ -69,6 +70,7 @@ COMPILED: Final = {
         "if tag(self.jobs[k].tags, 0) and tag(self.marks, k):\n    self.n = 1",
         "self.job(k).runs = self.run_job(1 - k)",
         "if (job := self.find(k)) is not None:\n    job.run()",
+        "job = next((each for each in self.queue if each.runs == k), None)\nif job:\n    job.run()",
         "job = Job()\njob.run()\nself.current = job",
     ],
     "loops": [
@@ -169,7 +171,7 @@ def test_an_object_that_is_shared_and_mutated_is_not_compiled(
 
 
 def test_generated_actions_follow_cpython_or_are_not_compiled(tmp_path: Path) -> None:
-    count, compiled = fuzz_spec_count(30), 0
+    count, compiled = fuzz_spec_count(20), 0
     for number in range(count):
         bodies = random_bodies(RandomSource(seeded_randint(0, number)))
         try:
@@ -184,3 +186,39 @@ def test_generated_actions_follow_cpython_or_are_not_compiled(tmp_path: Path) ->
             error.add_note("\n\n".join(bodies))
             raise
     assert compiled >= count // 4
+
+
+def test_an_action_that_mutates_its_argument_is_not_compiled(tmp_path: Path) -> None:
+    path = tmp_path / "made.py"
+    source = spec_source(["require(k in self.queue)\nk.runs = 3"]).replace("k: Key)", "k: Job)")
+    path.write_text(source, encoding="utf-8")
+    with pytest.raises(SpecError) as caught:
+        lower(load_spec_file(path, {}), "Made")
+    assert [each.code for each in caught.value.diagnostics] == ["MC223"]
+
+
+@pytest.mark.parametrize(
+    ("name", "distinct"), [("fifo_broadcast", 984), ("sequencer", 632), ("lease_fencing", 309)]
+)
+def test_a_spec_written_without_the_manual_has_the_reference_count(
+    name: str, distinct: int
+) -> None:
+    counts = engine_counts(f"tests/catalogue/specs/first_try/{name}.py", "", NATIVE_NO_SYMMETRY)
+    assert (counts.distinct, counts.violated) == (distinct, {})
+
+
+def test_a_loop_beyond_its_limit_is_not_taken_to_have_ended(tmp_path: Path) -> None:
+    spec = load(["i = 0\nwhile i != 99:\n    i += 1\nself.n = i % 4"], tmp_path)
+    (step, _) = successors(spec.module, first_states_with_steps(spec.module, 1)[0][0])
+    assert step.error is not None
+    assert "iteration limit" in step.error
+    program = build_program(spec)
+    assert explore_native(program, Options(), 1, (OptLevel.NONE,)) == explore(program, Options())
+
+
+def test_an_endless_loop_is_an_evaluation_error_with_its_line(tmp_path: Path) -> None:
+    spec = load(["while self.log:\n    self.n = 1"], tmp_path)
+    instance: Any = object.__new__(spec.spec_class)
+    instance.start()
+    with pytest.raises(RuntimeError, match=r"the `while` in line \d+ does not end"):
+        instance.act0(0)

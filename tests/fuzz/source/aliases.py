@@ -166,6 +166,7 @@ _EXPRESSIONS: Final = {
     "optional": (
         *("self.current", "self.node.spare", "self.jobs.get(<key>)", "self.find(<int>)"),
         "self.jobs.pop(<key>, None)",
+        "next((x for x in self.queue if x.runs == k), None)",
     ),
     "job_place": ("self.jobs[<key>]", "self.queue[<key>]", "self.node.job", "self.current"),
     "set_place": ("self.marks", "self.sets[<key>]", "<job>.tags", "self.node.seen"),

@@ -7,6 +7,11 @@ from textwrap import indent
 
 import pytest
 from support.expected_diagnostics import actual_and_expected_diagnostics
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
+
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 
 SPEC = '''
 from __future__ import annotations
@@ -134,42 +139,68 @@ def test_harmless_aliasing_is_accepted(body: str, tmp_path: Path) -> None:
     assert_diagnostics(body, tmp_path)
 
 
-REJECTED = {
-    "the state changes through a local": "seen = self.d[p]\nseen.add(r)  # error: MC180",
-    "the state changes through a nested local": (
-        "row = self.dd[p]\ncell = row[r]\ncell.add(p)  # error: MC180"
-    ),
-    "the state changes through a key of a local": (
-        "row = self.dd[p]\nrow[r] = set()  # error: MC180"
-    ),
+RESOLVED = {
+    "the state changes through a local": "seen = self.d[p]\nseen.add(r)",
+    "the state changes through a nested local": ("row = self.dd[p]\ncell = row[r]\ncell.add(p)"),
+    "the state changes through a key of a local": ("row = self.dd[p]\nrow[r] = set()"),
     "a local is read after the state changed": (
-        "seen = self.d[p]\nself.d[r].add(p)\nself.n = len(seen)  # error: MC181"
+        "seen = self.d[p]\nself.d[r].add(p)\nself.n = len(seen)"
     ),
     "a local for a container of what changed": (
-        "rows = self.d\nself.d[p].add(r)\nself.n = len(rows[r])  # error: MC181"
+        "rows = self.d\nself.d[p].add(r)\nself.n = len(rows[r])"
     ),
     "a local for the dict whose keys changed": (
-        "row = self.dd[p]\nself.dd[p][r] = set()\nself.n = len(row)  # error: MC181"
+        "row = self.dd[p]\nself.dd[p][r] = set()\nself.n = len(row)"
     ),
+    "two locals for one new object": ("one = {p}\ntwo = one\none.add(r)\nself.n = len(two)"),
+    "augmented assignment changes in place": "seen = self.a\nseen |= {p}",
+    "a change in one branch": ("seen = self.a\nif p == r:\n    self.a.add(p)\nself.n = len(seen)"),
+    "a name bound in one branch only": ("seen = {p}\nif p == r:\n    seen = self.a\nseen.add(r)"),
+    "either branch of a conditional expression": (
+        "seen = self.a if p == r else self.b\nself.b.add(p)\nself.n = len(seen)"
+    ),
+    "the change reaches the next iteration": (
+        "seen = self.a\nfor x in P:\n    self.n = len(seen)\n    self.a.add(x)"
+    ),
+    "a value that get returns": "seen = self.d.get(p, set())\nseen.add(r)",
+    "a new object put in, then changed through its name": (
+        "new = {p}\nself.d[p] = new\nnew.add(r)"
+    ),
+    "a new object put in, the field changed, the name read": (
+        "new = {p}\nself.a = new\nself.a.add(r)\nself.n = len(new)"
+    ),
+    "a set of the state changes through the loop's variable": ("for s in self.qs:\n    s.add(p)"),
+    "a set of the state changes through the variable of a numbered loop": (
+        "for at, s in enumerate(self.qs):\n    if at > 0:\n        s.add(p)"
+    ),
+    "a helper changes what it is given": "self.grow(self.a, p)\nself.n += 1",
+    "a helper changes a local of the caller": (
+        "new: set[P] = set()\nself.grow(new, p)\nself.n = len(new)"
+    ),
+    "a helper changes the state under a local": (
+        "seen = self.d[p]\nself.grow_field(p)\nself.n = len(seen)"
+    ),
+    "a helper returns a part of the state": "seen = self.inner(p)\nseen.add(r)",
+}
+
+
+@pytest.mark.parametrize("body", RESOLVED.values(), ids=RESOLVED.keys())
+def test_an_alias_with_a_known_place_means_what_it_does_in_cpython(
+    body: str, tmp_path: Path
+) -> None:
+    path = tmp_path / "spec.py"
+    filled = SPEC.replace("self.qs = []", "self.qs = [set(), set()]")
+    calls = "self.grow(self.fresh(), p)\nself.grow_field(oneof(self.inner(p)))\n"
+    others = "\n\n    @action\n    def call(self, p: P) -> None:\n" + indent(calls, " " * 8)
+    path.write_text(filled + indent(body, " " * 8) + others, encoding="utf-8")
+    spec = lower(load_spec_file(path, {}), "Sharing")
+    assert SemanticsComparison(LazyStateSpace(spec)).compare_states(2, 2).steps > 0
+
+
+REJECTED = {
     "a view of a dict that changed": (
         "rows = self.d.values()\nself.d[p].add(r)\n"
         "self.n = sum(len(s) for s in rows)  # error: MC181"
-    ),
-    "two locals for one new object": (
-        "one = {p}\ntwo = one\none.add(r)\nself.n = len(two)  # error: MC181"
-    ),
-    "augmented assignment changes in place": "seen = self.a\nseen |= {p}  # error: MC180",
-    "a change in one branch": (
-        "seen = self.a\nif p == r:\n    self.a.add(p)\nself.n = len(seen)  # error: MC181"
-    ),
-    "a name bound in one branch only": (
-        "seen = {p}\nif p == r:\n    seen = self.a\nseen.add(r)  # error: MC180"
-    ),
-    "either branch of a conditional expression": (
-        "seen = self.a if p == r else self.b\nself.b.add(p)\nself.n = len(seen)  # error: MC181"
-    ),
-    "the change reaches the next iteration": (
-        "seen = self.a\nfor x in P:\n    self.n = len(seen)  # error: MC181\n    self.a.add(x)"
     ),
     "one object put under every key": (
         "new: set[P] = set()\nfor x in P:\n    self.d[x] = new  # error: MC183"
@@ -186,13 +217,6 @@ REJECTED = {
     "a shallow copy that is changed": "rows = dict(self.d)\nrows[p].add(r)  # error: MC180",
     "a slice of a list of sets": "rest = self.qs[1:]\nrest[0].add(p)  # error: MC180",
     "a sum of lists of sets": "all_ = self.qs + [{p}]\nall_[0].add(p)  # error: MC180",
-    "a value that get returns": "seen = self.d.get(p, set())\nseen.add(r)  # error: MC180",
-    "a new object put in, then changed through its name": (
-        "new = {p}\nself.d[p] = new\nnew.add(r)  # error: MC180"
-    ),
-    "a new object put in, the field changed, the name read": (
-        "new = {p}\nself.a = new\nself.a.add(r)\nself.n = len(new)  # error: MC181"
-    ),
     "two fields with one object": "self.b = self.a\nself.b.add(p)  # error: MC180",
     "two fields that stay one object": "self.b = self.a  # error: MC184\nself.n += 1",
     "an entry moved and still there": "self.d[p] = self.d[r]  # error: MC183",
@@ -203,28 +227,12 @@ REJECTED = {
     "a list changes under its reversal": (
         "for x in reversed(self.q):\n    self.q.append(x)  # error: MC182"
     ),
-    "a set of the state changes through the loop's variable": (
-        "for s in self.qs:\n    s.add(p)  # error: MC180"
-    ),
-    "a set of the state changes through the variable of a numbered loop": (
-        "for at, s in enumerate(self.qs):\n    if at > 0:\n        s.add(p)  # error: MC180"
-    ),
-    "a helper changes what it is given": "self.grow(self.a, p)\nself.n += 1",
-    "a helper changes a local of the caller": (
-        "new: set[P] = set()\nself.grow(new, p)\nself.n = len(new)  # error: MC181"
-    ),
-    "a helper changes the state under a local": (
-        "seen = self.d[p]\nself.grow_field(p)\nself.n = len(seen)  # error: MC181"
-    ),
-    "a helper returns a part of the state": "seen = self.inner(p)\nseen.add(r)  # error: MC180",
 }
 
 
 @pytest.mark.parametrize("body", REJECTED.values(), ids=REJECTED.keys())
 def test_observable_aliasing_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"
-    if body.startswith("self.grow(self.a"):  # the mutation is in the helper
-        text = text.replace("given.add(p)", "given.add(p)  # error: MC180", 1)
     actual, expected = actual_and_expected_diagnostics(text, tmp_path)
     assert expected
     assert actual == expected
@@ -233,7 +241,7 @@ def test_observable_aliasing_is_rejected(body: str, tmp_path: Path) -> None:
 def test_a_claim_may_not_change_the_state_through_a_local(tmp_path: Path) -> None:
     claim = (
         "self.n += 1\n\n    @invariant\n    def claim(self, p: P) -> bool:\n"
-        "        seen = self.d[p]\n        seen.add(p)  # error: MC180\n"
+        "        seen = self.d[p]\n        seen.add(p)  # error: MC196\n"
         "        return len(seen) > 0\n"
     )
     actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + claim, tmp_path)

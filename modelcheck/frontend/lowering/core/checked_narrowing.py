@@ -24,7 +24,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import NONE, IntType, ListType, Type, UnionType
 
-_Position: TypeAlias = tuple[type, int, int, int | None, int | None]
+_Position: TypeAlias = tuple[int, int, int | None, int | None]
 
 _ORDERINGS: Final = (ast.Lt, ast.LtE, ast.Gt, ast.GtE)
 _CONSUMERS: Final = frozenset(
@@ -68,7 +68,8 @@ def narrow_operand(value: Expr, node: ast.expr, scope: Scope) -> Expr:
 
 
 def _position(node: ast.expr) -> _Position:
-    return type(node), node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
+    """Return where `node` is; a temporary that replaces it has the same position."""
+    return node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
 
 
 @lru_cache(maxsize=16)

@@ -92,6 +92,10 @@ class _Hoister:
                 return [ast.If(value.test, [then], [otherwise])]
             case ast.Expr(value=ast.IfExp(test=test, body=body, orelse=orelse)):
                 return [ast.If(test, [ast.Expr(body)], [ast.Expr(orelse)])]
+            case ast.Assign(targets=[_, _, *_] | [ast.Tuple()] as targets, value=value) if (
+                not self._has_effect(value)
+            ):
+                return self._assign_one_by_one(targets, value)
             case ast.AugAssign(target=target, op=op, value=value) if self._has_effect(value):
                 return self._split_augmented_assignment(target, op, value)
             case _:
@@ -100,6 +104,17 @@ class _Hoister:
 
     def _has_effect(self, node: ast.AST) -> bool:
         return any(each is self.effect for each in ast.walk(node))
+
+    def _assign_one_by_one(self, targets: list[ast.expr], value: ast.expr) -> list[ast.stmt] | None:
+        """Split a chained or parallel assignment, one of whose targets has the effect."""
+        match targets, value:
+            case [ast.Tuple(elts=places)], ast.Tuple(elts=items) if len(places) == len(items):
+                values = [self._save(each) for each in items]
+            case [_], _:
+                return None
+            case _:
+                places, values = targets, [self._save(value)] * len(targets)
+        return [*self.prelude, *(ast.Assign([x], y) for x, y in zip(places, values, strict=True))]
 
     def _split_augmented_assignment(
         self, target: ast.Name | ast.Attribute | ast.Subscript, op: ast.operator, value: ast.expr
@@ -284,9 +299,9 @@ def _operands(node: ast.AST) -> Iterator[ast.expr]:
             yield from (each.value for each in keywords)
         case ast.Dict(keys=keys, values=values):
             for key, value in zip(keys, values, strict=True):
-                if key is None:  # `**table` is read at once, which a temporary would delay
+                if not isinstance(key, ast.expr):  # `**table` is read at once; a temporary is not
                     return
-                yield from filter(None, (key, value))
+                yield from (key, value)
         case _ if isinstance(node, _COMPREHENSIONS):
             yield node.generators[0].iter
         case _:
