@@ -109,6 +109,8 @@ class _TaintAnalysis:
                 self.require_untainted(test, taint, "a guard depends on it here")
                 self._report(control, "it decides whether a guard is evaluated")
                 return taint
+            case Fail(is_limit=True):
+                return taint
             case Fail():
                 self._report(control, "it decides whether the step fails")
                 return taint

@@ -206,14 +206,18 @@ class _Hoister:
         )
 
     def _may_rebind(self) -> bool:
-        """Return whether the statement calls a method of the spec, which may assign a field."""
-        return any(
-            isinstance(each, ast.Attribute)
-            and self.scope.is_helper_receiver(each.value)
-            and each.attr not in self.scope.instance.fields
-            for operand in _statement_operands(self.statement)
-            for each in ast.walk(operand)
-        )
+        """Return whether the statement calls a method or a closure, which may assign a field."""
+        for each in (x for node in _statement_operands(self.statement) for x in ast.walk(node)):
+            match each:
+                case ast.Attribute(value=owner, attr=name) if self.scope.is_helper_receiver(owner):
+                    if name not in self.scope.instance.fields:
+                        return True
+                case ast.Call(func=ast.Name() as function):
+                    if lookup_qualified(function, self.scope) is MISSING:
+                        return True
+                case _:
+                    pass
+        return False
 
     def _substitute(self, node: _N) -> _N:
         """Return `node` with the replacements made, sharing the subtrees that stay the same."""
@@ -270,14 +274,14 @@ def _statement_operands(statement: ast.stmt) -> Iterator[ast.expr]:
         case ast.Delete(targets=[target]):
             yield from _target_operands(target)
         case (
-            ast.AnnAssign(value=ast.expr() as value)
-            | ast.Return(value=ast.expr() as value)
+            ast.AnnAssign(value=value)
+            | ast.Return(value=value)
             | ast.Expr(value=value)
             | ast.If(test=value)
             | ast.Assert(test=value)
             | ast.For(iter=value)
             | ast.Match(subject=value)
-        ):
+        ) if value is not None:
             yield value
         case _:
             pass

@@ -1,14 +1,16 @@
 """Desugar a `while` loop to a bounded `for` loop.
 
-    while len(queue) > 0:            for _ in range(len(queue)):
+    while len(queue) > 0:            for _ in range(len(queue) + 1):
         job = queue.pop(0)     ->        if not len(queue) > 0:
         done.add(job)                        break
                                          job = queue.pop(0)
                                          done.add(job)
+                                     else:
+                                         fail("... exceeds its iteration limit")
 
-The bound is exact if a conjunct of the condition compares a term that approaches its bound in every
-iteration; see `termination`.  Any other bound is an estimate, and a loop that exhausts it ends in a
-`Fail` with `is_limit`, never in the statement after it.
+The bound comes from a ranking function (see `termination`), a shrinking collection or a default.
+It is only an estimate, since an alias or a helper may undo the progress: a loop that exhausts it
+ends in a `Fail` with `is_limit`, never in the statement after it.
 """
 
 from __future__ import annotations
@@ -21,12 +23,9 @@ from modelcheck.frontend.errors.statements import LoopElse
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.statements.control_flow import (
     lower_for,
-    restore_flow_state,
-    save_flow_state,
     written_fields,
 )
 from modelcheck.frontend.lowering.statements.hoisting import locate
@@ -36,10 +35,8 @@ from modelcheck.frontend.lowering.statements.termination import (
     may_mutate_in_place,
     monotonic_direction,
 )
-from modelcheck.ir.expr import Local
-from modelcheck.ir.stmt import CallStmt, Fail, For, KeyPlace, LocalPlace
-from modelcheck.ir.traversal import walk
-from modelcheck.ir.types import BagType, IntType, ListType, MapType
+from modelcheck.ir.stmt import Fail, For
+from modelcheck.ir.types import BagType, IntType
 from modelcheck.passes.expr_properties import is_total
 
 if TYPE_CHECKING:
@@ -70,14 +67,9 @@ def lower_while(node: ast.While, scope: Scope) -> Block:
     jumps = (each for statement in node.orelse for each in ast.walk(statement))
     if jump := next((each for each in jumps if isinstance(each, ast.Break | ast.Continue)), None):
         raise LoweringError(LoopElse("while", span=scope.span(jump)))
-    trip_count = _trip_count(node, scope)
-    if trip_count is not None and not node.orelse:
-        before, names = save_flow_state(scope), scope.local_names
-        loop, _ = _lower_bounded(node, trip_count, scope)
-        if scope.local_names == names and not _may_have_aliases(loop):  # nothing was hoisted
-            return (loop,), True
-        restore_flow_state(scope, before)
-    estimate = trip_count or _shrinking_size(node, scope) or ast.Constant(_DEFAULT_LIMIT)
+    estimate = (
+        _trip_count(node, scope) or _shrinking_size(node, scope) or ast.Constant(_DEFAULT_LIMIT)
+    )
     at_least_zero = ast.IfExp(
         ast.Compare(estimate, [ast.Gt()], [ast.Constant(0)]), estimate, ast.Constant(0)
     )
@@ -101,21 +93,6 @@ def _lower_bounded(node: ast.While, limit: ast.expr, scope: Scope) -> tuple[For,
 
 def _always_leaves(block: list[ast.stmt]) -> bool:
     return bool(block) and isinstance(block[-1], ast.Return | ast.Raise)
-
-
-def _may_have_aliases(loop: For) -> bool:
-    """Return whether the loop may change its ranking term under another name."""
-    for each in walk(loop):
-        match each:
-            case Local() | LocalPlace() if is_mutable_inside(each.type):
-                return True
-            case KeyPlace(base) if not isinstance(base.type, MapType | ListType | BagType):
-                return True
-            case CallStmt(call) if any(is_mutable_inside(x.type) for x in call.arguments):
-                return True
-            case _:
-                pass
-    return False
 
 
 def _trip_count(node: ast.While, scope: Scope) -> ast.expr | None:
