@@ -3,7 +3,16 @@
 from __future__ import annotations
 
 from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.types import BagType, ListKind, ListType, MapType, RecordType, SetType, Type
+from modelcheck.ir.types import (
+    BagType,
+    ListKind,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    UnionType,
+)
 from modelcheck.ir.values import BagValue, MapValue, Record, Text, Value, is_tuple
 
 
@@ -31,3 +40,20 @@ def as_declared(value: Value, type_: Type) -> Value:
             case _:
                 pass
     return value
+
+
+def has_variadic_tuple(type_: Type) -> bool:
+    """Return whether a `tuple[T, ...]` occurs in an immutable type."""
+    match type_:
+        case ListType(kind=kind):
+            return kind is ListKind.TUPLE
+        case RecordType(fields=fields):
+            return any(has_variadic_tuple(each) for _, each in fields)
+        case UnionType(options):
+            return any(map(has_variadic_tuple, options))
+        case SetType(element):
+            return has_variadic_tuple(element)
+        case MapType(key, value):
+            return has_variadic_tuple(key) or has_variadic_tuple(value)
+        case _:
+            return False

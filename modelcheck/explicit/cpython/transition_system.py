@@ -23,6 +23,7 @@ from modelcheck.explicit.cpython.parameter_domains import (
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
+from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
@@ -223,7 +224,9 @@ class TransitionSystem:
     def to_binding(parameters: tuple[PyObject, ...], arguments: Arguments) -> Binding:
         """Pair the arguments, as values, with the names of the leading parameters."""
         pairs = zip(parameters, arguments, strict=False)
-        return tuple((each.name, to_value(argument)) for each, argument in pairs)
+        return tuple(
+            (each.name, as_declared(to_value(argument), each.type)) for each, argument in pairs
+        )
 
 
 def initial_states(program: Program) -> list[Step]:

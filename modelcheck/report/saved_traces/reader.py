@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeGuard
 from modelcheck.ir.expr import Call, OneOf
 from modelcheck.ir.opaque import NO_BODY, OPAQUE
 from modelcheck.ir.traversal import walk
+from modelcheck.ir.tuple_values import has_variadic_tuple
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
 from modelcheck.report.saved_traces.errors import (
@@ -335,6 +336,8 @@ def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     That loses nothing: a step without choices may make any that lead to its state.
     """
     types = _choice_types(function)
+    if any(has_variadic_tuple(each) for each in types):
+        return ()  # the engines record such a tuple as a sequence or as a record
     values: list[Value] = []
     for each in raw if _is_list(raw) else []:
         candidates: set[Value] = set()
