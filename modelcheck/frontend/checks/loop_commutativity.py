@@ -30,6 +30,7 @@ from modelcheck.frontend.errors.checks import (
     SymmetricLoopWrite,
     UnorderedLoopEarlyExit,
 )
+from modelcheck.frontend.lowering.core.access_paths import selector, selector_name
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
 from modelcheck.ir.expr import (
     Attribute,
@@ -123,6 +124,8 @@ class WriteSummary:
 
     patterns: frozenset[WritePattern]
     carried: bool = False
+    selectors: frozenset[tuple[str | None, ...]] = frozenset({()})
+    """For each write, the record field that each of its keys selects, if it does."""
 
 
 WriteSummaries: TypeAlias = Mapping[tuple[int, Root], WriteSummary]
@@ -281,7 +284,9 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         for key, summary in right.items():
             existing = joined.get(key, summary)
             joined[key] = WriteSummary(
-                existing.patterns & summary.patterns, existing.carried or summary.carried
+                existing.patterns & summary.patterns,
+                existing.carried or summary.carried,
+                existing.selectors | summary.selectors,
             )
         return joined
 
@@ -371,7 +376,12 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                 self.diagnostics.append(written)
                 after.pop(key, None)
                 continue
-            after[key] = WriteSummary(patterns, before is not None and before.carried)
+            selectors = {
+                tuple(map(selector_name, key_path(place))),
+                *(before.selectors if before else ()),
+            }
+            is_carried = before is not None and before.carried
+            after[key] = WriteSummary(patterns, is_carried, frozenset(selectors))
         return after
 
     def _record_overwrite(
@@ -441,6 +451,8 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             case Membership(element, container):
                 self._check_subscripted_read(element, (), shadowed, state)
                 self._check_subscripted_read(container, (element,), shadowed, state)
+            case Attribute(operand, name):
+                self._check_subscripted_read(operand, (selector(name), *keys), shadowed, state)
             case Narrow(operand):
                 self._check_subscripted_read(operand, keys, shadowed, state)
             case FieldRead(name):
@@ -477,7 +489,12 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                 and not _uses_any_local(keys[pattern.depth], shadowed)
                 for pattern in summary.patterns
             )
-            if not reads_own_key:
+            read = [*map(selector_name, keys)]
+            reads_other_field = all(
+                any(x and y and x != y for x, y in zip(each, read, strict=False))
+                for each in summary.selectors
+            )
+            if not (reads_own_key or reads_other_field):
                 self._report_read(root, loop, span)
 
     def _report_read(self, root: Root, loop: For, span: Span) -> None:

@@ -13,7 +13,7 @@ is duplicated into them (tail duplication).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Final, TypeAlias, TypeVar, cast
@@ -29,6 +29,7 @@ from modelcheck.frontend.lowering.core.access_paths import (
 )
 from modelcheck.frontend.lowering.core.effects import (
     is_nondeterministic,
+    root_place,
 )
 from modelcheck.frontend.lowering.statements.loop_exits import replace_breaks
 from modelcheck.frontend.references.element_loops import keeps_elements, loop_over_keys
@@ -127,8 +128,31 @@ def _propagate(function: Function) -> Function:
     if not assigns_field and not _mutates(function.body):
         return function
     tail = (Return(None, span=function.span),) if function.result is None else ()
-    body, _ = _Propagator(function).block(function.body, {}, tail)
-    return replace(function, body=body)
+    propagator = _Propagator(function)
+    body, _ = propagator.block(function.body, {}, tail)
+    return replace(function, body=_without_dead_copies(body, propagator.copies))
+
+
+def _without_dead_copies(body: Body, copies: list[Assign]) -> Body:
+    """Return `body` without those of `copies`, which cannot raise, whose local is never used."""
+    nodes = [node for each in body for node in walk(each)]
+    used = {each.name for each in nodes if isinstance(each, Local)}
+    used.update(root_place(each).name for each in nodes if isinstance(each, KeyPlace))
+    dead = {id(each) for each in copies if root_place(each.place).name not in used}
+
+    def prune(block: Body) -> Iterator[Stmt]:
+        for each in block:
+            match each:
+                case If(test, then, otherwise):
+                    yield If(test, (*prune(then),), (*prune(otherwise),), span=each.span)
+                case For():
+                    yield replace(each, body=(*prune(each.body),))
+                case _ if id(each) not in dead:
+                    yield each
+                case _:
+                    pass
+
+    return (*prune(body),)
 
 
 def _mutates(body: Body) -> bool:
@@ -145,6 +169,8 @@ class _Propagator:
         self.names = NameSupply(function)
         self.exits = _LoopExits()
         self.duplications = 0
+        self.copies: list[Assign] = []
+        """The emitted assignments of one reference to another."""
         counts = Counter(
             each.place.name for each in writes(function.body) if isinstance(each.place, LocalPlace)
         )
@@ -222,7 +248,10 @@ class _Propagator:
             if source is not None and place.name not in local_names([source]):
                 source = self._capture_keys(source, out)
                 env = _invalidate(write, env, out)
-                out.append(replace(write, value=_read(source, value.type)))
+                binding = replace(write, value=_read(source, value.type))
+                out.append(binding)
+                if _is_reference(original.value, env) and "." not in place.name:
+                    self.copies.append(binding)  # a refinement mapping's result has a dot
                 return {**env, place.name: _Reference(source, value.type, place)}
             env = _invalidate(write, env, out)
             out.append(write)

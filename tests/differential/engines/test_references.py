@@ -47,7 +47,7 @@ COMPILED: Final = {
         "self.timer.tick()",
         "self.timer = Periodic(left=k) if isinstance(self.timer, Timer) else Timer()",
         "self.timer.left = 3",
-        "for key in sorted(self.node.seen):\n    self.node.job.tags.add(key)",
+        "for key in self.node.seen:\n    self.node.job.tags.add(key * self.node.job.runs % 2)",
     ],
     "aliases": [
         "job = self.jobs[self.key]\nself.key = 1 - self.key\njob.run()\nself.n = job.runs",

@@ -189,7 +189,11 @@ _STATEMENTS: Final = (
     *("<job_place>, <job_place> = <job>, <job>", "require(<bool>)", "self.log.append(<int>)"),
     *("if <bool>:", "if <bool>:", "if (<new job> := <optional>) is not None:"),
     *("for <new job> in <jobs>:", "for i, <new job> in enumerate(self.queue):"),
-    *("for <new job> in self.jobs.values():", "while self.log and <bool> and self.log.pop():"),
+    *(
+        "for last in self.node.seen:",
+        "for <new job> in self.jobs.values():",
+        "while self.log and <bool> and self.log.pop():",
+    ),
 )
 
 

@@ -46,13 +46,18 @@ def selector(name: str) -> Literal:
     return Literal(name, NEVER)
 
 
-def selected_field(place: Place) -> str | None:
-    """Return the name of the record field that `place` is, if it is one."""
-    match place:
-        case KeyPlace(key=Literal(str(name), type_)) if type_ == NEVER:
+def selector_name(key: Expr) -> str | None:
+    """Return the name of the record field that a key selects, if it is a selector."""
+    match key:
+        case Literal(str(name), type_) if type_ == NEVER:
             return name
         case _:
             return None
+
+
+def selected_field(place: Place) -> str | None:
+    """Return the name of the record field that `place` is, if it is one."""
+    return selector_name(place.key) if isinstance(place, KeyPlace) else None
 
 
 def steps(place: Place) -> list[Place]:
