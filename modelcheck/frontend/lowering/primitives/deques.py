@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.frontend.lowering.core import dispatch
@@ -40,9 +41,15 @@ def lower_deque_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
     return keep_last(Convert(items, type_, span=span), type_)
 
 
+def _unbounded(type_: ListType) -> ListType:
+    """Return the type of a deque that has yet to discard its excess elements."""
+    return type_ if type_.maxlen is None else replace(type_, max_length=None)
+
+
 def _on_the_right(name: str) -> MethodLowering[ListType]:
     def lower(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
-        return keep_last(lists.MUTATING_METHODS[name](receiver, type_, node, scope), type_)
+        extended = lists.MUTATING_METHODS[name](receiver, _unbounded(type_), node, scope)
+        return keep_last(extended, type_)
 
     return lower
 
@@ -51,13 +58,13 @@ def _lower_appendleft(receiver: Expr, type_: ListType, node: ast.Call, scope: Sc
     (argument,), _ = match_arguments(node, scope, "queue.appendleft(x)", min_args=1)
     element = dispatch.lower_as(argument, scope, type_.element)
     single = ListLiteral((element,), type_, span=element.span)
-    return keep_first(Concat(single, receiver, type_, span=scope.span(node)), type_)
+    return keep_first(Concat(single, receiver, _unbounded(type_), span=scope.span(node)), type_)
 
 
 def _lower_extendleft(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope) -> Expr:
     (argument,), _ = match_arguments(node, scope, "queue.extendleft(xs)", min_args=1)
     added = reverse(lists.lower_elements(argument, type_, scope), ListType(type_.element))
-    return keep_first(Concat(added, receiver, type_, span=scope.span(node)), type_)
+    return keep_first(Concat(added, receiver, _unbounded(type_), span=scope.span(node)), type_)
 
 
 def _pop_lowering(name: str, index: int) -> MethodLowering[ListType]:
