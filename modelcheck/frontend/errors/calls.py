@@ -49,7 +49,7 @@ class UnsupportedCall(NotCompilable):
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    instead: str = "write the operation out, or define it as a function in this file"
+    instead: str = "rewrite it with builtins, or define it as a function in this file"
 
 
 class StarredArgument(NotCompilable):

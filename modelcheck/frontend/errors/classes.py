@@ -52,7 +52,7 @@ class ReservedMethod(NotCompilable):
 
     name: str
     problem: str = "a special method, which a spec cannot define"
-    instead: str = "remove it: `@init` creates states, and they are compared field by field"
+    instead: str = "remove it: the checker creates and compares states itself"
 
 
 class NoInit(Diagnostic):

@@ -61,7 +61,7 @@ class GlobalStatement(NotCompilable):
     help_template: ClassVar[str] = "{instead}"
 
     name: str
-    instead: str = "declare a field instead, and set it in `@init`"
+    instead: str = "declare it as a field of the spec instead"
 
 
 class ImportInBody(NotCompilable):

@@ -199,14 +199,11 @@ class LocalChangesType(NotCompilable):
 
     code: ClassVar[str] = "MC220"
     message_template: ClassVar[str] = "`{name}` has type {before}, but is assigned {after}"
-    help_template: ClassVar[str] = (
-        "use another name, or annotate its first assignment: `{name}: {both}`"
-    )
+    help_template: ClassVar[str] = "use another name for the new value"
 
     name: str
     before: str
     after: str
-    both: str
 
 
 class BoolAsInt(NotCompilable):

@@ -154,7 +154,7 @@ def _tie_hint(name: str, key: ast.expr, element: Type, node: ast.Call, scope: Sc
     ties = f"{variable} {clause} if {text} == {function}({text} {clause})"
     if scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
         return f"make the claim for every tie: `all(... {ties.removeprefix(f'{variable} ')})`"
-    return f"explore every tie: `oneof({ties})` (`from modelcheck import oneof`)"
+    return f"explore every tie: `oneof({ties})`"
 
 
 def lower_sorted_by(
