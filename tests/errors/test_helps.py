@@ -71,8 +71,7 @@ def diagnostics(text: str, folder: Path) -> tuple[Diagnostic, ...]:
         ("        self.n = 1 if «reversed([1])» else 0", None),
         ("    @action\n    def add(self, i: int):\n        «pass»\n        self.n = i", None),
         (
-            "    @temporal\n    def stays(self, i: int):\n"
-            "        «pass»\n        return always(lambda: self.n != i)",
+            "    @temporal\n    def f(self, i: int):\n     «pass»\n     return always(lambda: i)",
             None,
         ),
     ],

@@ -172,7 +172,9 @@ class CollidingKeys(NotCompilable):
     message_template: ClassVar[str] = (
         "a key may occur twice, so the result may depend on the iteration order of {what}"
     )
-    help_template: ClassVar[str] = "use the loop variable as the key, or sort the elements if they are ordered"
+    help_template: ClassVar[str] = (
+        "use the loop variable as the key, or sort the elements if they are ordered"
+    )
 
     what: str
 

@@ -164,7 +164,7 @@ class NonSpecBase(NotCompilable):
     message_template: ClassVar[str] = (
         "cannot compile `{spec}`, because its base class `{base}` is not a spec"
     )
-    help_template: ClassVar[str] = "derive `{base}` from `Spec`, or remove it from the bases"
+    help_template: ClassVar[str] = "move the members of `{base}` into `{spec}`"
 
     base: str
     spec: str

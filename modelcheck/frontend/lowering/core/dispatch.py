@@ -226,8 +226,10 @@ def _suggest_explicit_test(node: ast.expr, type_: Type) -> str:
     match type_:
         case IntType():
             return f"{text} != 0"
-        case SetType() | MapType() | ListType() | IterableType():
+        case SetType() | MapType() | ListType():
             return f"len({text}) > 0"
+        case IterableType():
+            return f"len(list({text})) > 0"
         case BagType():
             return f"{text}.total() > 0"
         case UnionType() | NoneType():

@@ -88,10 +88,7 @@ def not_indexable_error(type_: Type, text: str, span: Span) -> NotIndexable:
 
 def redefinition_error(name: str, before: Type, after: Type, span: Span) -> LocalChangesType:
     """Build the diagnostic for assigning a value of a different type to a local."""
-    members = dict.fromkeys((*union_members(before), *union_members(after)))
-    ordered = sorted(members, key=lambda member: isinstance(member, NoneType))
-    union_text = " | ".join(format_type(member) for member in ordered)
-    return LocalChangesType(name, format_type(before), format_type(after), union_text, span=span)
+    return LocalChangesType(name, format_type(before), format_type(after), span=span)
 
 
 def missing_annotation_error(type_: Type, name: str, span: Span) -> NeedsAnnotation:

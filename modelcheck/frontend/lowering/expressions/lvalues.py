@@ -162,7 +162,10 @@ def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringEr
                 )
             if isinstance(owner.type, RecordType):
                 hint = f"the record is immutable: {record_update_hint(node, scope)}"
-                return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
+                is_mistake = isinstance(node.ctx, ast.Store) and not owner.type.mutable
+                return LoweringError(
+                    InvalidAssignmentTarget(verb, hint, span=span, is_mistake=is_mistake)
+                )
         case ast.Name():
             try:
                 dispatch.lower_expr(node, scope)

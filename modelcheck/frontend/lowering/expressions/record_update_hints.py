@@ -40,18 +40,20 @@ def record_update_hint(target: ast.Attribute, scope: Scope) -> str:
 def _outermost_update(target: ast.expr, value: str, scope: Scope) -> tuple[ast.expr, str]:
     """Turn `a.b.c = value` into `a` and `a._replace(b=a.b._replace(c=value))`."""
     while isinstance(target, ast.Attribute) and scope.resolve_instance(target.value) is None:
-        value = f"{_update_callee_text(target.value, scope)}({target.attr}={value})"
+        value = f"{_update_call_prefix(target.value, scope)}{target.attr}={value})"
         target = target.value
     return target, value
 
 
-def _update_callee_text(record: ast.expr, scope: Scope) -> str:
-    """Return `record._replace`, or the class of a one-field record, where MC219 rejects that."""
+def _update_call_prefix(record: ast.expr, scope: Scope) -> str:
+    """Return the start of a call that copies `record`, up to the keyword of the changed field."""
     with suppress(LoweringError):
         kind = dispatch.lower_expr(record, scope).type
         if isinstance(kind, RecordType) and len(kind.fields) == 1:
-            return kind.name
-    return f"{ast.unparse(record)}._replace"
+            return f"{kind.name}("
+        if isinstance(kind, RecordType) and kind.by_class:
+            return f"replace({ast.unparse(record)}, "
+    return f"{ast.unparse(record)}._replace("
 
 
 def _is_rooted_in_self(node: ast.expr, scope: Scope) -> bool:
