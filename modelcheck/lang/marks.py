@@ -99,7 +99,7 @@ def action(
     taken if it stays enabled ("weak") or is enabled infinitely often ("strong"). See also `@fair`.
 
     `by` names the actor in diagrams: a parameter (default: the first one whose type is a sort), a
-    field of one ("m.node"), or a two-word description ("the leader"). `hears` names the sender that
+    field of one ("m.node"), or any other name ("clock"). `hears` names the sender that
     the action reacts to if that is not an element of a sort ("a traitor").
 
     `fault` labels an unwanted event, such as a crash, a loss or a lie. Counterexamples are shown

@@ -148,7 +148,7 @@ def test_every_back_end_follows_cpython_on_generated_actions(seed: int, tmp_path
     SemanticsComparison(LazyStateSpace(spec)).compare_states(12)
     program, options = build_program(spec), Options(keep_going=True, limits=Limits(depth=3))
     assert explore_native(program, options, 1, (OptLevel.NONE,)) == explore(program, options)
-    if IS_FULL:
+    if IS_FULL or seed == 0:
         system = encode_system(normalise(spec.module), UnboundedIntEncoding())
         SmtComparison(system).compare_states(first_states_with_steps(spec.module, 2))
 

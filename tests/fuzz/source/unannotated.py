@@ -11,7 +11,9 @@ from fuzz.source.draw import RandomSource, indented
 SPEC: Final = '''
 """A spec that leaves its types to inference."""
 
-from typing import NamedTuple
+from typing import Annotated, NamedTuple
+
+from annotated_types import MaxLen
 
 from modelcheck import Spec, action, oneof, require
 
@@ -46,8 +48,8 @@ class Made(Spec):
     LIMIT = 3
     n = 0
     best = None
-    log: list = []
-    pairs: list[tuple[int, int] | None] = [None, (1, 0)]
+    log: Annotated[list, MaxLen(4)] = []
+    pairs: Annotated[list[tuple[int, int] | None], MaxLen(2)] = [None, (1, 0)]
     message: Put | Get | None = Get(1)
 
     @property
@@ -58,7 +60,7 @@ class Made(Spec):
     def wrap(n):
         return n % Made.LIMIT
 
-    def is_key(self, i):
+    def _is_key(self, i):
         return 0 <= i < N
 
     def record(self, value):
@@ -77,7 +79,7 @@ class Made(Spec):
 GUARDS: Final = (
     "require(k in KEYS)",
     "require(k >= 0 and N > k)",
-    "require(self.is_key(k))",
+    "require(self._is_key(k))",
     "require(k in self.log and k < N)",
     "require(self.best is not None and k == self.best)",
     "require(self.log and k in NEXT[self.log[0] % N])",
@@ -109,7 +111,7 @@ _VALUES: Final = (
 )
 _CONDITIONS: Final = (
     *("self.best", "self.message", "self.is_full", "(k, self.n) in EDGES"),
-    *("self.best < k", "not self.pairs[k]"),
+    *("self.best < k", "self.pairs[k]"),
 )
 
 

@@ -30,7 +30,7 @@ class ParameterUsage:
 
     `unused` lists the file's parameters that have no effect. `imported` has parameters of other
     modules, under qualified names. `fixed` has values that can neither be set nor derived from the
-    parameters: constants read from a file or a variable or not declared `Final`, and sort sizes
+    parameters: constants read from a file or a variable or only used at import, and sort sizes
     that other modules compute.
     """
 
