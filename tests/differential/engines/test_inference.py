@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 from fuzz.source.draw import RandomSource, seeded_randint
-from fuzz.source.unannotated import CLOSURES, STATEMENTS, random_body, spec_source
+from fuzz.source.unannotated import CLOSURES, RANGE_GUARDS, STATEMENTS, random_body, spec_source
 from support.engines import explore_native
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
@@ -148,9 +148,17 @@ def test_every_back_end_follows_cpython_on_generated_actions(seed: int, tmp_path
     SemanticsComparison(LazyStateSpace(spec)).compare_states(12)
     program, options = build_program(spec), Options(keep_going=True, limits=Limits(depth=3))
     assert explore_native(program, options, 1, (OptLevel.NONE,)) == explore(program, options)
-    if IS_FULL or seed == 0:
-        system = encode_system(normalise(spec.module), UnboundedIntEncoding())
-        SmtComparison(system).compare_states(first_states_with_steps(spec.module, 2))
+
+
+@pytest.mark.parametrize("seed", range(fuzz_spec_count(1)))
+def test_z3_follows_cpython_on_generated_actions(seed: int, tmp_path: Path) -> None:
+    draw = RandomSource(seeded_randint(1, seed))
+    templates = (*STATEMENTS, *CLOSURES)[1 - seed % 2 :: 2]
+    bodies = (random_body(draw, each, RANGE_GUARDS) for each in templates)
+    # z3 needs bounds for the keys of a dict.
+    spec = load(spec_source([each for each in bodies if "groups" not in each]), tmp_path)
+    system = encode_system(normalise(spec.module), UnboundedIntEncoding())
+    SmtComparison(system).compare_states(first_states_with_steps(spec.module, 4 if IS_FULL else 1))
 
 
 @pytest.mark.parametrize("case", UNSOUND_TO_COMPILE)

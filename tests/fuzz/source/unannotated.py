@@ -76,9 +76,9 @@ class Made(Spec):
         self.message = oneof([None, Put(k, 1)])
 '''
 
+RANGE_GUARDS: Final = ("require(k in KEYS)", "require(k >= 0 and N > k)")
 GUARDS: Final = (
-    "require(k in KEYS)",
-    "require(k >= 0 and N > k)",
+    *RANGE_GUARDS,
     "require(self._is_key(k))",
     "require(k in self.log and k < N)",
     "require(self.best is not None and k == self.best)",
@@ -124,13 +124,13 @@ def spec_source(bodies: Sequence[str]) -> str:
     return SPEC + "".join(actions)
 
 
-def random_body(draw: RandomSource, template: str) -> str:
+def random_body(draw: RandomSource, template: str, guards: Sequence[str] = GUARDS) -> str:
     """Return the body of an action that has the statement `template`, and maybe another."""
 
     def fill(text: str) -> list[str]:
         return text.format(v=draw.pick(_VALUES), c=draw.pick(_CONDITIONS)).split("\n")
 
-    guard = "require(k in KEYS)" if "N = " in template else draw.pick(GUARDS)
+    guard = "require(k in KEYS)" if "N = " in template else draw.pick(guards)
     lines = [guard, *fill(template)]
     if draw.one_in(2):
         other = draw.pick([each for each in STATEMENTS if "N = " not in each])
